@@ -208,6 +208,10 @@ static struct fetch_response_partition put_part(struct request *request, struct 
     if (part->range.size > 0 && part->follower.throttled) {
         replicas_charge_leader_quota(request->api->replicas, part->range.size);
     }
+    if (part->range.size > 0 && fetch_replica_id(request) >= 0) {
+        replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
+                             &part->follower);
+    }
     if (part->range.size > 0) {
         struct api_range *range = arena_alloc(&request->arena, sizeof *range);
         *range = part->range;
@@ -294,6 +298,7 @@ static void reset_out(struct fetch_part *part)
     *out = (struct fetch_response_partition){.partition_index = part->requested.partition};
     out->aborted_transactions.count = fetch_reads_committed(fetch_part_request(part)) ? 0 : -1;
     out->preferred_read_replica = -1;
+    out->damage_end_offset = -1;
     out->diverging_epoch.epoch = -1;
     out->diverging_epoch.end_offset = -1;
     out->current_leader.leader_id = -1;
@@ -317,7 +322,7 @@ static const struct image_topic *topic_of(const struct fetch_part *part)
 static bool is_authorized(const struct fetch_part *part, const struct image_topic *topic)
 {
     const struct request *request = fetch_part_request(part);
-    if (fetch_replica_id(request) >= 0) {
+    if (fetch_replica_id(request) >= 0 || fetch_is_repair(request)) {
         return api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME) ==
                KAFKA_NONE;
     }
@@ -369,6 +374,7 @@ static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
      * being read. */
     replica_watch(replica, &part->watch);
     bool more = fetch_replica_id(request) >= 0 ? fetch_check_follower(part, replica)
+                : fetch_is_repair(request)     ? fetch_check_repair(part, replica)
                                                : fetch_check_consumer(part, replica);
     return more ? replica_log(replica) : NULL;
 }
@@ -396,6 +402,20 @@ static void list_aborted_transactions(struct fetch_part *part, const struct fetc
     }
 }
 
+/* A client waits for a repair as for new records. Without an intact copy it gets CORRUPT_MESSAGE,
+ * as it does from Kafka for a batch that Kafka notices to be invalid. */
+static void apply_damage(const struct fetch *fetch, struct fetch_part *part)
+{
+    const struct log_read *read = &fetch->read;
+    if (fetch_is_repair(fetch->request) && read->damage_end_offset >= 0) {
+        fetch_error(part, KAFKA_CORRUPT_MESSAGE);
+        part->out.damage_end_offset = read->damage_end_offset;
+    } else if (read->error != ERR_BUSY) {
+        fetch_error(part,
+                    read->error == ERR_CORRUPT ? KAFKA_CORRUPT_MESSAGE : KAFKA_KAFKA_STORAGE_ERROR);
+    }
+}
+
 static void apply_read_result(struct fetch *fetch)
 {
     struct fetch_part *part = fetch->current;
@@ -418,6 +438,8 @@ static void apply_read_result(struct fetch *fetch)
     }
     if (read->error == ERR_OUT_OF_RANGE) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
+    } else if (read->damage_end_offset >= 0 || read->error == ERR_BUSY) {
+        apply_damage(fetch, part);
     } else if (read->error == ERR_CANCELLED) {
         /* The log was deleted or truncated during the read, so make the client retry. */
         fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
@@ -475,6 +497,7 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
     read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && !fetch->wait_expired;
     int32_t replica_id = fetch_replica_id(fetch->request);
     read->for_consumer = replica_id < 0 && replica_id != DEBUGGING_REPLICA_ID;
+    read->recheck = part->follower.repeated;
     read->done = on_read;
     read->ctx = fetch;
     fetch->log = log;

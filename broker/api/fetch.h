@@ -104,6 +104,10 @@ void fetch_abort(struct fetch *fetch, int16_t error);
 
 /* Returns the replica id in the request, which is negative for a consumer. */
 int32_t fetch_replica_id(const struct request *request);
+/* Returns true if another replica asks for batches that are damaged in its log. */
+bool fetch_is_repair(const struct request *request);
+/* Like fetch_check_consumer, for such a request. */
+bool fetch_check_repair(struct fetch_part *part, struct replica *replica);
 /* Returns true for a consumer with isolation.level=read_committed. */
 bool fetch_reads_committed(const struct request *request);
 

@@ -2,7 +2,7 @@
  * keeps the leader's offsets. */
 
 #include "broker/log/frame_summary.h"
-#include "broker/log/log_internal.h"
+#include "broker/log/repair/damage_list.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
@@ -29,7 +29,7 @@ static struct rejection check_producer(const struct log *log, const struct batch
                                        bool from_coordinator,
                                        const struct producer_batch **duplicate)
 {
-    if (!log->producers_loaded) {
+    if (!log->producers_loaded || damage_blocks_producers(log)) {
         return (struct rejection){
             KAFKA_KAFKA_STORAGE_ERROR,
             "the partition's producer state is being rebuilt; retry the request"};

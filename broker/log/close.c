@@ -57,7 +57,7 @@ static void flush_run(struct task *task, struct env_fs *fs)
             e = txns_write(fs, t->task.path, file->base_offset, &file->txns, &task->text);
         }
     }
-    if (e == ERR_NONE) {
+    if (e == ERR_NONE && t->snapshot.size > 0) {
         char *path = segment_path(t->task.path, t->end_offset, ".snapshot");
         e = file_put(fs, path, t->snapshot.data, t->snapshot.size, t->sync, &task->text);
         mem_free(path);

@@ -24,6 +24,9 @@ void load_release(struct task *task)
     mem_free(load->segments);
     epochs_free(&load->epochs);
     producers_free(&load->producers);
+    damage_findings_free(&load->damage);
+    epochs_free(&load->saved_epochs);
+    mem_free(load->marked);
     mem_free(load->bases);
     mem_free(load->manifest);
     mem_free(load->snapshots);
@@ -62,6 +65,10 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     } else if (strcmp(name, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX) == 0 ||
                strcmp(name, EPOCH_CHECKPOINT_FILE CHECKED_COPY_SUFFIX) == 0) {
         return; /* These copies are not temporary. */
+    } else if (segment_name_parse(name, DAMAGE_MARKER_SUFFIX, &offset)) {
+        *MEM_PUSH(load->marked, load->marked_count, load->marked_capacity) = offset;
+        *MEM_PUSH(load->leftovers, load->leftover_count, load->leftover_capacity) =
+            mem_strdup(name);
     } else if (segment_name_parse(name, ".log.swap", &offset)) {
         *MEM_PUSH(load->swaps, load->swap_count, load->swap_capacity) = mem_strdup(name);
     } else if (strcmp(name, REMOVAL_FILE) == 0) {
@@ -165,6 +172,15 @@ static enum err remove_leftovers(struct load *load, struct env_fs *fs)
     return e;
 }
 
+/* Only the end offset of a .swap file matters here. Other damage is found when it is read. */
+static bool is_followed_by_batch(void *ctx, struct segment_checker *checker,
+                                 const struct err_text *cause)
+{
+    (void)ctx;
+    (void)cause;
+    return checker->damage.next_offset != INT64_MAX || segment_checker_found_bit_flip(checker);
+}
+
 /* Completes an interrupted compaction: the .swap file replaces every segment that it covers. */
 static enum err finish_swap(struct load *load, struct env_fs *fs, const char *name)
 {
@@ -181,8 +197,11 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
         e = env_fs_size(fs, file, &size, &load->task.text);
     }
     if (e == ERR_NONE) {
-        e = segment_scan(fs, file, size, INT64_MAX, true, load->index_interval_bytes, &summary,
-                         NULL, NULL, &load->task.text);
+        struct segment_scan_options options = {
+            .context = {.base_offset = base, .end_offset = INT64_MAX},
+            .index_interval_bytes = load->index_interval_bytes,
+            .on_damage = load->keeps_damage ? is_followed_by_batch : NULL};
+        e = segment_scan(fs, file, size, &options, &summary, &load->task.text);
     }
     for (size_t i = 0; e == ERR_NONE && i < load->base_count; i++) {
         /* The segment with the same base offset is removed even if the .swap file is empty, so that

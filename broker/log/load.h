@@ -3,7 +3,7 @@
 #ifndef BROKER_LOG_LOAD_H
 #define BROKER_LOG_LOAD_H
 
-#include "broker/log/log_internal.h"
+#include "broker/log/repair/damage_list.h"
 
 struct load {
     struct task task;
@@ -18,6 +18,7 @@ struct load {
     bool is_metadata_log;
     bool verify; /* check the CRC of every batch in the log */
     bool compacted;
+    bool keeps_damage; /* The owner repairs damage, so the log opens in spite of it. */
     int32_t index_interval_bytes;
     int64_t recovery_point; /* -1 if unknown */
     int64_t high_watermark;
@@ -34,6 +35,7 @@ struct load {
     struct producers producers;
     struct rebuilt_files rebuilt;
     struct removal_record removal;
+    struct damage_findings damage;
     /* Working state of the job: the files found in the partition directory. */
     int64_t *bases;
     size_t base_count;
@@ -44,7 +46,11 @@ struct load {
     int64_t *txn_sums;
     size_t txn_sum_count;
     size_t txn_sum_capacity;
-    char **leftovers; /* names of temporary files to remove */
+    int64_t *marked; /* base offsets of the segments that had damage before the restart */
+    size_t marked_count;
+    size_t marked_capacity;
+    struct epochs saved_epochs; /* leader-epoch-checkpoint, as it was read */
+    char **leftovers;           /* names of temporary files to remove */
     size_t leftover_count;
     size_t leftover_capacity;
     char **swaps;
@@ -66,6 +72,8 @@ void load_release(struct task *task);
  * .txnindex, which a compaction has already rewritten. */
 enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_offset,
                              bool keep_txns);
+/* Returns what is known about the segment that is being loaded, the last of load->segments. */
+struct segment_context load_segment_context(const struct load *load, int64_t base_offset);
 /* Loads the segments, producer state and leader epochs. Leftover files must have been removed. */
 enum err load_segments(struct load *load, struct env_fs *fs);
 

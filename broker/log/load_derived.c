@@ -32,7 +32,7 @@ enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t 
 
 /* Returns ERR_CORRUPT unless the batches from scan->at on include those that the last entries of
  * both indexes name, and none has a larger timestamp than the time index. */
-static enum err summarize_tail(struct load *load, struct batch_scanner *scan,
+static enum err summarize_tail(struct load *load, struct segment_checker *checker,
                                struct index_offset last, struct segment_summary *summary)
 {
     struct scanned_batch found;
@@ -40,10 +40,9 @@ static enum err summarize_tail(struct load *load, struct batch_scanner *scan,
     bool found_last = summary->index.offset_count == 0;
     bool found_largest = summary->index.time_count == 0;
     enum err e = ERR_NONE;
-    while ((e = batch_scanner_next(scan, false, &found, &load->task.text)) == ERR_NONE) {
+    while ((e = segment_checker_next_intact(checker, &found, &load->task.text)) == ERR_NONE) {
         int64_t last_offset = batch_last_offset(&found.batch);
-        if (found.batch.base_offset < summary->end_offset || last_offset - base > INT32_MAX ||
-            found.batch.max_timestamp > summary->max_timestamp) {
+        if (found.batch.max_timestamp > summary->max_timestamp) {
             return ERR_CORRUPT;
         }
         found_last |= found.position == last.position && last_offset <= base + last.relative_offset;
@@ -51,7 +50,7 @@ static enum err summarize_tail(struct load *load, struct batch_scanner *scan,
                          found.batch.base_offset <= summary->max_timestamp_offset &&
                          last_offset >= summary->max_timestamp_offset;
         summary->end_offset = last_offset + 1;
-        summary->unindexed_bytes = (int32_t)(scan->at - last.position);
+        summary->unindexed_bytes = (int32_t)(checker->scan.at - last.position);
     }
     bool in_range =
         summary->index.offset_count == 0 || base + last.relative_offset < summary->end_offset;
@@ -107,9 +106,15 @@ enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct en
     if (e == ERR_NONE) {
         summary->first_timestamp = first.batch.max_timestamp;
     }
-    scan.at = from < last.position ? from : last.position;
     if (e == ERR_NONE || e == ERR_NOT_FOUND) {
-        e = summarize_tail(load, &scan, last, summary);
+        /* The batch before the last indexed one confirms the base offsets of those that follow. */
+        int64_t before_last = index_floor(&index, base, base + last.relative_offset - 1);
+        struct segment_context context = load_segment_context(load, base);
+        struct segment_checker checker;
+        segment_checker_init(&checker, fs, file, from < before_last ? from : before_last, size,
+                             &context);
+        e = summarize_tail(load, &checker, last, summary);
+        segment_checker_free(&checker);
     }
     if (e == ERR_NONE && base == load->bases[load->base_count - 1]) {
         e = check_active_indexes(load, fs, &scan, base);
@@ -316,7 +321,7 @@ enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_fu
     const struct segment_summary *last = &load->segments[load->segment_count - 1];
     bool outdated = load->best_snapshot < last->base_offset &&
                     (load->snapshot_count > 0 || producers_count(&load->producers) > 0);
-    if (!outdated && !load->lost_snapshot) {
+    if (load->producers.damage.found || (!outdated && !load->lost_snapshot)) {
         return ERR_NONE;
     }
     struct bytes content = {0};

@@ -173,8 +173,7 @@ struct log_config log_config_default(void);
 /* Notifications to the owner of an open log. Repeated events may be merged into one call. A
  * callback may append, read, truncate or close; `log` stays valid until it returns.
  *
- * An I/O error fails all logs of the directory. Corruption (ERR_CORRUPT) fails only the affected
- * log, and the text names the file and offset. */
+ * An I/O error fails all logs of the directory. */
 struct log_events {
     void (*written)(void *ctx, struct log *log); /* the log end offset has changed */
     void (*durable)(void *ctx, struct log *log); /* more records have been synced */
@@ -184,6 +183,9 @@ struct log_events {
      * retried. */
     void (*full)(void *ctx, struct log *log);
     void (*compacted)(void *ctx, struct log *log); /* a compaction pass has finished */
+    /* Called when the log has listed a damaged range (damage.h). If this callback is NULL, damage
+     * fails the log with ERR_CORRUPT instead, and the text names the file and offset. */
+    void (*damaged)(void *ctx, struct log *log);
 };
 
 /* The result of log_open. */
@@ -298,20 +300,23 @@ struct log_read {
     /* Omit what the log keeps only for replicas (cleaner/consumer_view.h). The read may then
      * advance `offset` past batches that it omits. */
     bool for_consumer;
+    bool recheck; /* Check the batches in the file, even if they were appended a moment ago. */
     void (*done)(struct log_read *read);
     void *ctx;
     /* Results, which the log sets when the read completes. */
-    /* ERR_OUT_OF_RANGE if `offset` is below the log start offset or above the limit; ERR_CORRUPT,
-     * ERR_IO, ERR_CLOSED or ERR_CANCELLED. */
+    /* ERR_OUT_OF_RANGE if `offset` is below the log start offset or above the limit; ERR_BUSY,
+     * ERR_IO or ERR_CORRUPT if it is damaged (enum log_damage_state); ERR_CLOSED or ERR_CANCELLED.
+     */
     enum err error;
     /* The segment file to send from, or NULL if the result is empty or in `bytes`. The caller owns
      * this reference. */
     struct env_file *file;
     int64_t at;
-    uint32_t size;       /* size of the result in bytes: whole batches from one segment */
-    struct buf *bytes;   /* a copy of the batches if `file` is NULL; the caller owns it */
-    int64_t next_offset; /* the offset to read next; equals `offset` if size is 0 */
-    bool more_segments;  /* True if later segments hold more of the requested offset range. */
+    uint32_t size;             /* size of the result in bytes: whole batches from one segment */
+    struct buf *bytes;         /* a copy of the batches if `file` is NULL; the caller owns it */
+    int64_t next_offset;       /* the offset to read next; equals `offset` if size is 0 */
+    int64_t damage_end_offset; /* the end of the damaged range that contains `offset`, or -1 */
+    bool more_segments;        /* True if later segments hold more of the requested offset range. */
     struct err_text text;
     /* The remaining fields are private to the log. */
     void *log_task;
@@ -338,6 +343,7 @@ struct log_lookup {
     int32_t leader_epoch;
     struct err_text text;
     bool awaits_truncation; /* private: the lookup must wait for a running truncation */
+    bool awaits_repair;     /* private: the lookup must wait for the repair of a damaged range */
 };
 /* Finds the first record whose timestamp is at least timestamp_ms, for ListOffsets. The resulting
  * offset is -1 if there is none. `done` is always called later, with ERR_CANCELLED if the log was

@@ -40,6 +40,7 @@ struct log_pending_events {
     bool failed;
     bool full;
     bool compacted;
+    bool damaged;
 };
 
 struct log_opening {
@@ -218,6 +219,7 @@ struct log {
     struct log_truncation truncation;
     struct log_removal removal;
     struct log_move_hooks *move; /* NULL unless the log is moving to another log directory */
+    struct damage_list *damage;  /* NULL until the log needs it (repair/damage_list.h) */
 };
 
 extern const struct log_activity log_no_activity;
@@ -258,7 +260,8 @@ void log_detach(struct log *log);
     logger_partition(env_logger((log)->env), (level),                                              \
                      (log)->entry != NULL ? (log)->entry->topic : NULL,                            \
                      (log)->entry != NULL ? (log)->entry->partition : 0, __VA_ARGS__)
-/* Takes the log offline. Any error other than ERR_CORRUPT also takes its directory offline. */
+/* Takes the log offline. Any error other than ERR_CORRUPT or ERR_UNSUPPORTED, which concern
+ * its files, also takes its directory offline. */
 void log_fail(struct log *log, enum err error, const struct err_text *text);
 /* Takes only this log offline. The directory will not get a clean shutdown marker. */
 void log_fail_alone(struct log *log, enum err error, const struct err_text *text);
@@ -343,6 +346,8 @@ bool log_has_unsaved_epoch(const struct log *log, int64_t offset);
  * rewriting if any were removed. */
 void epoch_checkpoint_truncate(struct log *log, int64_t offset);
 
+/* Replays the producer state again in the background, as a truncation at the log end offset. */
+void log_rebuild_producers(struct log *log);
 /* Submits the pending truncation if nothing blocks it. Returns true while there is a truncation. */
 bool truncation_step(struct log *log);
 /* Returns the offset up to which the log is certain to survive a crash. This is the end offset of

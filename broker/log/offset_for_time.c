@@ -5,11 +5,14 @@
  *
  * A MAX_TIMESTAMP search starts in the segment with the largest timestamp. That record may have
  * been compacted away or lie past the limit, so other segments that could beat the result are
- * searched afterwards. Data at or above limit_offset is never read, as it may be partly written. */
+ * searched afterwards. Data at or above limit_offset is never read, as it may be partly written.
+ *
+ * A search that passes a damaged range waits for its repair. It fails while the range's source is
+ * unavailable, and ignores the range if no copy of it exists. */
 #include "broker/log/derived_files.h"
 #include "broker/log/format/index_file.h"
 #include "broker/log/cleaner/consumer_view.h"
-#include "broker/log/log_internal.h"
+#include "broker/log/repair/segment_reader.h"
 #include "common/base/assert.h"
 
 struct lookup_task {
@@ -17,6 +20,7 @@ struct lookup_task {
     struct log_lookup *lookup;
     int64_t base_offset;
     int64_t file_size;
+    struct segment_reader reader;
     struct env_file *file;
     int64_t from;        /* file position to start at; -1 to search the index files */
     int64_t from_offset; /* the offset to start at in a MAX_TIMESTAMP search */
@@ -38,6 +42,7 @@ struct lookup_task {
 static void lookup_release(struct task *task)
 {
     struct lookup_task *t = CONTAINER_OF(task, struct lookup_task, task);
+    segment_reader_free(&t->reader);
     env_file_unref(t->file);
 }
 
@@ -87,47 +92,29 @@ static void search_batch(struct lookup_task *t, const struct scanned_batch *foun
     record_iterator_free(&walk);
 }
 
-/* Reads the header of the next batch that overlaps the offset range, or returns ERR_NOT_FOUND.
- * *next tracks the end offset of the previous batch. */
-static enum err next_batch(struct lookup_task *t, struct batch_scanner *scan, int64_t *next,
-                           struct scanned_batch *found)
+/* Reads the next intact batch that overlaps the offset range, or returns ERR_NOT_FOUND. */
+static enum err next_batch(struct lookup_task *t, struct scanned_batch *found)
 {
+    const struct segment_checker *checker = &t->reader.checker;
     enum err e = ERR_NONE;
     do {
-        e = *next >= t->limit_offset ? ERR_NOT_FOUND
-                                     : batch_scanner_next(scan, false, found, &t->task.text);
-        *next = e == ERR_NONE ? batch_next_offset(&found->batch) : *next;
-    } while (e == ERR_NONE && *next <= t->start_offset);
+        e = checker->next_offset >= t->limit_offset
+                ? ERR_NOT_FOUND
+                : segment_reader_next(&t->reader, found, &t->task.text);
+    } while (e == ERR_CORRUPT || (e == ERR_NONE && checker->next_offset <= t->start_offset));
     return e == ERR_NONE && found->batch.base_offset >= t->limit_offset ? ERR_NOT_FOUND : e;
-}
-
-/* Reads the current batch again with its records, and checks its CRC. */
-static enum err read_whole(struct lookup_task *t, struct batch_scanner *scan,
-                           struct scanned_batch *found)
-{
-    scan->at = found->position;
-    return batch_scanner_next(scan, true, found, &t->task.text);
 }
 
 static enum err search_by_timestamp(struct lookup_task *t, struct env_fs *fs)
 {
-    struct batch_scanner scan;
     struct scanned_batch found;
-    int64_t next = t->base_offset;
-    batch_scanner_init(&scan, fs, t->file, t->from, t->file_size);
-    scan.exact_timestamps = true;
+    segment_reader_start(&t->reader, fs, t->file, t->from);
     enum err e = ERR_NONE;
-    while (t->offset < 0 && (e = next_batch(t, &scan, &next, &found)) == ERR_NONE) {
-        if (found.batch.max_timestamp < t->timestamp_ms) {
-            continue;
+    while (t->offset < 0 && (e = next_batch(t, &found)) == ERR_NONE) {
+        if (found.batch.max_timestamp >= t->timestamp_ms) {
+            search_batch(t, &found, t->timestamp_ms);
         }
-        e = read_whole(t, &scan, &found);
-        if (e != ERR_NONE) {
-            break;
-        }
-        search_batch(t, &found, t->timestamp_ms);
     }
-    batch_scanner_free(&scan);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
@@ -148,18 +135,18 @@ static int64_t largest_in_range(const struct lookup_task *t, const struct scanne
     return largest;
 }
 
-/* Scans the segment for the batch with the largest timestamp. Stores the batch in *best and its
- * timestamp in *largest (-1 if there is none). *largest_empty receives the largest timestamp of the
- * batches that compaction has emptied, or whose records may be hidden. */
-static enum err scan_largest(struct lookup_task *t, struct batch_scanner *scan,
+/* Scans the segment from position `from` for the batch with the largest timestamp. Stores the
+ * batch in *best and its timestamp in *largest (-1 if there is none). *largest_empty receives the
+ * largest timestamp of the batches that compaction has emptied, or whose records may be hidden. */
+static enum err scan_largest(struct lookup_task *t, struct env_fs *fs, int64_t from,
                              struct scanned_batch *best, int64_t *largest, int64_t *largest_empty)
 {
     struct scanned_batch found;
-    int64_t next = t->base_offset;
     enum err e = ERR_NONE;
     *largest = -1;
     *largest_empty = -1;
-    while ((e = next_batch(t, scan, &next, &found)) == ERR_NONE) {
+    segment_reader_start(&t->reader, fs, t->file, from);
+    while ((e = next_batch(t, &found)) == ERR_NONE) {
         int64_t timestamp = found.batch.max_timestamp;
         bool may_hide = expired_set_contains(t->view.hidden, &found.batch);
         if (found.batch.records_count == 0 || may_hide) {
@@ -168,12 +155,8 @@ static enum err scan_largest(struct lookup_task *t, struct batch_scanner *scan,
         if (found.batch.records_count == 0) {
             continue;
         }
-        if (timestamp > *largest &&
-            (may_hide || found.batch.base_offset < t->start_offset || next > t->limit_offset)) {
-            e = read_whole(t, scan, &found);
-            if (e != ERR_NONE) {
-                break;
-            }
+        if (timestamp > *largest && (may_hide || found.batch.base_offset < t->start_offset ||
+                                     batch_next_offset(&found.batch) > t->limit_offset)) {
             timestamp = largest_in_range(t, &found);
         }
         if (timestamp > *largest) {
@@ -186,26 +169,23 @@ static enum err scan_largest(struct lookup_task *t, struct batch_scanner *scan,
 
 static enum err search_max_timestamp(struct lookup_task *t, struct env_fs *fs)
 {
-    struct batch_scanner scan;
     struct scanned_batch best = {0};
     int64_t largest = -1;
     int64_t largest_empty = -1;
-    batch_scanner_init(&scan, fs, t->file, t->from, t->file_size);
-    scan.exact_timestamps = true;
-    enum err e = scan_largest(t, &scan, &best, &largest, &largest_empty);
-    if (e == ERR_NONE && largest_empty > largest && t->from > 0) {
-        /* Compaction has emptied the batch that the time index points to, so scan the whole
-         * segment. */
-        scan.at = 0;
-        e = scan_largest(t, &scan, &best, &largest, &largest_empty);
+    enum err e = scan_largest(t, fs, t->from, &best, &largest, &largest_empty);
+    if (e == ERR_NONE && (largest_empty > largest || t->reader.findings.count > 0) && t->from > 0) {
+        /* The batch that the time index points to is empty after compaction, or may be damaged, so
+         * scan the whole segment. */
+        e = scan_largest(t, fs, 0, &best, &largest, &largest_empty);
     }
     if (e == ERR_NONE && largest >= 0) {
-        e = read_whole(t, &scan, &best);
+        segment_reader_start(&t->reader, fs, t->file, best.position);
+        t->reader.checker.next_offset = best.batch.base_offset;
+        e = segment_reader_next(&t->reader, &best, &t->task.text);
         if (e == ERR_NONE) {
             search_batch(t, &best, largest);
         }
     }
-    batch_scanner_free(&scan);
     return e;
 }
 
@@ -217,10 +197,7 @@ static void lookup_run(struct task *task, struct env_fs *fs)
     if (t->base_offset < 0) {
         return; /* No segment is left to search. */
     }
-    if (t->file == NULL) {
-        e = segment_open_file(fs, t->task.path, t->base_offset, ".log", ENV_OPEN_READ, &t->file,
-                              &task->text);
-    }
+    e = segment_reader_open(&t->reader, fs, task->path, &t->file, &task->text);
     if (e == ERR_NONE && t->from < 0) {
         struct index_search search = {fs,      t->task.path, t->base_offset,
                                       t->file, t->file_size, false};
@@ -231,10 +208,7 @@ static void lookup_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE) {
         e = t->largest ? search_max_timestamp(t, fs) : search_by_timestamp(t, fs);
     }
-    if (e == ERR_CORRUPT) {
-        err_wrap(&task->text, "%s/%020lld.log is corrupt", t->task.path, (long long)t->base_offset);
-    }
-    task->error = e;
+    task->error = e == ERR_CORRUPT ? ERR_NONE : e; /* The reader's findings have the damage. */
 }
 
 static void complete_lookup(struct log_lookup *lookup, enum err error)
@@ -254,6 +228,22 @@ static void keep_better_result(struct log_lookup *lookup, const struct lookup_ta
         lookup->found_timestamp_ms = t->found_timestamp_ms;
         lookup->leader_epoch = t->leader_epoch;
     }
+}
+
+/* Lists the damage that the search has passed. Returns ERR_BUSY if the search has to be repeated
+ * later, or the error of the lookup. */
+static enum err check_passed_damage(struct log *log, struct lookup_task *t)
+{
+    enum err e = segment_reader_report(&t->reader, log, &t->task.text);
+    for (size_t i = 0; e == ERR_NONE && i < t->reader.findings.count; i++) {
+        const struct log_damage *passed = &t->reader.findings.entries[i].range;
+        const struct log_damage *listed = log_damage_from(log, passed->first_offset);
+        if (listed != NULL && listed->first_offset < passed->next_offset &&
+            listed->state != LOG_DAMAGE_NO_COPY) {
+            e = damage_read_error(log, listed, &t->task.text);
+        }
+    }
+    return e == ERR_CANCELLED ? ERR_BUSY : e;
 }
 
 static void lookup_finished(struct task *task)
@@ -277,11 +267,14 @@ static void lookup_finished(struct task *task)
     if (t->index_mismatch) {
         log_rebuild_derived_files(log, t->base_offset);
     }
+    task->error = task->error == ERR_NONE ? check_passed_damage(log, t) : task->error;
+    if (task->error == ERR_BUSY) {
+        lookup->awaits_repair = true;
+        dispatch(log, lookup, -1);
+        return;
+    }
     if (task->error != ERR_NONE) {
         lookup->text = task->text;
-        if (task->error == ERR_CORRUPT) {
-            log_fail(log, task->error, &task->text);
-        }
         err_wrap(&lookup->text, "cannot find an offset by timestamp in %s", log->name);
         complete_lookup(lookup, task->error);
         return;
@@ -359,7 +352,8 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
         i = latest_segment(log, i, limit);
     }
     while (i < log->segment_count && (log->segments[i]->base_offset < from_base ||
-                                      !may_improve_result(lookup, log->segments[i]))) {
+                                      !(may_improve_result(lookup, log->segments[i]) ||
+                                        damage_hides_timestamps(log, log->segments[i])))) {
         i++;
     }
     task->lookup = lookup;
@@ -376,10 +370,13 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
         segment = log->segments[i];
         task->base_offset = segment->base_offset;
         task->file_size = segment->written;
+        segment_reader_prepare(&task->reader, log, segment);
         task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
         task->from = -1;
         task->from_offset = largest_floor(segment, log->start, limit);
-        if (!segment->flushed) {
+        if (damage_hides_timestamps(log, segment)) {
+            task->from = 0;
+        } else if (!segment->flushed) {
             int64_t floor = task->largest ? task->from_offset
                                           : index_time_floor(&segment->index, segment->base_offset,
                                                              lookup->timestamp_ms);
@@ -387,7 +384,10 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
                                      floor < limit ? floor : limit - 1);
         }
     }
-    if (lookup->awaits_truncation) {
+    if (lookup->awaits_repair || (segment != NULL && damage_blocks_segment(log, segment))) {
+        lookup->awaits_repair = false;
+        damage_list_delay(log, &task->task);
+    } else if (lookup->awaits_truncation) {
         log_wait_for_truncation(log, &task->task);
     } else if (segment == NULL || !cleaner_delay_read(&task->task, segment)) {
         task_submit(&task->task, log_queue(log, LOG_QUEUE_READ));
@@ -402,5 +402,6 @@ void log_lookup(struct log *log, struct log_lookup *lookup)
     lookup->found_timestamp_ms = -1;
     lookup->leader_epoch = -1;
     lookup->awaits_truncation = false;
+    lookup->awaits_repair = false;
     dispatch(log, lookup, -1);
 }

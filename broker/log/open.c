@@ -106,6 +106,7 @@ static void load_finished(struct task *task)
     }
     apply_load(log, load);
     log->state = LOG_OPEN;
+    damage_list_adopt(log, &load->damage);
     if (log_has_unsaved_epoch(log, log->written)) {
         epoch_checkpoint_schedule(log); /* Persist the epochs that recovery found in the batches. */
     }
@@ -131,6 +132,8 @@ void log_deliver_events(struct env_post *post)
     bool failed = log->activity->events.failed;
     bool full = log->activity->events.full;
     bool compacted = log->activity->events.compacted;
+    bool damaged = log->activity->events.damaged;
+    log_activate(log)->events.damaged = false;
     log_activate(log)->events.written = false;
     log_activate(log)->events.durable = false;
     log_activate(log)->events.failed = false;
@@ -157,6 +160,9 @@ void log_deliver_events(struct env_post *post)
     }
     if (compacted && log->state == LOG_OPEN && log->owner.events->compacted != NULL) {
         log->owner.events->compacted(log->owner.ctx, log);
+    }
+    if (damaged && log->state == LOG_OPEN) {
+        log->owner.events->damaged(log->owner.ctx, log);
     }
 }
 
@@ -187,6 +193,7 @@ static struct load *load_new(struct log *log)
     struct load *load = task_new(sizeof *load, log->dir, log, &task_ops);
     load->topic_id = log->topic_id;
     load->verify = log->config->verify;
+    load->keeps_damage = log->owner.events->damaged != NULL;
     load->index_interval_bytes = log->config->index_interval_bytes;
     return load;
 }
@@ -299,6 +306,7 @@ void log_destroy(struct log *log)
         segment_free(log->segments[i]);
     }
     mem_free(log->segments);
+    damage_list_free(log);
     position_cache_free(&log->positions);
     epochs_free(&log->epochs);
     producers_free(&log->producers);

@@ -4,13 +4,13 @@
  * have stayed in the page cache, so the read completes immediately. Otherwise a job seeks with the
  * offset index and checks each batch, which also loads the range into the page cache.
  *
- * Failure modes: a read that races with truncation, compaction or deletion starts again. A corrupt
- * batch takes the log offline. */
+ * Failure modes: a read that races with truncation, compaction or deletion starts again. A read
+ * ends before a damaged range, and fails if it begins inside one (damage.h). */
 #include "broker/log/derived_files.h"
 #include "broker/log/format/index_file.h"
 #include "broker/log/cleaner/consumer_view.h"
-#include "broker/log/log_internal.h"
 #include "broker/log/range_check.h"
+#include "broker/log/repair/segment_reader.h"
 #include "common/base/assert.h"
 
 /* The maximum number of concurrent reads per log directory that have to open a segment file. */
@@ -26,14 +26,15 @@ struct read_task {
     bool opened;
     bool index_on_disk;
     bool index_mismatch;
-    int64_t from; /* file position at which the scan starts */
-    int64_t file_size;
+    /* The file position at which the scan starts. That is an earlier batch than the first one to
+     * return, so that it confirms the latter's base offset. */
+    int64_t from;
+    struct segment_reader reader;
     uint32_t generation;
     uint32_t layout;
     int64_t offset;
     int64_t limit_offset;
     int64_t read_limit_offset; /* the caller's limit, which may be higher */
-    int64_t end_offset;        /* the segment's end offset, including queued batches */
     uint32_t max_bytes;
     bool whole_first;
     bool want_bytes;
@@ -53,101 +54,72 @@ static void read_release(struct task *task)
     list_remove(&t->waiting);
     env_file_unref(t->file);
     buf_unref(t->bytes);
+    segment_reader_free(&t->reader);
 }
 
-/* Reads the next batch and validates its CRC and offsets. The CRC does not cover the base offset,
- * so that is checked against the neighbouring batches. *next is the end offset of the previous
- * batch, or -1 if unknown. Only the header is read of a batch that no longer fits, and of one at or
- * past limit_offset, which may be partly written. */
-static enum err check_next(const struct read_task *t, struct batch_scanner *scan, int64_t *next,
-                           struct scanned_batch *found, struct err_text *text)
+/* Returns true if the header of the next batch shows that the read ends before it. The batch then
+ * need not be checked. */
+static bool ends_before_next(struct read_task *t)
 {
-    struct scanned_batch after;
-    struct err_text ignored;
-    enum err e = batch_scanner_next(scan, false, found, text);
-    bool below_limit = e == ERR_NONE && found->batch.base_offset < t->limit_offset &&
-                       (t->size == 0 || t->size + (int64_t)found->batch.size <= t->max_bytes);
-    if (below_limit) {
-        scan->at = found->position;
-        e = batch_scanner_next(scan, true, found, text);
+    struct batch batch;
+    if (!segment_checker_peek(&t->reader.checker, &batch)) {
+        return false;
     }
-    if (e != ERR_NONE) {
-        return e;
+    bool too_large = t->size + (int64_t)batch.size > t->max_bytes;
+    if (t->size > 0) {
+        return too_large || batch_next_offset(&batch) > t->limit_offset;
     }
-    int64_t lower_bound = *next >= 0 ? *next : t->base_offset;
-    int64_t upper_bound = t->end_offset;
-    int64_t next_position = scan->at;
-    if (below_limit && batch_scanner_next(scan, false, &after, &ignored) == ERR_NONE) {
-        upper_bound = after.batch.base_offset;
-    }
-    scan->at = next_position;
-    *next = batch_next_offset(&found->batch);
-    if (found->batch.base_offset < lower_bound || *next > upper_bound) {
-        err_set(text,
-                "the batch with offsets %lld to %lld at position %lld is outside the expected "
-                "range [%lld, %lld)",
-                (long long)found->batch.base_offset, (long long)*next - 1,
-                (long long)found->position, (long long)lower_bound, (long long)upper_bound);
-        return ERR_CORRUPT;
-    }
-    return ERR_NONE;
+    return too_large && !t->whole_first && batch_next_offset(&batch) > t->offset;
 }
 
 /* Finds the byte range to return. Every batch on the way is checked, which costs little because the
- * data must be read from disk anyway. */
-static enum err locate(struct read_task *t, struct env_fs *fs)
+ * data must be read from disk anyway. Returns ERR_CORRUPT if the range would begin with damage. */
+static enum err locate(struct read_task *t)
 {
-    struct batch_scanner scan;
     struct scanned_batch found;
-    int64_t next = -1;
-    if (t->index_on_disk) {
-        struct index_search search = {fs,      t->task.path, t->base_offset,
-                                      t->file, t->file_size, false};
-        t->from = index_file_floor(&search, t->offset);
-        t->index_mismatch = search.found_mismatch;
-    }
-    batch_scanner_init(&scan, fs, t->file, t->from, t->file_size);
-    enum err e = ERR_NONE;
-    t->at = -1;
-    t->size = 0;
+    const struct damaged_range *damage = &t->reader.checker.damage;
     t->next_offset = t->offset;
-    /* Stop at limit_offset, because batches beyond it may be only partly written. */
-    while (t->next_offset < t->limit_offset &&
-           (e = check_next(t, &scan, &next, &found, &t->task.text)) == ERR_NONE) {
+    while (t->next_offset < t->limit_offset && !ends_before_next(t)) {
+        enum err e = segment_reader_next(&t->reader, &found, &t->task.text);
+        if (e == ERR_CORRUPT && t->size == 0 &&
+            (damage->next_offset <= t->offset || damage->next_offset <= damage->first_offset)) {
+            continue;
+        }
+        if (e != ERR_NONE) {
+            t->past_end = e == ERR_NOT_FOUND && t->size == 0;
+            return e == ERR_NOT_FOUND || t->size > 0 ? ERR_NONE : e;
+        }
+        int64_t next = batch_next_offset(&found.batch);
         if (next <= t->offset) {
             continue;
         }
-        bool first = t->at < 0;
-        if (first) {
-            t->at = found.position;
-        }
-        if (next > t->limit_offset ||
-            (t->size + (int64_t)found.batch.size > t->max_bytes && !(first && t->whole_first)) ||
+        bool too_large = t->size + (int64_t)found.batch.size > t->max_bytes;
+        if (next > t->limit_offset || (too_large && !(t->size == 0 && t->whole_first)) ||
             !consumer_view_extend(&t->view, &found.batch, t->size, t->whole_first)) {
             break;
         }
+        t->at = t->size == 0 ? found.position : t->at;
         t->size += (int64_t)found.batch.size;
         t->next_offset = next;
     }
-    batch_scanner_free(&scan);
-    if (e == ERR_CORRUPT && t->size > 0) {
-        return ERR_NONE; /* Return the valid batches; the next read reports the corruption. */
-    }
-    t->past_end = t->at < 0;
-    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+    return ERR_NONE;
 }
 
 static void read_run(struct task *task, struct env_fs *fs)
 {
     struct read_task *t = CONTAINER_OF(task, struct read_task, task);
-    enum err e = ERR_NONE;
-    if (t->file == NULL) {
-        e = segment_open_file(fs, t->task.path, t->base_offset, ".log", ENV_OPEN_WRITE, &t->file,
-                              &task->text);
-        t->opened = e == ERR_NONE;
+    t->opened = t->file == NULL;
+    enum err e = segment_reader_open(&t->reader, fs, task->path, &t->file, &task->text);
+    if (e == ERR_NONE && t->index_on_disk) {
+        struct index_search search = {fs,      task->path,     t->base_offset,
+                                      t->file, t->reader.size, false};
+        t->from = index_file_floor(&search, t->offset - 1);
+        t->index_mismatch = search.found_mismatch;
     }
     if (e == ERR_NONE) {
-        e = locate(t, fs);
+        segment_reader_start(&t->reader, fs, t->file, t->from);
+        e = locate(t);
+        segment_checker_free(&t->reader.checker);
     }
     bool copies = t->want_bytes || t->view.needs_filter || t->size <= (int64_t)t->copy_max_bytes;
     if (e == ERR_NONE && copies && t->size > 0) {
@@ -164,10 +136,6 @@ static void read_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE && t->view.needs_filter) {
         consumer_view_filter(&t->view, &t->bytes, t->read_limit_offset);
         t->size = t->bytes != NULL ? (int64_t)t->bytes->size : 0;
-    }
-    if (e == ERR_CORRUPT) {
-        err_wrap(&task->text, "%s/%020lld.log is corrupt at or shortly after offset %lld",
-                 t->task.path, (long long)t->base_offset, (long long)t->next_offset);
     }
     task->error = e;
 }
@@ -246,9 +214,15 @@ static void read_finished(struct task *task)
     bool stale = log_read_is_stale(log, t->generation, t->layout, task->error) ||
                  (task->error != ERR_NONE && read->offset < log->start);
     read->awaits_truncation = log_read_hit_truncation(log, task->error);
+    enum err reported = stale ? ERR_NONE : segment_reader_report(&t->reader, log, &task->text);
+    if (task->error == ERR_CORRUPT) {
+        /* Once the range is listed, starting again gives the result that its state calls for. */
+        stale = reported == ERR_NONE || reported == ERR_CANCELLED;
+        task->error = reported;
+    }
     bool all_hidden = !stale && task->error == ERR_NONE && t->view.needs_filter && t->size == 0;
     read->offset = all_hidden ? t->next_offset : read->offset;
-    if (stale || all_hidden || (task->error == ERR_NONE && t->past_end)) {
+    if (stale || all_hidden || t->past_end) {
         /* Retry a read that raced with truncation, compaction or deletion. If the offset is in a
          * gap at the end of this segment, continue with the next segment. */
         if (dispatch(log, read, stale || all_hidden ? -1 : t->base_offset + 1)) {
@@ -256,7 +230,8 @@ static void read_finished(struct task *task)
         }
         return;
     }
-    if (task->error == ERR_CORRUPT) {
+    if (task->error == ERR_UNSUPPORTED) {
+        err_wrap(&task->text, "cannot read %s/%020lld.log", log->path, (long long)t->base_offset);
         log_fail(log, task->error, &task->text);
     }
     if (task->error != ERR_NONE) {
@@ -289,13 +264,12 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
     task->generation = log->generation;
     task->layout = log->layout;
-    task->file_size = segment->written;
+    segment_reader_prepare(&task->reader, log, segment);
     task->index_on_disk = segment->flushed;
     if (!segment->flushed) {
-        task->from = index_floor(&segment->index, segment->base_offset, read->offset);
+        task->from = index_floor(&segment->index, segment->base_offset, read->offset - 1);
     }
     task->offset = read->offset;
-    task->end_offset = segment->end_offset;
     task->max_bytes = read->max_bytes;
     task->whole_first = read->min_one_batch;
     task->copy_max_bytes = read->copy_max_bytes;
@@ -341,12 +315,17 @@ static bool must_copy(struct log *log, const struct log_read *read, const struct
 static bool read_segment(struct log *log, struct log_read *read, struct segment *segment,
                          int64_t limit)
 {
+    read->error = damage_list_check_read(log, segment, read, &limit);
+    if (read->error != ERR_NONE) {
+        return true;
+    }
     uint32_t wanted = read->max_bytes;
     bool copies = must_copy(log, read, segment);
     if (copies && read->copy_max_bytes > 0 && wanted > read->copy_max_bytes) {
         read->max_bytes = read->copy_max_bytes;
     }
-    bool completed = log_read_cached(log, read, segment, segment->file != NULL && !copies, &limit);
+    bool completed = !read->recheck &&
+                     log_read_cached(log, read, segment, segment->file != NULL && !copies, &limit);
     if (completed && read->size > 0 && read->bytes == NULL) {
         bool pinned = read->copy_max_bytes == 0 || file_pins_add(log, segment);
         ASSERT(pinned);
@@ -382,6 +361,7 @@ static bool dispatch(struct log *log, struct log_read *read, int64_t from_base)
     read->at = 0;
     read->next_offset = read->offset;
     read->more_segments = false;
+    read->damage_end_offset = -1;
     /* Cap the read at the current log end offset, and keep that cap for retries. Otherwise a read
      * that moves on to the next segment could skip records that were appended to the previous one
      * meanwhile. */
@@ -415,6 +395,7 @@ bool log_read(struct log *log, struct log_read *read)
     ASSERT(log->state != LOG_OPENING);
     read->log_task = NULL;
     read->must_copy = false;
+    read->damage_end_offset = -1;
     read->awaits_truncation = false;
     if (log->state != LOG_OPEN) {
         read->error = ERR_CLOSED;

@@ -8,9 +8,10 @@
  * write failure they are also rewritten.
  *
  * Failure modes: an invalid batch at or above both the recovery point and the checkpointed high
- * watermark is an incomplete write, and the log is truncated there. Below either offset it is
- * corruption: the segment is left unchanged and the log does not open. The same applies to an
- * intact message in format v0 or v1 at any offset. */
+ * watermark is an incomplete write, and the log is truncated there, unless a single bit explains
+ * it. Anything else is damage, which stays in the file and is listed for repair (damage.h). Records
+ * that are missing altogether get a placeholder, so that they are damage too. The log does not open
+ * if it has an intact message in format v0 or v1. */
 #include <string.h>
 
 #include "broker/log/load.h"
@@ -40,32 +41,76 @@ static enum err write_index(struct load *load, struct env_fs *fs, struct segment
     return e == ERR_NONE ? env_fs_sync_dir(fs, load->task.path, &load->task.text) : e;
 }
 
-static void on_batch(void *ctx, const struct batch *batch)
+struct segment_context load_segment_context(const struct load *load, int64_t base_offset)
 {
-    struct load *load = ctx;
-    epochs_assign(&load->epochs, batch->partition_leader_epoch, batch->base_offset);
+    size_t next = load->segment_count;
+    return (struct segment_context){
+        .base_offset = base_offset,
+        .end_offset = next < load->base_count ? load->bases[next] : INT64_MAX,
+        .epochs = &load->saved_epochs,
+        /* Above the recovery point, the file may predate a truncation. */
+        .epochs_end_offset = load->recovery_point,
+        .checkpointed_offset = next < load->base_count ? 0 : checkpointed_end(load)};
 }
 
-/* Checks every batch of a segment, and sets *intact if all are valid. `rebuild_epochs` is false if
- * only the indexes are missing, because the leader epochs are then already known. */
+/* The check of one segment. */
+struct recovery_scan {
+    struct load *load;
+    bool rebuilds_epochs; /* If false, only the indexes are missing. */
+};
+
+static void on_batch(void *ctx, const struct batch *batch)
+{
+    const struct recovery_scan *scan = ctx;
+    if (scan->rebuilds_epochs) {
+        epochs_assign(&scan->load->epochs, batch->partition_leader_epoch, batch->base_offset);
+    }
+}
+
+/* Returns false if the damage is an incomplete write, or if the owner cannot repair it. */
+static bool on_damage(void *ctx, struct segment_checker *checker, const struct err_text *cause)
+{
+    const struct recovery_scan *scan = ctx;
+    struct load *load = scan->load;
+    struct damaged_range *damage = &checker->damage;
+    bool was_synced = damage->first_offset < checkpointed_end(load);
+    if (!load->keeps_damage || (!was_synced && !segment_checker_found_bit_flip(checker))) {
+        return false;
+    }
+    if (damage->next_offset == INT64_MAX) {
+        damage->next_offset = checkpointed_end(load);
+    }
+    for (size_t i = 0; scan->rebuilds_epochs && i < load->saved_epochs.count; i++) {
+        const struct epoch_entry *saved = &load->saved_epochs.entries[i];
+        if (saved->start_offset >= damage->first_offset &&
+            saved->start_offset < damage->next_offset &&
+            saved->epoch > epochs_last(&load->epochs) &&
+            saved->start_offset < load->recovery_point) {
+            epochs_assign(&load->epochs, saved->epoch, saved->start_offset);
+        }
+    }
+    damage_findings_add(&load->damage, checker->context.base_offset, damage, cause);
+    return true;
+}
+
+/* Checks every batch of a segment. Clears *intact if it ends with an incomplete write. */
 static enum err check_segment(struct load *load, struct env_fs *fs, struct env_file *file,
                               int64_t size, struct segment_summary *summary, bool rebuild_epochs,
                               bool *intact)
 {
     struct err_text reason = {{0}};
-    size_t after = load->segment_count; /* index of the following segment */
-    int64_t below = after < load->base_count ? load->bases[after] : INT64_MAX;
-    enum err e = segment_scan(fs, file, size, below, true, load->index_interval_bytes, summary,
-                              rebuild_epochs ? on_batch : NULL, load, &reason);
-    if (e == ERR_NONE && summary->size < size) {
-        err_set(&reason, "a batch overlaps the next segment, which begins at offset %lld",
-                (long long)below);
-        e = ERR_CORRUPT;
-    }
+    struct recovery_scan scan = {load, rebuild_epochs};
+    struct segment_scan_options options = {.context =
+                                               load_segment_context(load, summary->base_offset),
+                                           .index_interval_bytes = load->index_interval_bytes,
+                                           .on_batch = on_batch,
+                                           .on_damage = on_damage,
+                                           .ctx = &scan};
+    enum err e = segment_scan(fs, file, size, &options, summary, &reason);
     load->opened.recovered_bytes += summary->size;
     load->task.dir->loads.recovered_bytes += load->counted ? summary->size : 0;
     *intact = e == ERR_NONE;
-    if (e == ERR_CORRUPT && summary->found_legacy) {
+    if (e == ERR_UNSUPPORTED) {
         err_set(&load->task.text,
                 "cannot read %s/%020lld.log at offset %lld; nothing was changed: %s",
                 load->task.path, (long long)summary->base_offset, (long long)summary->end_offset,
@@ -73,7 +118,8 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
         return ERR_UNSUPPORTED;
     }
     if (e == ERR_CORRUPT) {
-        if (summary->end_offset < checkpointed_end(load)) {
+        if (summary->end_offset < checkpointed_end(load) ||
+            (!rebuild_epochs && !load->keeps_damage)) {
             err_set(&load->task.text,
                     "%s/%020lld.log is corrupt at offset %lld, although the log was synced up to "
                     "offset %lld; nothing was changed: %s",
@@ -175,6 +221,16 @@ static enum err check_overlap(struct load *load, size_t i, bool trusted)
     return ERR_CORRUPT;
 }
 
+static bool is_marked(const struct load *load, int64_t base_offset)
+{
+    for (size_t i = 0; i < load->marked_count; i++) {
+        if (load->marked[i] == base_offset) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, bool check,
                              bool *intact)
 {
@@ -191,24 +247,18 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     if (e == ERR_NONE) {
         e = env_fs_size(fs, file, &size, &load->task.text);
     }
-    bool rebuild_index = check;
-    if (e == ERR_NONE && !check) {
+    bool rebuild_index = check || is_marked(load, base);
+    if (e == ERR_NONE && !rebuild_index) {
         enum err loaded = load_index(load, fs, base, size, &summary->index);
         if (loaded == ERR_NONE) {
             loaded = load_summary_from_index(load, fs, file, size, summary);
         }
         rebuild_index = loaded != ERR_NONE;
-        e = loaded == ERR_NOT_FOUND || loaded == ERR_CORRUPT ? ERR_NONE : loaded;
+        e = loaded == ERR_NOT_FOUND || loaded == ERR_CORRUPT || loaded == ERR_UNSUPPORTED ? ERR_NONE
+                                                                                          : loaded;
     }
     if (e == ERR_NONE && rebuild_index) {
         e = check_segment(load, fs, file, size, summary, check, intact);
-        if (e == ERR_NONE && !check && !*intact) {
-            err_set(
-                &load->task.text,
-                "%s is corrupt at offset %lld although it was closed cleanly; nothing was changed",
-                path, (long long)summary->end_offset);
-            e = ERR_CORRUPT;
-        }
     }
     if (e == ERR_NONE && rebuild_index && !check) {
         load_report_rebuilt_indexes(load, summary);
@@ -223,10 +273,10 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     if (e == ERR_NONE && check && load->had_write_failure) {
         e = rewrite_file(fs, file, summary->size, &load->task.text);
     }
-    if (e == ERR_NONE && check) {
+    if (e == ERR_NONE && (check || !*intact)) {
         e = segment_sync(fs, file, &load->task.text);
     }
-    if (e == ERR_NONE && check && (last || !*intact)) {
+    if (e == ERR_NONE && rebuild_index && (last || !*intact)) {
         e = segment_remove_indexes(fs, load->task.path, base, &load->task.text);
     }
     /* If the disk is full, a rebuilt index stays in memory and is written later. Indexes are
@@ -264,10 +314,65 @@ static size_t first_to_check(const struct load *load)
     return i;
 }
 
+/* Returns true if the manifest of the last clean shutdown lists more data between the beginning of
+ * segment `i` and the next segment than the files hold. */
+static bool manifest_shows_loss(const struct load *load, size_t i)
+{
+    for (size_t k = 0; load->clean && k + 1 < load->manifest_count; k++) {
+        if (load->manifest[k].base_offset == load->bases[i]) {
+            return load->manifest[k].size > load->segments[i].size ||
+                   load->manifest[k + 1].base_offset < load->bases[i + 1];
+        }
+    }
+    return false;
+}
+
+/* Returns true if records that were synced are missing after segment `i`, the last one loaded. */
+static bool lacks_synced_records(const struct load *load, size_t i)
+{
+    int64_t end = load->segments[i].end_offset;
+    if (end >= checkpointed_end(load)) {
+        return false;
+    }
+    if (i + 1 == load->base_count) {
+        return load->start_offset < checkpointed_end(load);
+    }
+    return has_lost_tail(load, i + 1) ||
+           (end < load->bases[i + 1] && load->bases[i + 1] > load->start_offset &&
+            manifest_shows_loss(load, i));
+}
+
+/* Makes a segment of invalid bytes follow segment `i`, or take its place if it is empty. The
+ * missing records are then found as damage, now and after any restart. Their transactions may be
+ * missing from the .txnindex files, so the producer state is replayed from here. */
+static enum err add_placeholder(struct load *load, struct env_fs *fs, size_t i)
+{
+    static const uint8_t zeros[BATCH_HEADER_BYTES];
+    int64_t base = load->segments[i].end_offset;
+    char *path = segment_path(load->task.path, base, ".log");
+    enum err e = producers_remove_snapshots_above(fs, load->task.path, base, &load->task.text);
+    e = e == ERR_NONE ? segment_remove_indexes(fs, load->task.path, base, &load->task.text) : e;
+    e = e == ERR_NONE ? file_put(fs, path, zeros, sizeof zeros, true, &load->task.text) : e;
+    mem_free(path);
+    if (base > load->bases[i]) {
+        (void)MEM_PUSH(load->bases, load->base_count, load->base_capacity);
+        memmove(load->bases + i + 2, load->bases + i + 1,
+                (load->base_count - i - 2) * sizeof *load->bases);
+        load->bases[i + 1] = base;
+    } else {
+        index_free(&load->segments[--load->segment_count].index);
+    }
+    while (load->snapshot_count > 0 && load->snapshots[load->snapshot_count - 1] > base) {
+        load->snapshot_count--;
+    }
+    return e == ERR_NONE ? env_fs_sync_dir(fs, load->task.path, &load->task.text) : e;
+}
+
 static enum err load_each(struct load *load, struct env_fs *fs, size_t check_from)
 {
     enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < load->base_count; i++) {
+    while (e == ERR_NONE && load->segment_count < load->base_count) {
+        size_t i = load->segment_count;
         bool intact = true;
         e = check_overlap(load, i, i <= check_from);
         if (e == ERR_NONE && i > check_from && has_lost_tail(load, i)) {
@@ -282,6 +387,11 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
         e = e == ERR_NONE ? load_segment(load, fs, i, i >= check_from, &intact) : e;
         if (e == ERR_NONE && !intact && i + 1 < load->base_count) {
             e = remove_after(load, fs, i + 1);
+        }
+        if (e == ERR_NONE && load->keeps_damage && lacks_synced_records(load, i)) {
+            size_t count = load->base_count;
+            e = add_placeholder(load, fs, i);
+            check_from += i < check_from ? load->base_count - count : 0;
         }
     }
     return e;
@@ -375,10 +485,14 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     size_t check_from = first_to_check(load);
     struct bytes as_read = {0};
     epochs_format(&load->epochs, &as_read);
+    for (size_t i = 0; i < load->epochs.count; i++) {
+        *MEM_PUSH(load->saved_epochs.entries, load->saved_epochs.count,
+                  load->saved_epochs.capacity) = load->epochs.entries[i];
+    }
     if (e == ERR_NONE && check_from < load->base_count) {
         (void)epochs_truncate_end(&load->epochs, load->bases[check_from]);
     }
-    bool from_manifest = e == ERR_NONE && load_from_manifest(load, fs);
+    bool from_manifest = e == ERR_NONE && load->marked_count == 0 && load_from_manifest(load, fs);
     if (e == ERR_NONE && !from_manifest) {
         e = load_each(load, fs, check_from);
     }

@@ -5,7 +5,7 @@
  * after file.delete.delay.ms. After a crash, the next start removes the remaining files. */
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/repair/damage_list.h"
 #include "common/base/assert.h"
 
 struct drop_task {
@@ -188,6 +188,7 @@ void log_advance_start(struct log *log, int64_t offset)
     ASSERT(offset <= log->assigned);
     log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
     log->start = offset;
+    damage_list_remove(log, 0, offset);
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);
     if (log->high_watermark < offset) {

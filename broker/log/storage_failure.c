@@ -33,7 +33,7 @@ void log_fail(struct log *log, enum err error, const struct err_text *text)
         return;
     }
     log_fail_alone(log, error, text);
-    if (error != ERR_CORRUPT) {
+    if (error != ERR_CORRUPT && error != ERR_UNSUPPORTED) {
         dir_fail(log->dir, error, text);
         return;
     }

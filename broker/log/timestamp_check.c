@@ -33,9 +33,11 @@ static void check_run(struct task *task, struct env_fs *fs)
     }
     t->max_timestamp = modified_ms;
     if (task->error == ERR_NONE && modified_ms >= t->cutoff_ms) {
-        struct segment_summary summary = {.base_offset = t->base_offset};
-        if (segment_scan(fs, file, t->size, INT64_MAX, false, INT32_MAX, &summary, NULL, NULL,
-                         &task->text) == ERR_NONE) {
+        struct segment_summary summary = {0};
+        struct segment_scan_options options = {
+            .context = {.base_offset = t->base_offset, .end_offset = INT64_MAX},
+            .index_interval_bytes = INT32_MAX};
+        if (segment_scan(fs, file, t->size, &options, &summary, &task->text) == ERR_NONE) {
             t->max_timestamp = summary.max_timestamp;
         }
         index_free(&summary.index);

@@ -10,7 +10,7 @@
  * leaves a log without holes that ends between the truncation offset and the old end. */
 #include <string.h>
 
-#include "broker/log/log_internal.h"
+#include "broker/log/repair/segment_reader.h"
 #include "common/base/assert.h"
 
 struct truncate_task {
@@ -22,9 +22,13 @@ struct truncate_task {
     int64_t *bases; /* base offsets of the segments to remove, ascending */
     size_t base_count;
     size_t base_capacity;
-    bool keep;       /* a segment starts below the truncation offset and remains */
-    int64_t written; /* valid bytes in the last remaining segment; a partial write may follow */
+    bool keep; /* a segment starts below the truncation offset and remains */
+    /* Describes the last remaining segment, and collects its damage. A partial write may follow its
+     * valid bytes. */
+    struct segment_reader reader;
+    bool keeps_damage;
     bool rebuild_producers;
+    bool saves_txns;
     int64_t start_offset;
     int64_t *kept_bases; /* base offsets of the remaining segments */
     size_t kept_count;
@@ -49,6 +53,7 @@ static int64_t min_i64(int64_t a, int64_t b)
 static void truncate_release(struct task *task)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
+    segment_reader_free(&t->reader);
     mem_free(t->bases);
     mem_free(t->kept_bases);
     mem_free(t->snapshots);
@@ -75,6 +80,16 @@ static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, int64
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }
 
+/* Damage that reaches the truncation offset stays, so that the log still ends at that offset. */
+static bool on_damage(void *ctx, struct segment_checker *checker, const struct err_text *cause)
+{
+    struct truncate_task *t = ctx;
+    checker->damage.header_only &= checker->damage.next_offset <= t->offset;
+    checker->damage.next_offset = min_i64(checker->damage.next_offset, t->offset);
+    damage_findings_add(&t->reader.findings, t->summary.base_offset, &checker->damage, cause);
+    return true;
+}
+
 static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
 {
     char *path = segment_path(t->task.path, t->summary.base_offset, ".log");
@@ -91,8 +106,14 @@ static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
         e = env_fs_size(fs, t->file, &size, &t->task.text);
     }
     if (e == ERR_NONE) {
-        e = segment_scan(fs, t->file, min_i64(size, t->written), t->offset, false,
-                         t->index_interval_bytes, &t->summary, NULL, NULL, &t->task.text);
+        struct segment_scan_options options = {.context = t->reader.context,
+                                               .index_interval_bytes = t->index_interval_bytes,
+                                               .stops = true,
+                                               .stop_offset = t->offset,
+                                               .on_damage = t->keeps_damage ? on_damage : NULL,
+                                               .ctx = t};
+        options.context.base_offset = t->summary.base_offset;
+        e = segment_scan(fs, t->file, t->reader.size, &options, &t->summary, &t->task.text);
     }
     if (e == ERR_NONE && t->summary.size < size) {
         e = env_fs_truncate(fs, t->file, t->summary.size, &t->task.text);
@@ -148,6 +169,22 @@ static enum err truncate_txn_index(struct truncate_task *t, struct env_fs *fs)
     return e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
+/* Rewrites the .txnindex files of the rolled segments that were replayed from the snapshot at
+ * `from`. They may have been written from producer state that lacked damaged batches. */
+static enum err save_replayed_txns(struct truncate_task *t, struct env_fs *fs, int64_t from)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i + 1 < t->kept_count; i++) {
+        struct bytes content = {0};
+        if (t->kept_bases[i + 1] > from) {
+            txns_encode(&t->producers.aborted, t->kept_bases[i], t->kept_bases[i + 1], &content);
+            e = txns_write(fs, t->task.path, t->kept_bases[i], &content, &t->task.text);
+        }
+        bytes_free(&content);
+    }
+    return e;
+}
+
 static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
 {
     /* A producer snapshot from before the first segment is unusable, because some of the batches to
@@ -162,10 +199,11 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
         best = -1; /* Without a snapshot, the whole log is replayed. */
         e = ERR_NONE;
     }
-    return e != ERR_NONE ? e
-                         : producers_rebuild(&t->producers, fs, t->task.path, best, t->kept_bases,
-                                             t->kept_count, t->txns, t->start_offset, t->offset,
-                                             NULL, &t->task.text);
+    if (e == ERR_NONE) {
+        e = producers_rebuild(&t->producers, fs, t->task.path, best, t->kept_bases, t->kept_count,
+                              t->txns, t->start_offset, t->offset, NULL, &t->task.text);
+    }
+    return e == ERR_NONE && t->saves_txns ? save_replayed_txns(t, fs, best) : e;
 }
 
 static void truncate_run(struct task *task, struct env_fs *fs)
@@ -217,6 +255,29 @@ static void drop_segments_from(struct log *log, int64_t base_offset)
     }
 }
 
+/* Lowers the end offsets to the end of the truncated segment, unless batches were appended since.
+ */
+static void adopt_file_end(struct log *log, const struct segment *segment)
+{
+    log->truncation.file_end_offset = segment->end_offset;
+    int64_t end = segment->end_offset > log->start ? segment->end_offset : log->start;
+    bool has_deferred = !list_empty(&log->truncation.deferred);
+    if (has_deferred) {
+        end = batch_next_offset(
+            &CONTAINER_OF(log->truncation.deferred.prev, struct pending_batch, node)->batch);
+    }
+    if (end < log->assigned) {
+        /* The truncation offset was inside a batch or an offset gap, so the log ends earlier. */
+        log->truncation.offset = has_deferred ? log->truncation.offset : end;
+        log->assigned = end;
+        log->written = min_i64(log->written, end);
+        log->durable = min_i64(log->durable, end);
+        epoch_checkpoint_truncate(log, end);
+        log_activate(log)->events.written = true;
+        log_notify_owner(log);
+    }
+}
+
 static void truncate_finished(struct task *task)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
@@ -260,28 +321,14 @@ static void truncate_finished(struct task *task)
         log->entry->first_dirty_offset = -1;
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
-    log->truncation.file_end_offset = segment->end_offset;
-    int64_t end = segment->end_offset > log->start ? segment->end_offset : log->start;
-    bool has_deferred = !list_empty(&log->truncation.deferred);
-    if (has_deferred) {
-        end = batch_next_offset(
-            &CONTAINER_OF(log->truncation.deferred.prev, struct pending_batch, node)->batch);
-    }
-    if (end < log->assigned) {
-        /* The truncation offset was inside a batch or an offset gap, so the log ends earlier. */
-        log->truncation.offset = has_deferred ? log->truncation.offset : end;
-        log->assigned = end;
-        log->written = min_i64(log->written, end);
-        log->durable = min_i64(log->durable, end);
-        epoch_checkpoint_truncate(log, end);
-        log_activate(log)->events.written = true;
-        log_notify_owner(log);
-    }
+    adopt_file_end(log, segment);
     if (t->rebuild_producers) {
         producers_swap(&log->producers, &t->producers);
         log->producers_loaded = true;
         replay_deferred(log);
     }
+    damage_list_remove(log, segment->base_offset, INT64_MAX); /* The scan has found them again. */
+    damage_list_adopt(log, &t->reader.findings);
     write_queue_add_deferred(log);
     epoch_checkpoint_schedule(log);
     group_commit_schedule(log);
@@ -298,6 +345,7 @@ static void truncate_submit(struct log *log)
     task->index_interval_bytes = log->config->index_interval_bytes;
     task->start_offset = log->start;
     task->rebuild_producers = !log->producers_loaded;
+    task->saves_txns = log->producers.damage.found;
     int64_t keep = -1;
     for (size_t i = 0; i < log->segment_count; i++) {
         int64_t base = log->segments[i]->base_offset;
@@ -306,10 +354,13 @@ static void truncate_submit(struct log *log)
         } else {
             *MEM_PUSH(task->kept_bases, task->kept_count, task->kept_capacity) = base;
             keep = base;
-            task->written = log->segments[i]->written;
         }
     }
     task->keep = keep >= 0;
+    task->keeps_damage = log->owner.events->damaged != NULL;
+    if (task->keep) {
+        segment_reader_prepare(&task->reader, log, log->segments[task->kept_count - 1]);
+    }
     /* If no segment remains, the log ends at its start offset. */
     task->summary.base_offset = task->keep ? keep : min_i64(log->truncation.offset, log->start);
     log_activate(log)->writer.busy = true;
@@ -419,6 +470,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
         min_i64(ends_at_truncation(log) ? log->truncation.file_end_offset : offset,
                 min_end_after_truncation(log, offset));
     log->generation++;
+    damage_list_remove(log, fully ? 0 : offset, INT64_MAX);
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
     cleaner_cancel(log);
     removal_on_truncate(log, offset);
@@ -454,6 +506,13 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     }
     group_commit_cancel(log);
     write_queue_schedule(log);
+}
+
+void log_rebuild_producers(struct log *log)
+{
+    ASSERT(log->state == LOG_OPEN && !log->failed && !log_is_truncating(log));
+    log->producers_loaded = false;
+    request_truncation(log, log->assigned, false);
 }
 
 void log_truncate(struct log *log, int64_t offset)

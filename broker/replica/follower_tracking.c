@@ -23,6 +23,7 @@ static struct follower initial_state(const struct replica *replica, int32_t id)
     return (struct follower){.id = id,
                              .end = -1,
                              .log_start = -1,
+                             .served_offset = -1,
                              .last_fetch_ms = long_ago_ms,
                              .last_fetch_leader_end = -1,
                              .last_caught_up_ms = isr_has(replica, id) ? now : long_ago_ms,
@@ -332,10 +333,21 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     }
     fill_offsets(replica, fetch);
     fetch->needs_recheck = !isr_maximal_has(replica, follower->id);
+    fetch->repeated = fetch->fetch_offset == follower->served_offset;
     fetch->throttled = replica->throttled_leader;
     if (fetch->throttled && !isr_has(replica, follower->id) &&
         throttle_exceeded(&replica->manager->leader_throttle, env_now_ms(replica->manager->env))) {
         return false;
     }
     return fetch->fetch_offset < fetch->limit_offset;
+}
+
+void replicas_note_served(struct replica_manager *manager, const struct uuid *topic_id,
+                          int32_t partition, const struct replica_fetch *fetch)
+{
+    const struct replica *replica = replicas_find(manager, topic_id, partition);
+    struct follower *follower = replica != NULL ? followers_find(replica, fetch->replica_id) : NULL;
+    if (follower != NULL) {
+        follower->served_offset = fetch->fetch_offset;
+    }
 }

@@ -305,6 +305,9 @@ struct replica_fetch {
     /* True if the follower is outside the ISR. Its next incremental fetch must then evaluate this
      * partition even if it is unchanged, so that the follower can rejoin the ISR. */
     bool needs_recheck;
+    /* True if the follower was already sent the batch at its fetch offset. It may have rejected it
+     * as corrupt, which no follower reports, so the batch must be checked again. */
+    bool repeated;
     /* Private to the replica module. */
     bool recorded;
 };
@@ -320,6 +323,9 @@ struct replica_fetch {
  *
  * Source: KIP-320, KIP-595; Kafka's Partition.fetchRecords. */
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch);
+/* Records that the response to a follower's fetch includes records of the partition. */
+void replicas_note_served(struct replica_manager *manager, const struct uuid *topic_id,
+                          int32_t partition, const struct replica_fetch *fetch);
 
 /* Charges bytes sent for throttled partitions to the leader replication quota (KIP-73). */
 void replicas_charge_leader_quota(struct replica_manager *manager, int64_t bytes);

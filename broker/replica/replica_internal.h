@@ -102,6 +102,7 @@ struct replica {
      * the controller. */
     struct list misplaced;
     struct dir_move *move; /* NULL unless the replica is moving to another log directory. */
+    struct repair *repair; /* NULL unless the log has damaged ranges. */
     bool deleting;         /* The metadata no longer assigns the partition to this broker. */
     bool throttled_leader;
     bool throttled_follower;
@@ -166,6 +167,7 @@ struct replica_manager {
     struct handoff handoff;
     struct full_followers full_followers;
     struct dir_moves moves;
+    struct repairs repairs;
     struct replica_throttle leader_throttle;
     struct replica_throttle follower_throttle;
     struct isolation isolation;

@@ -65,6 +65,7 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
     }
     bool was_leader = replica->leading;
     replica_end_role(replica);
+    repair_stop(replica);
     replica_fail_appends(replica, KAFKA_KAFKA_STORAGE_ERROR);
     replica_fire_watches(replica);
     if (was_leader) {
@@ -87,6 +88,12 @@ static void on_log_compacted(void *ctx, struct log *log)
 {
     on_log_progress(ctx, log);
     compaction_warn_if_waiting(ctx);
+}
+
+static void on_log_damaged(void *ctx, struct log *log)
+{
+    (void)log;
+    repair_start(ctx);
 }
 
 /* Each replica applies retention independently. A new log start offset reaches the other replicas
@@ -148,7 +155,8 @@ static const struct log_events log_callbacks = {.written = on_log_progress,
                                                 .durable = on_log_progress,
                                                 .failed = on_log_failed,
                                                 .full = on_log_full,
-                                                .compacted = on_log_compacted};
+                                                .compacted = on_log_compacted,
+                                                .damaged = on_log_damaged};
 
 static struct replica *replica_new(struct replica_manager *manager, const char *topic,
                                    const struct replica_key *key, struct config_cache *cache)
@@ -179,6 +187,7 @@ static void replica_free(struct replica *replica)
     replica_end_role(replica);
     dir_move_free(replica);
     compaction_forget_copy(replica);
+    repair_free(replica);
     intern_release(&replica->manager->shared, replica->isr.ids);
     replica_cancel_name_wait(replica);
     intern_release(&replica->manager->shared, replica->replica_ids);
@@ -249,6 +258,7 @@ static void on_deleted(void *ctx, enum err error)
 static void start_delete(struct replica *replica)
 {
     ASSERT(replica->log != NULL);
+    repair_stop(replica);
     replica->manager->closing++;
     log_delete(replica->log, on_deleted, replica);
 }
@@ -305,6 +315,7 @@ static void replica_close(struct replica *replica)
 {
     replica->state = REPLICA_CLOSING;
     replica_end_role(replica);
+    repair_stop(replica);
     replica->manager->closing++;
     log_close(replica->log, on_log_closed, replica);
 }
@@ -487,6 +498,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     leader_recoveries_init(manager);
     handoff_init(manager);
     full_followers_init(manager);
+    list_init(&manager->repairs.waiting);
     dir_moves_init(manager);
     isolation_init(manager);
     dir_assignment_init(manager);

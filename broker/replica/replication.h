@@ -31,6 +31,7 @@ struct follower {
     int64_t log_start;     /* The follower's log start offset, or -1 if unknown. */
     int64_t clean_offset;  /* As last reported (compaction.c), or 0. */
     bool is_below_removed; /* The last fetch offset was below the leader's removed offset. */
+    int64_t served_offset; /* The last fetch offset at which it was sent records, or -1. */
     int64_t last_fetch_ms;
     int64_t last_fetch_leader_end;
     int64_t last_caught_up_ms;
@@ -156,6 +157,19 @@ void full_followers_init(struct replica_manager *manager);
 void full_followers_stop(struct replica_manager *manager);
 /* Checks the leader's followers periodically, until none is behind or full. */
 void full_followers_watch(struct replica *replica);
+
+/* The repairs of damaged ranges from other replicas (see repair.c). */
+struct repairs {
+    struct list waiting; /* Repairs that wait for one of the active ones to end its round. */
+    int active;
+};
+
+/* Repairs the replica's damaged ranges, and keeps trying until none is left. */
+void repair_start(struct replica *replica);
+/* Ends the repair of a replica that is no longer online, as soon as its log allows. */
+void repair_stop(struct replica *replica);
+/* Frees the repair, if any. The log must have no change in progress, or have been freed. */
+void repair_free(struct replica *replica);
 
 struct probe;
 

@@ -23,6 +23,7 @@ enum replica_channel {
     REPLICA_CHANNEL_TXN_MARKERS, /* WriteTxnMarkers, from the transaction coordinator. */
     REPLICA_CHANNEL_TXN_VERIFY,  /* AddPartitionsToTxn, from partition leaders. */
     REPLICA_CHANNEL_METRICS,     /* ListOffsets, for the lag of consumer groups. */
+    REPLICA_CHANNEL_REPAIR,      /* Fetches of batches that are damaged in the local log. */
     REPLICA_CHANNELS
 };
 enum { REPLICA_CONTROLLER = -1 };

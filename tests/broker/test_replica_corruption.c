@@ -1,9 +1,10 @@
 /* Tests how brokers handle replicas with corrupt files, and partition directories that are not in
  * the cluster metadata. */
+#include "broker/log/damage.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
 
-enum { RECORDS = 20, CHECKPOINT_MS = 6000, IN_BODY = 70, IN_HEADER = 16 };
+enum { RECORDS = 20, CHECKPOINT_MS = 6000, IN_BODY = 70 };
 
 static int32_t other_than(int32_t a, int32_t b)
 {
@@ -19,6 +20,42 @@ static void flip_segment_bit(struct three_brokers *t, int32_t id, const char *to
     char path[128];
     assert_true(brokers_segment(t, id, topic, path, sizeof path));
     assert_true(sim_disk_flip(brokers_get(t, id)->node, path, at, 0x40));
+}
+
+/* Flips a bit in each of the batches [first, end) of topic "t", and has the broker look for it. */
+static void damage_batches(struct three_brokers *t, int32_t id, int64_t first, int64_t end)
+{
+    struct log *log = replica_log(brokers_replica(t, id, "t"));
+    for (int64_t offset = first; offset < end; offset++) {
+        flip_segment_bit(t, id, "t", offset * log_bytes(log) / RECORDS + IN_BODY);
+    }
+    log_check_segment(log, 0);
+}
+
+static struct log_damage_stats stats_of(struct three_brokers *t, int32_t id)
+{
+    return log_dir_damage_stats(replica_dir(brokers_replica(t, id, "t")));
+}
+
+static char removed_path[128];
+
+/* Moves the only segment of topic "t" out of the log directory, so that the log does not open. */
+static void remove_segment(struct three_brokers *t, int32_t id)
+{
+    struct bytes content = {0};
+    assert_true(brokers_segment(t, id, "t", removed_path, sizeof removed_path));
+    assert_true(sim_disk_get(brokers_get(t, id)->node, removed_path, &content));
+    sim_disk_put(brokers_get(t, id)->node, "/segment", content.data, content.size);
+    sim_disk_remove(brokers_get(t, id)->node, removed_path);
+    bytes_free(&content);
+}
+
+static void restore_segment(struct three_brokers *t, int32_t id)
+{
+    struct bytes content = {0};
+    assert_true(sim_disk_get(brokers_get(t, id)->node, "/segment", &content));
+    sim_disk_put(brokers_get(t, id)->node, removed_path, content.data, content.size);
+    bytes_free(&content);
 }
 
 static bool same_log(struct three_brokers *t, int32_t a, int32_t b, const char *topic)
@@ -86,8 +123,7 @@ static void check_fully_replicated(struct three_brokers *t, const char *topic, i
     }
 }
 
-/* A follower that finds corruption at startup renames its log to -stray, replicates the partition
- * from scratch and rejoins the ISR. */
+/* A follower that finds damage at startup keeps its log, and fetches only the damaged batch. */
 static void test_corruption_found_at_startup(void **state)
 {
     (void)state;
@@ -102,10 +138,27 @@ static void test_corruption_found_at_startup(void **state)
     brokers_start(t, victim);
     brokers_run(t, 5000);
     check_fully_replicated(t, "t", RECORDS);
-    assert_true(brokers_stray_files(t, victim, "t") > 0);
+    assert_int_equal(brokers_stray_files(t, victim, "t"), 0);
+    assert_int_equal(stats_of(t, victim).repaired_bytes * RECORDS,
+                     log_bytes(replica_log(brokers_replica(t, victim, "t"))));
     brokers_produce(t, "t", 3);
     check_fully_replicated(t, "t", RECORDS + 3);
     three_brokers_free(t);
+}
+
+struct loss_query {
+    struct three_brokers *t;
+    int32_t victim;
+};
+
+static bool is_loss_reported(void *ctx)
+{
+    struct loss_query *query = ctx;
+    bool known = false;
+    for (int32_t id = 1; id <= 3; id++) {
+        known = known || (id != query->victim && is_lost(query->t, id, "t", query->victim));
+    }
+    return known;
 }
 
 /* Renaming a corrupt log to -stray fails on a full disk and is retried until it succeeds. */
@@ -119,9 +172,10 @@ static void test_corruption_on_full_disk(void **state)
     int32_t leader = brokers_leader(t, "t");
     int32_t victim = other_than(leader, 0);
     brokers_kill(t, victim);
-    flip_segment_bit(t, victim, "t", IN_BODY);
+    remove_segment(t, victim);
+    brokers_start_async(t, victim);
+    assert_true(sim_run_until(t->sim, is_loss_reported, &(struct loss_query){t, victim}, 5000, 0));
     sim_disk_fail(brokers_get(t, victim)->node, 1U << SIM_RENAME, "/t-0", 1, ERR_NO_SPACE, true);
-    brokers_start(t, victim);
     brokers_run(t, 40000);
     assert_true(is_lost(t, leader, "t", victim));
     assert_int_equal(brokers_stray_files(t, victim, "t"), 0);
@@ -152,21 +206,6 @@ static void test_foreign_directory(void **state)
     three_brokers_free(t);
 }
 
-struct loss_query {
-    struct three_brokers *t;
-    int32_t victim;
-};
-
-static bool is_loss_reported(void *ctx)
-{
-    struct loss_query *query = ctx;
-    bool known = false;
-    for (int32_t id = 1; id <= 3; id++) {
-        known = known || (id != query->victim && is_lost(query->t, id, "t", query->victim));
-    }
-    return known;
-}
-
 /* A follower reports its corrupt log to the controller and crashes before it can replace the log.
  * After a restart, it must replace the log and catch up by itself. */
 static void test_crash_after_reporting_corruption(void **state)
@@ -179,7 +218,7 @@ static void test_crash_after_reporting_corruption(void **state)
     int32_t leader = brokers_leader(t, "t");
     int32_t victim = other_than(leader, 0);
     brokers_kill(t, victim);
-    flip_segment_bit(t, victim, "t", IN_BODY);
+    remove_segment(t, victim);
     brokers_start_async(t, victim);
     assert_true(sim_run_until(t->sim, is_loss_reported, &(struct loss_query){t, victim}, 5000, 0));
     brokers_kill(t, victim);
@@ -191,76 +230,198 @@ static void test_crash_after_reporting_corruption(void **state)
     three_brokers_free(t);
 }
 
-/* A leader that finds corruption during a fetch gives up leadership immediately. */
-static void test_corruption_found_by_leader(void **state)
+/* A leader repairs damage that a fetch finds, in any part of a batch, and the consumer only waits.
+ */
+static void test_leader_repairs_during_fetch(void **state)
 {
     (void)state;
     struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", RECORDS);
-    int32_t first = brokers_partition(t, 1, "t")->replicas.ids[0];
-    brokers_stop(t, first);
-    /* Restart the broker to empty its caches, so that a later fetch reads the segment file. */
-    brokers_start(t, first);
-    brokers_await_isr(t, first, "t", 3);
-    int32_t second = brokers_partition(t, first, "t")->leader;
-    assert_true(second != first);
-    brokers_stop(t, second);
-    brokers_start(t, second);
-    brokers_await_isr(t, first, "t", 3);
-    assert_int_equal(brokers_partition(t, first, "t")->leader, first);
-    flip_segment_bit(t, first, "t", IN_HEADER);
-    assert_int_equal(brokers_read(t, first, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
-    brokers_run(t, 1000);
-    assert_true(brokers_partition(t, first, "t")->leader != first);
-    check_fully_replicated(t, "t", RECORDS);
-    assert_true(brokers_stray_files(t, first, "t") > 0);
+    int32_t leader = brokers_leader(t, "t");
+    int64_t batch_bytes = log_bytes(replica_log(brokers_replica(t, leader, "t"))) / RECORDS;
+    for (int64_t at = 0; at < batch_bytes; at++) {
+        brokers_run(t, 5000); /* The batch cache forgets the batches. */
+        flip_segment_bit(t, leader, "t", at % RECORDS * batch_bytes + at);
+        assert_true(brokers_read(t, leader, "t", 0) >= 0);
+        brokers_run(t, 500);
+        assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS);
+        assert_true(same_log(t, leader, other_than(leader, 0), "t"));
+    }
+    assert_int_equal(brokers_leader(t, "t"), leader);
+    assert_int_equal(stats_of(t, leader).repaired_bytes, batch_bytes * batch_bytes);
     three_brokers_free(t);
 }
 
-/* If the only replica is corrupt, the partition goes offline and its files stay in place. The
- * replica leads again once the file is repaired. */
-static void test_only_replica_corrupt(void **state)
+/* Each replica has lost other batches, and the leader's range overlaps both followers' ranges. */
+static void test_damage_on_every_replica(void **state)
 {
     (void)state;
-    for (int cold = 0; cold < 2; cold++) {
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t second = other_than(leader, 0);
+    damage_batches(t, leader, 2, 12);
+    damage_batches(t, second, 0, 7);
+    damage_batches(t, other_than(leader, second), 7, RECORDS);
+    brokers_run(t, 1000);
+    check_fully_replicated(t, "t", RECORDS);
+    for (int32_t id = 1; id <= 3; id++) {
+        assert_int_equal(brokers_stray_files(t, id, "t"), 0);
+    }
+    three_brokers_free(t);
+}
+
+static void on_skipped(void *ctx, enum err error, const struct err_text *text)
+{
+    (void)text;
+    *(enum err *)ctx = error;
+}
+
+static void check_only_damage(struct three_brokers *t, int32_t id, int64_t offset,
+                              enum log_damage_state state)
+{
+    const struct log *log = replica_log(brokers_replica(t, id, "t"));
+    assert_int_equal(log_damage_count(log), 1);
+    assert_int_equal(log_damage_at(log, 0)->first_offset, offset);
+    assert_int_equal(log_damage_at(log, 0)->next_offset, offset + 1);
+    assert_int_equal(log_damage_at(log, 0)->state, state);
+}
+
+/* Only the batch that every replica has lost stays damaged. When the operator skips it on one
+ * replica, the others follow. */
+static void test_batch_without_copy(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t second = other_than(leader, 0);
+    damage_batches(t, leader, 3, 12);
+    damage_batches(t, second, 7, 8);
+    damage_batches(t, other_than(leader, second), 5, 9);
+    brokers_run(t, 6000);
+    for (int32_t id = 1; id <= 3; id++) {
+        check_only_damage(t, id, 7, LOG_DAMAGE_NO_COPY);
+    }
+    assert_int_equal(brokers_read(t, leader, "t", 7), -KAFKA_CORRUPT_MESSAGE);
+    assert_int_equal(brokers_read(t, leader, "t", 8), RECORDS - 8);
+    brokers_produce(t, "t", 1);
+    enum err result = ERR_TIMEOUT;
+    log_skip_damage(replica_log(brokers_replica(t, leader, "t")), 7, 8, on_skipped, &result);
+    brokers_run(t, 6000);
+    assert_int_equal(result, ERR_NONE);
+    check_fully_replicated(t, "t", RECORDS);
+    three_brokers_free(t);
+}
+
+/* While the only intact copy is offline, consumers get a retriable error. */
+static void test_source_unavailable(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t second = other_than(leader, 0);
+    brokers_kill(t, other_than(leader, second));
+    damage_batches(t, leader, 4, 5);
+    damage_batches(t, second, 4, 5);
+    brokers_run(t, 20000);
+    check_only_damage(t, leader, 4, LOG_DAMAGE_SOURCE_UNAVAILABLE);
+    assert_int_equal(brokers_read(t, leader, "t", 4), -KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_start(t, other_than(leader, second));
+    brokers_run(t, 12000);
+    check_fully_replicated(t, "t", RECORDS);
+    three_brokers_free(t);
+}
+
+/* With one replica, the partition stays online around the damage, also after restarts. Apache Kafka
+ * 4.4.0 also keeps serving writes and the later offsets. */
+static void test_only_replica_damaged(void **state)
+{
+    (void)state;
+    for (int clean = 0; clean < 2; clean++) {
         struct three_brokers *t = three_brokers_new(3, ONE_BROKER);
         brokers_create_topic(t, "t");
-        brokers_create_topic(t, "other");
         brokers_produce(t, "t", RECORDS);
-        brokers_produce(t, "other", RECORDS);
         brokers_run(t, CHECKPOINT_MS);
-        int64_t at = cold ? IN_HEADER : IN_BODY;
-        if (cold) {
-            brokers_stop(t, 1);
-            brokers_start(t, 1);
-            flip_segment_bit(t, 1, "t", at);
-            assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
-        } else {
-            brokers_kill(t, 1);
-            flip_segment_bit(t, 1, "t", at);
-            brokers_start(t, 1);
-        }
+        (clean ? brokers_stop : brokers_kill)(t, 1);
+        flip_segment_bit(t, 1, "t", IN_BODY);
+        brokers_start(t, 1);
+        assert_true(brokers_read(t, 1, "t", 0) <= 0);
         for (int run = 0; run < 2; run++) {
-            brokers_run(t, 3000);
-            assert_true(is_lost(t, 1, "t", 1));
-            assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
-            assert_true(is_in_isr_or_elr(brokers_partition(t, 1, "t"), 1));
-            assert_int_equal(brokers_produce_at(t, 1, "t"), KAFKA_KAFKA_STORAGE_ERROR);
-            assert_int_equal(brokers_stray_files(t, 1, "t"), 0);
-            assert_int_equal(brokers_read(t, 1, "other", 0), RECORDS);
-            brokers_stop(t, 1);
-            if (run == 1) {
-                flip_segment_bit(t, 1, "t", at); /* Flipping the bit again repairs the file. */
-            }
+            brokers_run(t, 1000);
+            check_only_damage(t, 1, 0, LOG_DAMAGE_NO_COPY);
+            assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_CORRUPT_MESSAGE);
+            assert_int_equal(brokers_read(t, 1, "t", 1), RECORDS - 1 + run);
+            brokers_produce(t, "t", 1);
+            (clean ? brokers_stop : brokers_kill)(t, 1);
             brokers_start(t, 1);
         }
-        brokers_await_leader(t, 1, "t", true);
-        assert_false(is_lost(t, 1, "t", 1));
-        assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
-        brokers_produce(t, "t", 1);
+        flip_segment_bit(t, 1, "t", IN_BODY); /* The operator restores the bytes. */
+        brokers_run(t, 6000);
+        assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS + 2);
         three_brokers_free(t);
     }
+}
+
+/* A follower rejects a batch that was damaged in the leader's page cache, where it is trusted. The
+ * repeated fetch makes the leader check it at once. */
+static void test_follower_makes_leader_recheck(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    int32_t leader = brokers_leader(t, "t");
+    int32_t late = other_than(leader, 0);
+    brokers_produce(t, "t", 1);
+    sim_node_stall(brokers_get(t, late)->node, 200000);
+    assert_int_equal(brokers_produce_bytes(t, leader, "t", 100), KAFKA_NONE);
+    assert_int_equal(brokers_produce_bytes(t, leader, "t", 100000), KAFKA_NONE);
+    brokers_run(t, 50);
+    flip_segment_bit(t, leader, "t", 50000);
+    brokers_run(t, 1000);
+    assert_int_equal(stats_of(t, leader).repaired, 1);
+    check_fully_replicated(t, "t", 3);
+    three_brokers_free(t);
+}
+
+/* If the only replica has lost all its segments, the partition goes offline and its files stay in
+ * place. The replica leads again once they are restored. */
+static void test_only_replica_unreadable(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(3, ONE_BROKER);
+    brokers_create_topic(t, "t");
+    brokers_create_topic(t, "other");
+    brokers_produce(t, "t", RECORDS);
+    brokers_produce(t, "other", RECORDS);
+    brokers_run(t, CHECKPOINT_MS);
+    brokers_kill(t, 1);
+    remove_segment(t, 1);
+    brokers_start(t, 1);
+    for (int run = 0; run < 2; run++) {
+        brokers_run(t, 3000);
+        assert_true(is_lost(t, 1, "t", 1));
+        assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+        assert_true(is_in_isr_or_elr(brokers_partition(t, 1, "t"), 1));
+        assert_int_equal(brokers_produce_at(t, 1, "t"), KAFKA_KAFKA_STORAGE_ERROR);
+        assert_int_equal(brokers_stray_files(t, 1, "t"), 0);
+        assert_int_equal(brokers_read(t, 1, "other", 0), RECORDS);
+        brokers_stop(t, 1);
+        if (run == 1) {
+            restore_segment(t, 1);
+        }
+        brokers_start(t, 1);
+    }
+    brokers_await_leader(t, 1, "t", true);
+    assert_false(is_lost(t, 1, "t", 1));
+    assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
+    brokers_produce(t, "t", 1);
+    three_brokers_free(t);
 }
 
 /* An unclean election of the only, corrupt replica starts an empty log and keeps the old files in a
@@ -273,7 +434,7 @@ static void test_unclean_election_resets_log(void **state)
     brokers_produce(t, "t", RECORDS);
     brokers_run(t, CHECKPOINT_MS);
     brokers_kill(t, 1);
-    flip_segment_bit(t, 1, "t", IN_BODY);
+    remove_segment(t, 1);
     brokers_start(t, 1);
     brokers_run(t, 3000);
     assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
@@ -297,8 +458,8 @@ static void test_unclean_election_on_full_disk(void **state)
     brokers_produce(t, "t", RECORDS);
     brokers_run(t, CHECKPOINT_MS);
     brokers_stop(t, 1);
+    remove_segment(t, 1);
     brokers_start(t, 1);
-    flip_segment_bit(t, 1, "t", IN_BODY);
     assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_KAFKA_STORAGE_ERROR);
     brokers_run(t, 3000);
     sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_RENAME, "/t-0", 1, ERR_NO_SPACE, true);
@@ -334,7 +495,7 @@ static void corrupt_last_isr_member(struct three_brokers *t, int32_t *last, int3
     /* Restart this node so that the metadata quorum has a majority again. */
     brokers_start(t, away);
     brokers_run(t, 5000);
-    flip_segment_bit(t, leader, "t", IN_BODY);
+    remove_segment(t, leader);
     brokers_start(t, leader);
     brokers_run(t, 5000);
     for (int32_t id = 1; id <= 3; id++) {
@@ -356,7 +517,7 @@ static void test_last_isr_member_corrupt(void **state)
     int32_t third = 0;
     corrupt_last_isr_member(t, &leader, &third);
     brokers_stop(t, leader);
-    flip_segment_bit(t, leader, "t", IN_BODY);
+    restore_segment(t, leader);
     brokers_start(t, leader);
     brokers_await_isr(t, leader, "t", 2);
     assert_int_equal(brokers_partition(t, leader, "t")->leader, leader);
@@ -452,8 +613,13 @@ int main(void)
         cmocka_unit_test(test_corruption_on_full_disk),
         cmocka_unit_test(test_foreign_directory),
         cmocka_unit_test(test_crash_after_reporting_corruption),
-        cmocka_unit_test(test_corruption_found_by_leader),
-        cmocka_unit_test(test_only_replica_corrupt),
+        cmocka_unit_test(test_leader_repairs_during_fetch),
+        cmocka_unit_test(test_damage_on_every_replica),
+        cmocka_unit_test(test_batch_without_copy),
+        cmocka_unit_test(test_source_unavailable),
+        cmocka_unit_test(test_only_replica_damaged),
+        cmocka_unit_test(test_follower_makes_leader_recheck),
+        cmocka_unit_test(test_only_replica_unreadable),
         cmocka_unit_test(test_unclean_election_resets_log),
         cmocka_unit_test(test_unclean_election_on_full_disk),
         cmocka_unit_test(test_last_isr_member_corrupt),

@@ -107,6 +107,7 @@ static void configure(struct three_brokers *t, struct one_broker *b, int32_t id)
     set(b, "controller.listener.names", "CONTROLLER");
     set(b, "controller.quorum.voters",
         t->count == 1 ? "1@10.0.0.1:9093" : "1@10.0.0.1:9093,2@10.0.0.2:9093,3@10.0.0.3:9093");
+    set(b, "log.retention.ms", "-1"); /* The records have old timestamps. */
     set(b, "broker.session.timeout.ms", "3000");
     set(b, "broker.heartbeat.interval.ms", "500");
     if (broker_settings_check(b->settings, &text) != ERR_NONE) {

@@ -250,7 +250,6 @@ static void handle_exit(struct server *server)
     if (!any_up) {
         history_end_pending_commits(run->history, sim_now_us(run->sim));
     }
-    faults_flip_on_server_exit(run, server);
     faults_derived_files_on_server_exit(server);
     schedule_restart(server);
 }

@@ -155,7 +155,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
            "%llu unclean elections of empty partitions, %llu reassignments, %llu voter changes of "
            "%llu requested; %llu events, %llu server starts, %llu records acknowledged, %llu "
            "reads, %llu reads from followers, %llu timestamp lookups, %llu full rereads, %llu "
-           "commits, %llu rebalances, %llu topics, %llu bit flips detected; faults:",
+           "commits, %llu rebalances, %llu topics, %llu damaged batches repaired; faults:",
            (unsigned long long)t->seeds, (unsigned long long)failures,
            (unsigned long long)t->clusters, (unsigned long long)t->elections,
            (unsigned long long)t->leader_changes, (unsigned long long)t->snapshots,

@@ -168,16 +168,17 @@ struct broken_path {
     struct sim_path original; /* The latency and bandwidth to restore after the slowdown. */
 };
 
-/* One damaged byte of a record below its partition's high watermark. */
-struct flipped_bit {
-    struct server *server; /* The corrupted server, or NULL. */
-    struct server *due;    /* The server to corrupt as soon as it is down. */
-    int tracked;           /* The corrupted partition, as an index from checker_find_log. */
+enum { FLIPS_MAX = 12, FLIP_CONTEXT_BYTES = 16 };
+
+/* Damage to committed batches of one replica, which has not been repaired yet. */
+struct flipped_bytes {
+    struct server *server;
+    int tracked;          /* The partition, as an index from checker_find_log. */
+    int64_t first_offset; /* The damage lies within the offsets [first_offset, next_offset). */
+    int64_t next_offset;
     char path[256];
-    int64_t at;
-    uint8_t mask;
-    uint8_t value;     /* The byte's value after the flip. */
-    int64_t revert_us; /* Virtual time at which an undetected flip is reverted. */
+    int64_t at;                     /* The file position of the first damaged byte. */
+    int stored[FLIP_CONTEXT_BYTES]; /* That byte and the ones before it, after the damage. */
 };
 
 struct simulation {
@@ -226,9 +227,9 @@ struct simulation {
     struct server *storm_target;
     bool rolling; /* A rolling restart is in progress. */
     int rolled;   /* Servers stopped so far in the rolling restart. */
-    /* The pending data-loss fault is a bit flip, not a disk wipe. */
-    bool flipping;
-    struct flipped_bit flip;
+    struct flipped_bytes flips[FLIPS_MAX];
+    int flip_count;
+    int64_t flips_ended_us;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
     int wipe_attempts_left;       /* Remaining retries of a disk wipe that is not yet safe. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
@@ -339,12 +340,9 @@ bool faults_may_lose_disk(struct simulation *run, const struct server *server);
 /* Erases a server's disks as soon as doing so cannot lose acknowledged data. */
 void faults_wipe(struct simulation *run);
 void faults_reconnect(struct simulation *run); /* Restores all blocked and slow network paths. */
-/* Stops a broker and flips a bit in one of its logs, once other replicas hold all of its data. */
-void faults_flip(struct simulation *run);
-void faults_flip_prepare(struct simulation *run, struct server *server);
-/* Performs a pending bit flip once the server's process has exited. */
-void faults_flip_on_server_exit(struct simulation *run, struct server *server);
-/* Returns true if no corruption remains. Reverts a flip that has gone undetected for too long. */
+/* Starts damaging batches that all replicas have, if the seed has enabled that fault. */
+void faults_flip_begin(struct simulation *run);
+/* Returns true if all such damage has been repaired. */
 bool faults_flip_resolved(struct simulation *run);
 void faults_flip_end(struct simulation *run);
 /* Returns true if this server's replica of the log was corrupted on purpose. */

@@ -88,7 +88,7 @@ struct run_stats {
     uint64_t commits;
     uint64_t topics;
     uint64_t rebalances;
-    /* Injected bit flips that a broker repaired by truncating or recreating its replica. */
+    /* Injected damage to .log files that a broker has repaired. */
     uint64_t flips_found;
     uint64_t faults[FAULTS];
     uint64_t faults_by_phase[FAULTS][PHASES];

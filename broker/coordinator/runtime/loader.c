@@ -69,7 +69,8 @@ static void on_read(struct log_read *read)
     read->file = NULL;
     struct env *env = load->shard->coordinator->env;
     if (read->error != ERR_NONE) {
-        bool report = load->failed_reads++ % (LOAD_ERROR_INTERVAL_MS / LOAD_RETRY_MS) == 0;
+        bool report = read->error != ERR_BUSY &&
+                      load->failed_reads++ % (LOAD_ERROR_INTERVAL_MS / LOAD_RETRY_MS) == 0;
         logger_line(env_logger(env), report ? LOGGER_ERROR : LOGGER_DEBUG,
                     "cannot load %s-%d at offset %lld: %s (%s); retrying",
                     load->shard->coordinator->machine->topic, load->shard->partition,

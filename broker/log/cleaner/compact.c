@@ -90,14 +90,19 @@ static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t bu
                                               struct err_text *text),
                              bool *ended, struct err_text *text)
 {
-    struct batch_scanner scan;
+    struct segment_checker checker;
     struct scanned_batch found;
     const struct compaction_source *source = &c->sources[c->at];
+    struct segment_context context = {.base_offset = source->base_offset,
+                                      .end_offset = source->end_offset,
+                                      .epochs = &c->epochs,
+                                      .epochs_end_offset = source->end_offset};
     enum err e = ERR_NONE;
     *ended = false;
-    batch_scanner_init(&scan, fs, c->from, c->position, source->size);
+    segment_checker_init(&checker, fs, c->from, c->position, source->size, &context);
+    checker.next_offset = c->position > 0 ? c->next_offset : source->base_offset;
     while (e == ERR_NONE && c->step_bytes < budget_bytes) {
-        e = batch_scanner_next(&scan, true, &found, text);
+        e = segment_checker_next_intact(&checker, &found, text);
         if (e == ERR_NOT_FOUND) {
             *ended = true;
             break;
@@ -106,12 +111,13 @@ static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t bu
             e = each(c, fs, &found, text);
         }
         if (e == ERR_NONE) {
-            c->position = scan.at;
+            c->position = checker.scan.at;
+            c->next_offset = checker.next_offset;
             c->step_bytes += (int64_t)found.batch.size;
             c->read_bytes += (int64_t)found.batch.size;
         }
     }
-    batch_scanner_free(&scan);
+    segment_checker_free(&checker);
     if (e == ERR_CORRUPT) {
         err_wrap(text, "%s/%020lld.log is corrupt", c->path, (long long)source->base_offset);
     }

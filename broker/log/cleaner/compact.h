@@ -58,6 +58,7 @@ struct compaction {
     size_t group;
     size_t group_end;
     int64_t position;     /* file position in the current source segment */
+    int64_t next_offset;  /* the end of the batch before that position */
     struct epochs epochs; /* a copy of the log's leader epoch cache */
     struct txn_tracker txns;
     struct env_file *from;

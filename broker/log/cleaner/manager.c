@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "broker/log/cleaner/compact.h"
-#include "broker/log/log_internal.h"
+#include "broker/log/repair/damage_list.h"
 #include "common/base/assert.h"
 
 enum { STEP_BYTES = 1 << 20, SWAP_RETRY_MS = 1000, MIN_BACKOFF_MS = 10 };
@@ -42,6 +42,10 @@ static struct cleanable_range measure_cleanable(const struct log *log, int64_t r
     struct log_view view = log_view_of(log);
     int64_t cleaned = log->entry->first_dirty_offset;
     int64_t stable = log_last_stable_offset(log, log->high_watermark);
+    if (log_damage_count(log) > 0 && log_damage_at(log, 0)->first_offset < stable) {
+        /* A damaged batch may hold keys that later tombstones and markers still have to cancel. */
+        stable = log_damage_at(log, 0)->first_offset;
+    }
     bool checkpoint_is_stale = cleaned < log->start || cleaned > log->assigned;
     return policy_cleanable(&view, checkpoint_is_stale ? log->start : cleaned,
                             stable < recovery_point ? stable : recovery_point);
@@ -57,8 +61,8 @@ static bool may_be_cleaned(const struct log *log)
 {
     return log->state == LOG_OPEN && !log->failed && !log_is_truncating(log) &&
            (log->move == NULL || !log->move->suspends_cleaning) && log->config->compacted &&
-           log->producers_loaded && log->activity->retention.checkpoint == 0 &&
-           log->activity->cleaning.compaction == NULL;
+           log->producers_loaded && !log->producers.damage.found &&
+           log->activity->retention.checkpoint == 0 && log->activity->cleaning.compaction == NULL;
 }
 
 static bool swap_blocks_reads(const struct log *log)
@@ -321,6 +325,7 @@ static void end_swap(struct log *log)
             (log->segment_count - first - count) * sizeof *log->segments);
     log->segment_count -= count - 1;
     log->bytes += segment->size;
+    damage_list_remove(log, segment->base_offset, end_offset);
     txn_tracker_prune(&c->txns, &log->producers.aborted);
     log->layout++;
     log_activate(log)->jobs.segment_changes--;
@@ -398,10 +403,16 @@ static void step_failed(struct log *log, struct task *task)
     if (log_is_swapping(log)) {
         abort_swap(log);
     }
+    const struct compaction *c = log->activity->cleaning.compaction;
+    bool is_damaged = task->error == ERR_CORRUPT && log->owner.events->damaged != NULL;
+    if (is_damaged) {
+        log_check_segment(log, c->sources[c->at].base_offset);
+    }
     end_compaction(log);
     /* A concurrent truncation can make a valid segment look corrupt. */
     bool was_truncated = task->error == ERR_CORRUPT && log->activity->cleaning.cancelled;
-    if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_truncated) {
+    if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_truncated ||
+        is_damaged) {
         logger_warn(env_logger(log->env), "compaction was aborted and will be retried: %s",
                     task->text.text);
         return;

@@ -146,6 +146,9 @@ void epochs_free(struct epochs *e);
 /* Records the start of an epoch, replacing conflicting entries. Returns true if the cache
  * changed. */
 bool epochs_assign(struct epochs *e, int32_t epoch, int64_t start_offset);
+/* Records that `epoch` is in force from `start_offset` on, up to the next entry. Unlike
+ * epochs_assign, keeps the later entries. Returns true if the cache changed. */
+bool epochs_insert(struct epochs *e, int32_t epoch, int64_t start_offset);
 bool epochs_truncate_end(struct epochs *e, int64_t end_offset);
 /* Removes the epochs that end at or below `start_offset`, and clamps the first remaining one. */
 bool epochs_truncate_start(struct epochs *e, int64_t start_offset);
@@ -222,6 +225,13 @@ struct producer {
     UT_hash_handle hh;
 };
 
+/* Describes producer state that was replayed across damaged batches. Such state is never saved. */
+struct producers_damage {
+    bool found;
+    int64_t first_offset; /* where the first damaged range begins */
+    int64_t stable_limit; /* The outcome of transactions is certain only below this offset. */
+};
+
 struct producers {
     struct producer *by_id; /* hash table (uthash) */
     struct {
@@ -231,6 +241,7 @@ struct producers {
     } open;              /* the open transactions */
     struct txns aborted; /* all aborted transactions in the log */
     struct txns ended; /* completed transactions whose marker is not yet below the high watermark */
+    struct producers_damage damage;
 };
 
 /* The fields of a batch that affect producer state. */
@@ -272,9 +283,15 @@ void producers_on_high_watermark(struct producers *p, int64_t high_watermark);
 /* Returns the first offset of the oldest transaction that is open or whose marker is not yet
  * replicated, or the high watermark if that is lower. */
 int64_t producers_stable_offset(const struct producers *p, int64_t high_watermark);
+/* Records that the state lacks the batches of a damaged range that begins at `offset`. If they may
+ * include a marker, the transactions that are open now never become stable. */
+void producers_mark_damage(struct producers *p, int64_t offset, bool may_hold_marker);
+/* Keeps the last stable offset at or below `offset`. p->damage.found must be set. */
+void producers_limit_stable_offset(struct producers *p, int64_t offset);
 bool producers_contain(const struct producers *p, int64_t id);
 size_t producers_count(const struct producers *p);
 void producers_swap(struct producers *a, struct producers *b);
+/* Appends a snapshot file's content to `out`, or nothing if p->damage.found is set. */
 void producers_snapshot(struct producers *p, struct bytes *out);
 enum err producers_restore(struct producers *p, const void *data, size_t size,
                            struct err_text *text);
@@ -302,6 +319,10 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
 enum err producers_replay(struct producers *p, struct env_fs *fs, const char *path,
                           const int64_t *bases, size_t base_count, int64_t end_offset,
                           struct err_text *text);
+
+/* Durably removes the snapshots above `offset`, so that the batches after it are replayed. */
+enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, int64_t offset,
+                                          struct err_text *text);
 
 /* The maximum number of bytes of one batch that may be decompressed on the event-loop thread. */
 enum { INLINE_DECOMPRESS_MAX_BYTES = 256 << 10 };

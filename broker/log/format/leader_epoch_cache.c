@@ -32,6 +32,26 @@ bool epochs_assign(struct epochs *e, int32_t epoch, int64_t start_offset)
     return true;
 }
 
+bool epochs_insert(struct epochs *e, int32_t epoch, int64_t start_offset)
+{
+    size_t i = e->count;
+    while (i > 0 && e->entries[i - 1].start_offset > start_offset) {
+        i--;
+    }
+    if (epoch <= epochs_at(e, start_offset) || (i < e->count && e->entries[i].epoch < epoch)) {
+        return false;
+    }
+    if (i == e->count || e->entries[i].epoch > epoch) {
+        (void)MEM_PUSH(e->entries, e->count, e->capacity);
+        memmove(e->entries + i + 1, e->entries + i, (e->count - 1 - i) * sizeof *e->entries);
+    }
+    e->entries[i] = (struct epoch_entry){.epoch = epoch, .start_offset = start_offset};
+    if (i > 0 && e->entries[i - 1].start_offset == start_offset) {
+        memmove(e->entries + i - 1, e->entries + i, (e->count-- - i) * sizeof *e->entries);
+    }
+    return true;
+}
+
 bool epochs_truncate_end(struct epochs *e, int64_t end_offset)
 {
     size_t before = e->count;

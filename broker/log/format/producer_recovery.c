@@ -1,4 +1,4 @@
-/* Rebuilds producer state from a snapshot and the batch headers after it. Worker threads only. */
+/* Rebuilds producer state from a snapshot and the batches after it. Worker threads only. */
 #include "broker/log/format/index_file.h"
 #include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
@@ -10,29 +10,55 @@ struct replay {
     bool found_gap;
 };
 
-/* Applies one batch to the producer state. Only transaction markers need more than the header. */
-static enum err replay_batch(struct replay *replay, struct batch_scanner *scan,
-                             struct scanned_batch *found, struct err_text *text)
+static void replay_batch(struct replay *replay, const struct scanned_batch *found)
 {
-    enum err e = ERR_NONE;
-    bool marker = (found->batch.attributes & BATCH_CONTROL) != 0;
     ASSERT(replay->from >= 0);
     if (found->batch.base_offset > replay->from && found->batch.base_offset > replay->next_offset) {
         replay->found_gap = true;
     }
     replay->next_offset = batch_next_offset(&found->batch);
-    if (found->batch.producer_id < 0 || batch_last_offset(&found->batch) < replay->from) {
-        return ERR_NONE;
-    }
-    if (marker) {
-        scan->at = found->position;
-        e = batch_scanner_next(scan, true, found, text);
-    }
-    if (e == ERR_NONE) {
-        struct producer_append append =
-            producer_append_of(&found->batch, marker ? found->bytes : NULL);
+    if (found->batch.producer_id >= 0 && batch_last_offset(&found->batch) >= replay->from) {
+        struct producer_append append = producer_append_of(&found->batch, found->bytes);
         producers_update(replay->producers, &append);
     }
+}
+
+static void replay_damage(struct replay *replay, const struct damaged_range *damage)
+{
+    enum { MARKER_BYTES = 78 };
+    replay->next_offset = damage->next_offset;
+    if (damage->next_offset > replay->from && damage->next_offset > damage->first_offset) {
+        producers_mark_damage(replay->producers,
+                              damage->first_offset > replay->from ? damage->first_offset
+                                                                  : replay->from,
+                              !damage->single_batch || damage->size == MARKER_BYTES);
+    }
+}
+
+/* Replays the batches from file position `at`. Returns ERR_CORRUPT if no intact batch is there, so
+ * that the position may be wrong. */
+static enum err replay_file(struct replay *replay, struct env_fs *fs, struct env_file *file,
+                            int64_t at, int64_t size, int64_t base, int64_t end_offset,
+                            struct err_text *text)
+{
+    struct segment_context context = {.base_offset = base,
+                                      .end_offset = INT64_MAX,
+                                      .checkpointed_offset = end_offset,
+                                      .ignores_epochs = true};
+    struct segment_checker checker;
+    struct scanned_batch found;
+    enum err e = ERR_NONE;
+    segment_checker_init(&checker, fs, file, at, size, &context);
+    while (e == ERR_NONE && checker.next_offset < end_offset) {
+        e = segment_checker_next(&checker, &found, text);
+        if (e == ERR_NONE && found.batch.base_offset < end_offset) {
+            replay_batch(replay, &found);
+        } else if (e == ERR_CORRUPT && checker.damage.first_offset >= 0) {
+            replay_damage(replay, &checker.damage);
+            e = ERR_NONE;
+        }
+    }
+    segment_checker_free(&checker);
     return e;
 }
 
@@ -47,23 +73,16 @@ static enum err replay_segment(struct replay *replay, struct env_fs *fs, const c
     if (e == ERR_NONE) {
         e = env_fs_size(fs, file, &size, text);
     }
-    struct batch_scanner scan;
-    struct scanned_batch found;
-    struct index_search search = {
-        .fs = fs, .log_path = path, .base_offset = base, .file = file, .file_size = size};
-    int64_t position = replay->from > base ? index_file_floor(&search, replay->from) : 0;
-    batch_scanner_init(&scan, fs, file, position, size);
-    while (e == ERR_NONE && (e = batch_scanner_next(&scan, false, &found, text)) == ERR_NONE) {
-        if (found.batch.base_offset >= end_offset) {
-            break;
-        }
-        e = replay_batch(replay, &scan, &found, text);
+    if (e == ERR_NONE) {
+        struct index_search search = {
+            .fs = fs, .log_path = path, .base_offset = base, .file = file, .file_size = size};
+        int64_t position = replay->from > base ? index_file_floor(&search, replay->from - 1) : 0;
+        e = replay_file(replay, fs, file, position, size, base, end_offset, text);
     }
-    batch_scanner_free(&scan);
-    env_file_unref(file);
     if (e == ERR_CORRUPT) {
-        err_wrap(text, "%s", file_path);
+        e = replay_file(replay, fs, file, 0, size, base, end_offset, text);
     }
+    env_file_unref(file);
     mem_free(file_path);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
@@ -104,7 +123,8 @@ static enum err replay_range(const struct replay_log *log, struct replay *replay
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < log->base_count && log->bases[i] < end; i++) {
         if (segment_end(log, i, end) > replay->from) {
-            e = replay_segment(replay, log->fs, log->path, log->bases[i], end, log->text);
+            e = replay_segment(replay, log->fs, log->path, log->bases[i], segment_end(log, i, end),
+                               log->text);
         }
     }
     return e;
@@ -156,14 +176,19 @@ enum err producers_replay(struct producers *p, struct env_fs *fs, const char *pa
     ASSERT(base_count > 0 && p->by_id == NULL);
     struct replay_log log = {fs, path, bases, base_count, bases[0], end_offset, text};
     int64_t at = bases[0];
-    return advance_to_segment(&log, p, &at, base_count - 1, end_offset);
+    enum err e = advance_to_segment(&log, p, &at, base_count - 1, end_offset);
+    if (e == ERR_NONE && p->damage.found) {
+        err_set(text, "offset %lld of %s is damaged", (long long)p->damage.first_offset, path);
+        return ERR_CORRUPT;
+    }
+    return e;
 }
 
 enum txn_index_state { TXN_INDEX_VALID, TXN_INDEX_UNVERIFIED, TXN_INDEX_INVALID };
 
-/* Adds the aborted transactions that end below `snapshot` to `aborted`, and sets states[i] for each
- * segment that it visits. */
-static enum err load_aborted(const struct replay_log *log, int64_t snapshot, struct txns *aborted,
+/* Adds the aborted transactions that end below `snapshot` to `p`, and sets states[i] for each
+ * segment whose .txnindex has to be rewritten. */
+static enum err load_aborted(const struct replay_log *log, int64_t snapshot, struct producers *p,
                              enum txn_index_state *states)
 {
     struct producers scanned = {0};
@@ -183,8 +208,15 @@ static enum err load_aborted(const struct replay_log *log, int64_t snapshot, str
             txns_keep(&scanned.aborted, log->bases[i], below);
             found = &scanned.aborted;
         }
+        if (scanned.damage.found && states[i] == TXN_INDEX_UNVERIFIED) {
+            found = &listed; /* An unverified index is better than an incomplete scan. */
+        } else if (scanned.damage.found && states[i] == TXN_INDEX_INVALID) {
+            producers_mark_damage(p, scanned.damage.first_offset, false);
+            producers_limit_stable_offset(p, scanned.damage.stable_limit);
+        }
+        states[i] = scanned.damage.found ? TXN_INDEX_VALID : states[i];
         for (size_t k = 0; k < found->count; k++) {
-            txns_add(aborted, &found->items[k]);
+            txns_add(&p->aborted, &found->items[k]);
         }
         txns_free(&listed);
     }
@@ -224,7 +256,7 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
     enum txn_index_state *states = mem_zalloc((base_count + 1) * sizeof *states);
     enum err e = ERR_NONE;
     if (txns && base_count > 0 && snapshot > start_offset) {
-        e = load_aborted(&log, snapshot, &p->aborted, states);
+        e = load_aborted(&log, snapshot, p, states);
     }
     if (e == ERR_NONE) {
         e = replay_from(&log, p, snapshot >= 0 ? snapshot : start_offset, end_offset);

@@ -35,6 +35,9 @@ void producers_snapshot(struct producers *p, struct bytes *out)
 {
     static const struct producer_batch none = {
         .last_sequence = -1, .first_offset = -1, .last_offset = -1};
+    if (p->damage.found) {
+        return;
+    }
     size_t start = out->size;
     uint32_t count = 0;
     struct wire_out writer = {.bytes = *out};

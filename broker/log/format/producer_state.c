@@ -176,7 +176,24 @@ int64_t producers_stable_offset(const struct producers *p, int64_t high_watermar
             limit = txn->first_offset;
         }
     }
-    return limit;
+    return p->damage.found && p->damage.stable_limit < limit ? p->damage.stable_limit : limit;
+}
+
+void producers_limit_stable_offset(struct producers *p, int64_t offset)
+{
+    ASSERT(p->damage.found);
+    p->damage.stable_limit = offset < p->damage.stable_limit ? offset : p->damage.stable_limit;
+}
+
+void producers_mark_damage(struct producers *p, int64_t offset, bool may_hold_marker)
+{
+    if (!p->damage.found) {
+        p->damage = (struct producers_damage){true, offset, INT64_MAX};
+    }
+    p->damage.first_offset = offset < p->damage.first_offset ? offset : p->damage.first_offset;
+    if (may_hold_marker) {
+        producers_limit_stable_offset(p, first_open(p, INT64_MAX));
+    }
 }
 
 void producers_on_high_watermark(struct producers *p, int64_t high_watermark)

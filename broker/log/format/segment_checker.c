@@ -15,6 +15,7 @@
 
 enum {
     MAGIC_AT = 16,
+    LAST_OFFSET_DELTA_AT = 23,
     PAGE_BYTES = 4096,
     CRC_BLOCK_BYTES = 64 << 10,
     /* A larger batch is read into memory only after its CRC has confirmed its length. */
@@ -57,6 +58,11 @@ static bool peek_header(const struct segment_checker *c, int64_t position, struc
     const uint8_t *header = buffered ? scan->chunk + (position - scan->chunk_at) : copy;
     return batch_parse_header(header, BATCH_HEADER_BYTES, out, NULL) == ERR_NONE &&
            position + (int64_t)out->size <= scan->size;
+}
+
+bool segment_checker_peek(const struct segment_checker *checker, struct batch *out)
+{
+    return peek_header(checker, checker->scan.at, out);
 }
 
 /* Computes the stored CRC XOR the actual CRC of a batch of `size` bytes, which is 0 for a match.
@@ -103,8 +109,11 @@ static bool gap_is_plausible(struct segment_checker *c, const struct scanned_bat
     struct batch second;
     struct batch third;
     int64_t second_position = found->position + (int64_t)found->batch.size;
-    if (!peek_header(c, second_position, &second) ||
-        second.base_offset >= batch_next_offset(&found->batch) ||
+    if (!peek_header(c, second_position, &second)) {
+        return c->next_offset < 0 || c->next_offset >= c->context.checkpointed_offset ||
+               batch_next_offset(&found->batch) <= c->context.checkpointed_offset;
+    }
+    if (second.base_offset >= batch_next_offset(&found->batch) ||
         second.base_offset < lowest_offset(c) + offset_count(&found->batch)) {
         return true;
     }
@@ -155,7 +164,8 @@ static bool epoch_is_plausible(const struct segment_checker *c, const struct sca
     int32_t epoch = found->batch.partition_leader_epoch;
     int32_t cached = cached_epoch(c, &found->batch);
     struct batch next = {0};
-    if (epoch == cached || epoch == -1 || confirms_epoch(c, &c->previous, epoch)) {
+    if (epoch == cached || epoch == -1 || c->context.ignores_epochs ||
+        confirms_epoch(c, &c->previous, epoch)) {
         return true;
     }
     if (!peek_header(c, found->position + (int64_t)found->batch.size, &next)) {
@@ -215,16 +225,19 @@ static bool try_end(struct segment_checker *c, int64_t position)
 {
     struct scanned_batch found;
     struct batch previous = c->previous;
+    int64_t checkpointed_offset = c->context.checkpointed_offset;
     int64_t next_offset = c->next_offset;
     bool ends = position == c->scan.size;
     c->damage.next_offset = c->context.end_offset;
     if (!ends && position >= c->suspect_end) {
         c->scan.at = position;
+        c->context.checkpointed_offset = 0;
         c->next_offset = lowest_offset(c) + 1; /* The damaged bytes held at least one offset. */
         ends = segment_checker_next_intact(c, &found, NULL) == ERR_NONE;
         c->damage.next_offset = ends ? found.batch.base_offset : c->damage.next_offset;
     }
     c->previous = previous;
+    c->context.checkpointed_offset = checkpointed_offset;
     c->next_offset = next_offset;
     c->damage.size = position - c->damage.position;
     return ends;
@@ -260,19 +273,24 @@ static int64_t find_batch_size(struct segment_checker *c, bool *crc_is_valid)
 }
 
 /* Returns true if a batch header at `position` is followed by another, or by the end of the file.
- * The header of a batch that is embedded in a record is followed by the rest of that record. */
-static bool is_candidate(const struct segment_checker *c, int64_t position, const uint8_t *header)
+ * A batch that is embedded in a record is followed by the rest of that record. */
+static bool begins_chain(const struct segment_checker *c, int64_t position)
 {
     struct batch batch;
-    struct batch next;
-    if (header[MAGIC_AT] != 2 ||
-        batch_parse_header(header, BATCH_HEADER_BYTES, &batch, NULL) != ERR_NONE ||
-        batch.base_offset <= lowest_offset(c) || batch.base_offset >= c->context.end_offset) {
+    if (!peek_header(c, position, &batch)) {
         return false;
     }
     int64_t end = position + (int64_t)batch.size;
-    return end == c->scan.size ||
-           (peek_header(c, end, &next) && next.base_offset > batch.base_offset);
+    return end == c->scan.size || peek_header(c, end, &batch);
+}
+
+static bool is_candidate(const struct segment_checker *c, int64_t position, const uint8_t *header)
+{
+    struct batch batch;
+    return header[MAGIC_AT] == 2 &&
+           batch_parse_header(header, BATCH_HEADER_BYTES, &batch, NULL) == ERR_NONE &&
+           batch.base_offset > lowest_offset(c) && batch.base_offset < c->context.end_offset &&
+           begins_chain(c, position);
 }
 
 /* Ends the damaged range at the first intact batch from position `from` on. The search reads one
@@ -298,23 +316,45 @@ static void search_for_end(struct segment_checker *c, int64_t from)
     ASSERT(ended);
 }
 
+/* Returns the position, within a damaged batch of `size` bytes, of the one bit that explains the
+ * CRC. Returns 0 if the bit is outside the checksummed bytes, and -1 if there is none. */
+static int64_t find_flipped_byte(const struct segment_checker *c, int64_t size)
+{
+    static const uint32_t reflected_polynomial = 0x82f63b78;
+    uint32_t difference = 0;
+    if (!crc_difference(c, c->damage.position, size, &difference)) {
+        return -1;
+    }
+    if ((difference & (difference - 1)) == 0) {
+        return 0; /* The records match the CRC, or one bit of the CRC itself has changed. */
+    }
+    /* The effect of one bit on a CRC depends only on the number of bits that follow it. */
+    uint32_t effect = reflected_polynomial;
+    for (int64_t bit = 8 * size - 1; bit >= 8 * (int64_t)BATCH_CRC_START; bit--) {
+        if (effect == difference) {
+            return bit / 8;
+        }
+        effect = (effect >> 1) ^ ((effect & 1) != 0 ? reflected_polynomial : 0);
+    }
+    return -1;
+}
+
 static void find_end_of_damage(struct segment_checker *c)
 {
     bool crc_is_valid = false;
     struct batch batch;
     int64_t size = find_batch_size(c, &crc_is_valid);
     int64_t at = c->damage.position + size;
-    if (size > 0 && try_end(c, at)) {
+    bool is_boundary = size > 0 && (crc_is_valid || at == c->scan.size || begins_chain(c, at) ||
+                                    find_flipped_byte(c, size) >= 0);
+    if (is_boundary && try_end(c, at)) {
         c->damage.single_batch = true;
         c->damage.header_only = crc_is_valid;
         return;
     }
     /* Several batches are damaged. A stored length counts only if it leads to another header. */
-    while (size > 0 && peek_header(c, at, &batch)) {
-        struct batch next;
-        if (!peek_header(c, at + (int64_t)batch.size, &next)) {
-            break;
-        }
+    at = is_boundary ? at : c->damage.position;
+    while (is_boundary && peek_header(c, at, &batch) && begins_chain(c, at + (int64_t)batch.size)) {
         at += (int64_t)batch.size;
         if (try_end(c, at)) {
             return;
@@ -341,22 +381,21 @@ enum err segment_checker_next(struct segment_checker *c, struct scanned_batch *f
 
 bool segment_checker_found_bit_flip(struct segment_checker *c)
 {
-    static const uint32_t reflected_polynomial = 0x82f63b78;
-    uint32_t difference = 0;
-    if (!c->damage.single_batch ||
-        !crc_difference(c, c->damage.position, c->damage.size, &difference)) {
+    uint8_t field[sizeof(int32_t)];
+    int64_t flipped = c->damage.single_batch ? find_flipped_byte(c, c->damage.size) : -1;
+    if (flipped < 0 || c->damage.position + c->damage.size < c->scan.size) {
+        return flipped >= 0;
+    }
+    if ((flipped >= LAST_OFFSET_DELTA_AT &&
+         flipped < LAST_OFFSET_DELTA_AT + (int64_t)sizeof field) ||
+        !read_at(c, c->damage.position + LAST_OFFSET_DELTA_AT, field, sizeof field)) {
         return false;
     }
-    if ((difference & (difference - 1)) == 0) {
-        return true; /* The records match the CRC, or one bit of the CRC itself has changed. */
+    struct wire_in in = wire_in_of(field, sizeof field);
+    int64_t next_offset = c->damage.first_offset + wire_get_i32(&in) + 1;
+    if (next_offset <= c->damage.first_offset || next_offset > c->context.end_offset) {
+        return false;
     }
-    /* The effect of one bit on a CRC depends only on the number of bits that follow it. */
-    uint32_t effect = reflected_polynomial;
-    for (int64_t bits = 8 * (c->damage.size - BATCH_CRC_START); bits > 0; bits--) {
-        if (effect == difference) {
-            return true;
-        }
-        effect = (effect >> 1) ^ ((effect & 1) != 0 ? reflected_polynomial : 0);
-    }
-    return false;
+    c->damage.next_offset = next_offset;
+    return true;
 }

@@ -19,6 +19,10 @@ struct segment_context {
     /* Borrowed, and may be NULL. The entries are believed for batches below epochs_end_offset. */
     const struct epochs *epochs;
     int64_t epochs_end_offset;
+    /* The log once ended at this offset, so the file's last batch cannot get past it by a gap. 0 if
+     * no such offset is known. */
+    int64_t checkpointed_offset;
+    bool ignores_epochs;
     bool read_errors_are_damage; /* Report bytes that return ERR_IO as a damaged range. */
 };
 
@@ -69,7 +73,10 @@ enum err segment_checker_next(struct segment_checker *checker, struct scanned_ba
 enum err segment_checker_next_intact(struct segment_checker *checker, struct scanned_batch *found,
                                      struct err_text *text);
 /* Returns true if checker->damage is a completely written batch that changed later: its records
- * match the CRC, or would after changing one bit. An interrupted write looks different. */
+ * match the CRC, or would after changing one bit. An interrupted write looks different. If no
+ * intact batch follows, also sets damage.next_offset from the header, or returns false. */
 bool segment_checker_found_bit_flip(struct segment_checker *checker);
+/* Parses the next header without checking its batch. Returns false if it is invalid or missing. */
+bool segment_checker_peek(const struct segment_checker *checker, struct batch *out);
 
 #endif

@@ -39,59 +39,66 @@ void segment_summary_append(struct segment_summary *f, const struct batch *batch
     f->end_offset = last_offset + 1;
 }
 
-/* Detects a corrupt base offset, which the batch CRC does not cover. Returns false if the next
- * batch overlaps the current one, which ends at `last_offset`. Without this check, a base offset
- * that is too high would look like a compaction gap. */
-static bool next_batch_follows(struct batch_scanner *scan, int64_t last_offset)
-{
-    struct scanned_batch next;
-    struct err_text ignored;
-    int64_t at = scan->at;
-    bool past = batch_scanner_next(scan, false, &next, &ignored) != ERR_NONE ||
-                next.batch.base_offset > last_offset;
-    scan->at = at;
-    return past;
-}
-
-enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size, int64_t end_offset,
-                      bool check_crc, int32_t index_interval_bytes, struct segment_summary *summary,
-                      void (*each)(void *ctx, const struct batch *batch), void *ctx,
+enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
+                      const struct segment_scan_options *options, struct segment_summary *summary,
                       struct err_text *text)
 {
-    int64_t base_offset = summary->base_offset;
-    index_free(&summary->index);
-    *summary = segment_summary_empty(base_offset);
-    struct batch_scanner scan;
+    struct segment_checker checker;
     struct scanned_batch found;
-    batch_scanner_init(&scan, fs, file, 0, size);
-    scan.exact_timestamps = true;
+    int64_t stop_offset = options->stops ? options->stop_offset : INT64_MAX;
+    index_free(&summary->index);
+    *summary = segment_summary_empty(options->context.base_offset);
+    segment_checker_init(&checker, fs, file, 0, size, &options->context);
     enum err e = ERR_NONE;
-    while ((e = batch_scanner_next(&scan, check_crc, &found, text)) == ERR_NONE) {
-        int64_t last_offset = batch_last_offset(&found.batch);
-        bool gap = found.batch.base_offset > summary->end_offset;
-        if (found.batch.base_offset < summary->end_offset ||
-            last_offset - base_offset > INT32_MAX ||
-            (gap && !next_batch_follows(&scan, last_offset))) {
-            err_set(text,
-                    "base offset %lld at position %lld is out of order; the previous batch ends at "
-                    "%lld",
-                    (long long)found.batch.base_offset, (long long)found.position,
-                    (long long)summary->end_offset);
-            e = ERR_CORRUPT;
+    while (e == ERR_NONE && summary->end_offset < stop_offset) {
+        e = options->on_damage != NULL ? segment_checker_next(&checker, &found, text)
+                                       : segment_checker_next_intact(&checker, &found, text);
+        if (e == ERR_NONE && batch_last_offset(&found.batch) >= stop_offset) {
             break;
         }
-        if (last_offset >= end_offset) {
-            e = ERR_NOT_FOUND;
-            break;
-        }
-        segment_summary_append(summary, &found.batch, index_interval_bytes);
-        if (each != NULL) {
-            each(ctx, &found.batch);
+        if (e == ERR_NONE) {
+            segment_summary_append(summary, &found.batch, options->index_interval_bytes);
+            if (options->on_batch != NULL) {
+                options->on_batch(options->ctx, &found.batch);
+            }
+        } else if (e == ERR_CORRUPT && options->on_damage != NULL &&
+                   options->on_damage(options->ctx, &checker, text)) {
+            summary->size += checker.damage.size;
+            summary->unindexed_bytes += (int32_t)checker.damage.size;
+            summary->end_offset = checker.damage.next_offset;
+            e = ERR_NONE;
         }
     }
-    summary->found_legacy = scan.found_legacy;
-    batch_scanner_free(&scan);
+    segment_checker_free(&checker);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+struct later_snapshots {
+    int64_t above;
+    int64_t *offsets;
+    size_t count;
+    size_t capacity;
+};
+
+static void add_later_snapshot(void *ctx, const char *name, bool is_dir)
+{
+    struct later_snapshots *later = ctx;
+    int64_t offset = 0;
+    if (!is_dir && segment_name_parse(name, ".snapshot", &offset) && offset > later->above) {
+        *MEM_PUSH(later->offsets, later->count, later->capacity) = offset;
+    }
+}
+
+enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, int64_t offset,
+                                          struct err_text *text)
+{
+    struct later_snapshots later = {.above = offset};
+    enum err e = env_fs_list(fs, path, add_later_snapshot, &later, text);
+    for (size_t i = 0; e == ERR_NONE && i < later.count; i++) {
+        e = segment_remove_file(fs, path, later.offsets[i], ".snapshot", text);
+    }
+    mem_free(later.offsets);
+    return e == ERR_NONE && later.count > 0 ? env_fs_sync_dir(fs, path, text) : e;
 }
 
 enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,

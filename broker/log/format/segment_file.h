@@ -15,8 +15,7 @@ struct segment_summary {
     int64_t first_timestamp;
     int64_t modified_ms; /* the file's modification time, or 0 if it was not read */
     int32_t unindexed_bytes;
-    bool found_legacy; /* the scan ended at an intact message in format v0 or v1 */
-    bool flushed;      /* the indexes are on disk, and `index` is empty */
+    bool flushed; /* the indexes are on disk, and `index` is empty */
     struct segment_index index;
 };
 
@@ -24,12 +23,23 @@ struct segment_summary segment_summary_empty(int64_t base_offset);
 /* Updates the size, timestamps and indexes for a batch appended to the segment. */
 void segment_summary_append(struct segment_summary *summary, const struct batch *batch,
                             int32_t index_interval_bytes);
-/* Rebuilds `summary`, whose base_offset must be set, from the first `size` bytes of a segment file.
- * Stops before the first batch that reaches `end_offset`. `each` may be NULL. On ERR_CORRUPT, the
- * summary describes the valid prefix of the file. */
-enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size, int64_t end_offset,
-                      bool check_crc, int32_t index_interval_bytes, struct segment_summary *summary,
-                      void (*each)(void *ctx, const struct batch *batch), void *ctx,
+
+struct segment_scan_options {
+    struct segment_context context;
+    int32_t index_interval_bytes;
+    bool stops; /* The scan ends before the first batch that reaches stop_offset. */
+    int64_t stop_offset;
+    void (*on_batch)(void *ctx, const struct batch *batch); /* may be NULL */
+    /* Returns true if the scan continues after checker->damage, whose next_offset it may lower. If
+     * this is NULL, the scan ends at any damage. */
+    bool (*on_damage)(void *ctx, struct segment_checker *checker, const struct err_text *cause);
+    void *ctx;
+};
+
+/* Rebuilds `summary` from the first `size` bytes of a segment file, with the segment checker. On
+ * ERR_CORRUPT or ERR_UNSUPPORTED, the summary describes the bytes before the invalid batch. */
+enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
+                      const struct segment_scan_options *options, struct segment_summary *summary,
                       struct err_text *text);
 /* Writes .index and .timeindex, and syncs them if `sync` is set. The caller syncs the directory. */
 enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,

@@ -5,9 +5,10 @@
  * directories -> continue in the destination. The log writes nothing between the last copy and the
  * second rename, so after a crash every directory with the partition's name has all its records.
  *
- * Failure modes: segments that are truncated or deleted meanwhile are removed from the copy. If the
- * destination fails or runs out of space, or a batch is corrupt, the copy is deleted and the log
- * stays in the source. A log directory in which a rename has an unknown outcome goes offline. */
+ * Failure modes: segments that are truncated or deleted meanwhile are removed from the copy. The
+ * copy waits for the repair of a damaged batch. If the destination fails or runs out of space, or
+ * no replica has that batch, the copy is deleted and the log stays in the source. A log directory
+ * in which a rename has an unknown outcome goes offline. */
 #include <string.h>
 
 #include "broker/log/dir/move_remnants.h"
@@ -145,6 +146,30 @@ static bool source_has_changed(const struct log_move *move, enum err error)
             (error == ERR_NOT_FOUND && move->files.segment.base_offset < move->log->start));
 }
 
+static void resume_copying(struct log_move *move)
+{
+    move->phase = MOVE_COPYING;
+    move->hooks.paused = false;
+    move->caught_up = false;
+    resume_log(move->log, &move->hooks.delayed_reads);
+}
+
+/* Returns true if the segment that could not be copied is damaged, and may yet be repaired. */
+static bool await_repair(struct log_move *move)
+{
+    struct log *log = move->log;
+    const struct log_damage *range = log_damage_from(log, move->files.segment.end_offset);
+    bool listed = range != NULL && range->segment_base_offset == move->files.segment.base_offset;
+    if (log->owner.events->damaged == NULL || (listed && range->state == LOG_DAMAGE_NO_COPY)) {
+        return false;
+    }
+    if (!listed) {
+        log_check_segment(log, move->files.segment.base_offset);
+    }
+    resume_copying(move);
+    return true;
+}
+
 static void job_run(struct task *task, struct env_fs *fs)
 {
     struct move_task *t = CONTAINER_OF(task, struct move_task, task);
@@ -160,7 +185,8 @@ static void job_finished(struct task *task)
     env_post(task->dir->env, &move->hooks.wake);
     if (task->error == ERR_NONE) {
         t->succeeded(move);
-    } else if (!source_failed || !source_has_changed(move, task->error)) {
+    } else if (!source_failed || !(source_has_changed(move, task->error) ||
+                                   (task->error == ERR_CORRUPT && await_repair(move)))) {
         /* As for a fetch, an error in reading the source does not take it offline. */
         if (move->files.target_exists || (task->error == ERR_IO && !source_failed)) {
             dir_fail(source_failed ? move->log->dir : move->destination, ERR_IO, &task->text);
@@ -366,10 +392,7 @@ static void drain(struct log_move *move)
 {
     struct log *log = move->log;
     if (log_is_truncating(log)) {
-        move->phase = MOVE_COPYING;
-        move->hooks.paused = false;
-        move->caught_up = false;
-        resume_log(log, &move->hooks.delayed_reads);
+        resume_copying(move);
     } else if (log_has_running_job(log)) {
         env_timer_after(log->dir->env, &move->timer, PAUSED_POLL_MS);
     } else if (!submit_copy(move, LOG_MOVE_STEP_MAX_BYTES)) {

@@ -28,6 +28,7 @@ request fetch_request versions 4-18 flexible 12- key 1
     topic_id uuid 13- ignorable
     partitions []int32 7-
   rack_id string 11- ignorable
+  repair bool 12- tag 10000 12- ignorable  # a replica asks for batches that are damaged in its log
 response fetch_response versions 4-18 flexible 12- key 1
   throttle_time_ms int32 1- ignorable
   error_code int16 7- ignorable
@@ -55,6 +56,7 @@ response fetch_response versions 4-18 flexible 12- key 1
         first_offset int64 4-
       preferred_read_replica int32 11- default -1
       records records 0- null 0-
+      damage_end_offset int64 12- tag 10000 12- default -1 ignorable  # with CORRUPT_MESSAGE, for a repair
       clean_offset int64 12- tag 10010 12- ignorable
       removed_offset int64 12- tag 10011 12- ignorable
       lowest_clean_offset int64 12- tag 10012 12- ignorable

@@ -43,8 +43,7 @@ static bool find_segment(const struct tracked_log *tracked, struct cursor *curso
     return false;
 }
 
-/* Reads the batch at the cursor. If it is missing, returns false and reports a violation unless the
- * replica was corrupted on purpose. */
+/* Reads the batch at the cursor. If it is missing, reports a violation and returns false. */
 static bool batch_at(const struct tracked_log *tracked, struct cursor *cursor,
                      const struct server *server, const char *dir, const uint8_t **data,
                      struct batch *batch)
@@ -63,9 +62,6 @@ static bool batch_at(const struct tracked_log *tracked, struct cursor *cursor,
     if (!found || cursor->at >= size ||
         batch_parse(*data + cursor->at, size - cursor->at, batch, &text) != ERR_NONE ||
         batch->base_offset != cursor->next) {
-        if (cursor->corrupted) {
-            return false;
-        }
         report_violation(&server->simulation->status,
                          "server %d considers %s committed beyond offset %" PRId64
                          " but has no batch there (%s)",
@@ -152,9 +148,6 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
             return;
         }
         uint32_t hash = crc32c(data, batch.size);
-        if (cursor->corrupted && !batch_crc_ok(data, &batch)) {
-            return;
-        }
         if (cursor->batch_index == tracked->count) {
             struct committed_batch *reference =
                 MEM_PUSH(tracked->batches, tracked->count, tracked->capacity);

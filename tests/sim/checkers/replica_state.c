@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/damage.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
@@ -214,7 +215,10 @@ static void check_replica(void *ctx, struct replica *replica)
     cursor->high = high;
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
-    cursor->corrupted = faults_is_corrupted(checker->u, visit->server, at);
+    if (faults_is_corrupted(checker->u, visit->server, at) ||
+        log_damage_count(replica_log(replica)) > 0) {
+        return; /* The files are compared once they have been repaired. */
+    }
     if (tracked->compacted) {
         compaction_note_replica(tracked, visit->server, replica_log(replica));
         check_epoch_cache(tracked, visit->server, replica_log(replica), cursor->next, high);
@@ -316,6 +320,11 @@ static void check_replica_converged(void *ctx, struct replica *replica)
                  converged->server->id, converged->checker->logs[at].name,
                  log == NULL ? -1LL : (long long)log_end(log),
                  (long long)replica_high_watermark(replica), (long long)high);
+    } else if (log_damage_count(log) > 0 ||
+               faults_is_corrupted(converged->checker->u, converged->server, at)) {
+        converged->ok = false;
+        snprintf(converged->why, converged->size, "server %d has not repaired %s (%zu ranges)",
+                 converged->server->id, converged->checker->logs[at].name, log_damage_count(log));
     }
 }
 

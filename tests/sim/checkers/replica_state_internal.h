@@ -47,7 +47,6 @@ struct cursor {
     int64_t high;     /* High watermark at the last check. */
     int64_t snapshot; /* End offset of the newest snapshot at the last check. */
     bool fetching;    /* A snapshot fetch was in progress at the last check. */
-    bool corrupted;   /* A bit was flipped on purpose, so unreadable batches are tolerated. */
     /* The replica being verified. If it is replaced, verification starts over. */
     const struct replica *replica;
     int32_t

@@ -1,168 +1,310 @@
-/* Simulates silent disk corruption: flips one bit of a committed batch on one replica while its
- * broker is down.
+/* Simulates silent corruption of a partition's .log files: flips a bit anywhere in a committed
+ * batch, or zeroes a run of bytes, on running and on stopped brokers, beside all other faults.
  *
- * Consumers check every CRC and must never receive the corrupt batch. A broker that detects it must
- * discard its replica and fetch it again. Until then the other brokers are protected from faults.
- * Corruption that goes undetected for a while is reverted so that the run can finish. */
+ * Another replica always has an intact copy of the damaged batches, so the workloads' checks stay
+ * in force: no client may receive a corrupt batch, an error about one, or a gap in its place. After
+ * the last fault, every damaged byte must have its old value again. */
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/damage.h"
+#include "broker/log/scrub/scrubber.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 #include "tests/sim/simulation.h"
 
-enum { LEADER_PERCENT = 70, FILES_MAX = 32, REVERT_AFTER_US = 6000000 };
+enum {
+    LEADER_PERCENT = 60,
+    FLIPS_PER_FAULT_MAX = 3,
+    ZEROED_BYTES_MAX = 1500,
+    EPOCH_AT = 12,
+    ATTEMPT_GAP_MAX_US = 400000,
+    SCRUBBER_WAIT_US = 5000000,
+    CHECK_EVERY_US = 1000000
+};
 
 struct choice {
-    struct simulation *u;
-    const struct server *server;
+    struct simulation *run;
+    struct server *server;
     bool leading; /* Choose only among partitions that the server leads. */
     int seen;
     const struct replica *replica;
 };
 
-static void consider(void *ctx, struct replica *replica)
+static struct replica *online_replica(const struct server *server, const struct replica *like)
+{
+    const struct image_topic *topic =
+        server->ready && server->broker != NULL && server->is_broker
+            ? image_topic_by_name(server->broker->image, replica_topic(like))
+            : NULL;
+    struct replica *replica =
+        topic != NULL ? replicas_find(server->broker->replicas, &topic->id, replica_partition(like))
+                      : NULL;
+    return replica != NULL && replica_log(replica) != NULL ? replica : NULL;
+}
+
+/* Returns the offset below which every replica has the partition's records, or 0. */
+static int64_t replicated_end(const struct choice *choice, const struct replica *replica)
+{
+    const struct image_topic *topic =
+        image_topic_by_name(choice->server->broker->image, replica_topic(replica));
+    if (topic == NULL || replica_partition(replica) >= topic->partition_count) {
+        return 0;
+    }
+    struct image_ids ids = topic->partitions[replica_partition(replica)]->replicas;
+    int64_t end = ids.count > 1 ? replica_high_watermark(replica) : 0;
+    for (int32_t i = 0; i < ids.count; i++) {
+        const struct replica *other =
+            online_replica(&choice->run->servers[ids.ids[i] - 1], replica);
+        int64_t other_end = other != NULL ? replica_high_watermark(other) : 0;
+        end = other_end < end ? other_end : end;
+    }
+    return end;
+}
+
+static void consider_replica(void *ctx, struct replica *replica)
 {
     struct choice *choice = ctx;
-    const struct checker *checker = choice->u->checker;
-    int tracked = checker_find_log(checker, replica_topic(replica), replica_partition(replica));
-    bool leads = replica_leader_id(replica) == choice->server->id;
+    int tracked =
+        checker_find_log(choice->run->checker, replica_topic(replica), replica_partition(replica));
     const struct log *log = replica_log(replica);
-    if (tracked <= 0 || log == NULL || log_failed(log) || (choice->leading && !leads) ||
-        checker_high_watermark(checker, tracked) <= log_start(log)) {
-        return;
-    }
-    if (checker_is_compacted(checker, tracked)) {
-        return; /* The flip could not be reverted once the cleaner has replaced the file. */
-    }
-    choice->seen++;
-    if (random_below(choice->u, choice->seen) == 0) {
+    if (tracked > 0 && log != NULL && !log_failed(log) &&
+        (!choice->leading || replica_leader_id(replica) == choice->server->id) &&
+        replicated_end(choice, replica) > log_start(log) &&
+        random_below(choice->run, ++choice->seen) == 0) {
         choice->replica = replica;
     }
 }
 
-static const struct replica *choose_replica(struct simulation *run, const struct server *server)
-{
-    struct choice choice = {.u = run, .server = server};
-    choice.leading = random_chance(run, LEADER_PERCENT);
-    replicas_each(server->broker->replicas, consider, &choice);
-    return choice.replica;
-}
-
-struct files {
-    struct simulation *u;
-    int64_t below;
-    char path[256];
-    int64_t at; /* File position of the byte to corrupt. */
+struct batch_choice {
+    struct simulation *run;
+    int64_t start_offset;
+    int64_t end_offset;
     int seen;
+    struct flipped_bytes flip;
+    int64_t batch_at;
+    int64_t batch_size;
+    int64_t run_size; /* The size of this batch and the next one, if that is eligible too. */
+    bool is_last;     /* No batch follows in the file. */
 };
 
-/* Picks a random CRC-protected byte of a batch below the high watermark (reservoir sampling). */
 static void consider_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
-    struct files *files = ctx;
+    struct batch_choice *choice = ctx;
     const char *dot = strrchr(path, '.');
     struct batch batch;
-    if (dot == NULL || strcmp(dot, ".log") != 0 || strlen(path) >= sizeof files->path) {
+    bool follows_choice = false;
+    if (dot == NULL || strcmp(dot, ".log") != 0 || strlen(path) >= sizeof choice->flip.path) {
         return;
     }
-    for (size_t at = 0; at < size && batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
+    for (size_t at = 0;
+         at < size && batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE &&
+         batch_crc_ok(data + at, &batch) && batch_next_offset(&batch) <= choice->end_offset;
          at += batch.size) {
-        if (batch_next_offset(&batch) > files->below) {
-            return;
+        if (follows_choice) {
+            choice->run_size += batch.size;
+            choice->flip.next_offset = batch_next_offset(&batch);
+            choice->is_last = false;
         }
-        files->seen++;
-        if (random_below(files->u, files->seen) == 0) {
-            int64_t under = (int64_t)batch.size - BATCH_CRC_START;
-            snprintf(files->path, sizeof files->path, "%s", path);
-            files->at = (int64_t)at + BATCH_CRC_START + random_below(files->u, under);
+        follows_choice = batch.base_offset >= choice->start_offset &&
+                         random_below(choice->run, ++choice->seen) == 0;
+        if (follows_choice) {
+            snprintf(choice->flip.path, sizeof choice->flip.path, "%s", path);
+            choice->flip.first_offset = batch.base_offset;
+            choice->flip.next_offset = batch_next_offset(&batch);
+            choice->batch_at = (int64_t)at;
+            choice->batch_size = batch.size;
+            choice->run_size = batch.size;
+            choice->is_last = true;
         }
     }
 }
 
-/* Returns the current value of the corrupted byte, or -1 if it was deleted or truncated. */
-static int byte_at(const struct flipped_bit *flip)
+static bool overlaps_other_damage(const struct simulation *run, const struct flipped_bytes *flip)
 {
-    const uint8_t *data = NULL;
-    size_t size = 0;
-    bool exists = sim_disk_peek(flip->server->node, flip->path, &data, &size);
-    return exists && (size_t)flip->at < size ? data[flip->at] : -1;
+    for (int i = 0; i < run->flip_count; i++) {
+        const struct flipped_bytes *other = &run->flips[i];
+        /* Damage on one server may be adjacent, but is not undone by another flip. */
+        bool same_file = other->server == flip->server && strcmp(other->path, flip->path) == 0;
+        bool compacted = checker_is_compacted(run->checker, flip->tracked);
+        if (other->tracked == flip->tracked &&
+            ((other->first_offset < flip->next_offset && flip->first_offset < other->next_offset) ||
+             (compacted && !same_file))) {
+            return true;
+        }
+    }
+    return false;
 }
 
-void faults_flip_prepare(struct simulation *run, struct server *server)
+/* Chooses a byte whose change can be detected. Nothing confirms a base offset next to a gap, or the
+ * leader epoch of the last batch after a crash. */
+static int64_t choose_byte(struct simulation *run, const struct batch_choice *choice)
 {
-    const struct replica *replica = choose_replica(run, server);
-    if (replica == NULL) {
-        return;
-    }
-    run->flip = (struct flipped_bit){.due = server};
-    run->flip.tracked =
-        checker_find_log(run->checker, replica_topic(replica), replica_partition(replica));
-    snprintf(run->flip.path, sizeof run->flip.path, "%s/%s-%d", log_dir_path(replica_dir(replica)),
-             replica_topic(replica), replica_partition(replica));
-    if (random_chance(run, 50)) {
-        /* A clean shutdown skips log recovery, so the restart will not detect the flipped bit. */
-        server_stop(server);
-    } else {
-        server_crash(server, random_chance(run, 50) ? SIM_KILL : SIM_POWER);
-    }
+    int64_t at =
+        random_below(run, random_chance(run, 40) ? BATCH_HEADER_BYTES : choice->batch_size);
+    bool in_offset = at < (int64_t)sizeof(int64_t);
+    bool in_epoch = at >= EPOCH_AT && at < EPOCH_AT + (int64_t)sizeof(int32_t);
+    bool undetectable = (in_offset && (choice->is_last ||
+                                       checker_is_compacted(run->checker, choice->flip.tracked))) ||
+                        (in_epoch && choice->is_last);
+    return undetectable ? BATCH_CRC_START + at : at;
 }
 
-void faults_flip_on_server_exit(struct simulation *run, struct server *server)
+static void damage(struct simulation *run, const struct batch_choice *choice)
 {
-    struct flipped_bit *flip = &run->flip;
-    if (flip->due != server) {
+    struct flipped_bytes flip = choice->flip;
+    struct sim_node *node = flip.server->node;
+    int64_t at = choose_byte(run, choice);
+    bool zeroes = at >= BATCH_CRC_START && random_chance(run, 25);
+    int64_t size = zeroes ? 1 + random_below(run, ZEROED_BYTES_MAX) : 1;
+    size = at + size <= choice->run_size ? size : choice->run_size - at;
+    bool evict = random_chance(run, 80);
+    flip.at = -1;
+    for (at += choice->batch_at; size > 0; size--, at++) {
+        int stored = sim_disk_stored_byte(node, flip.path, at);
+        uint8_t mask = (uint8_t)(zeroes ? (unsigned)stored : 1U << random_below(run, 8));
+        if (stored >= 0 && mask != 0 && sim_disk_flip_bit(node, flip.path, at, mask, evict) &&
+            flip.at < 0) {
+            flip.at = at;
+        }
+    }
+    if (flip.at < 0) {
         return;
     }
-    struct files files = {.u = run, .below = checker_high_watermark(run->checker, flip->tracked)};
-    flip->due = NULL;
-    sim_disk_walk(server->node, flip->path, consider_file, &files);
-    if (files.seen == 0 || run->recovering) {
-        return;
+    for (int i = 0; i < FLIP_CONTEXT_BYTES; i++) {
+        flip.stored[i] = sim_disk_stored_byte(node, flip.path, flip.at - i);
     }
-    memcpy(flip->path, files.path, sizeof flip->path);
-    flip->server = server;
-    flip->at = files.at;
-    flip->mask = (uint8_t)(1U << random_below(run, 8));
-    flip->revert_us = sim_now_us(run->sim) + REVERT_AFTER_US;
-    bool flipped = sim_disk_flip(server->node, flip->path, flip->at, flip->mask);
-    ASSERT(flipped);
-    flip->value = (uint8_t)byte_at(flip);
+    run->flips[run->flip_count++] = flip;
     count_fault(run, FAULT_FLIP);
-    sim_note(run->sim, "server %d: flipped the bit with mask 0x%x in byte %lld of %s", server->id,
-             flip->mask, (long long)flip->at, flip->path);
+    sim_note(run->sim, "server %d: %s at byte %lld of %s, offset %lld", flip.server->id,
+             zeroes ? "zeroed bytes" : "flipped a bit", (long long)flip.at, flip.path,
+             (long long)flip.first_offset);
 }
 
-static void revert_flip(struct simulation *run)
+static void flip_some_batches(struct simulation *run)
 {
-    if (run->flip.server != NULL && byte_at(&run->flip) == run->flip.value) {
-        (void)sim_disk_flip(run->flip.server->node, run->flip.path, run->flip.at, run->flip.mask);
-        sim_note(run->sim, "server %d: undetected bit flip reverted", run->flip.server->id);
+    struct choice choice = {.run = run, .leading = random_chance(run, LEADER_PERCENT)};
+    choice.server = &run->servers[random_below(run, run->server_count)];
+    if (!choice.server->is_broker || run->wiped != NULL || !choice.server->ready) {
+        return;
     }
-    run->flip.server = NULL;
+    (void)faults_flip_resolved(run);
+    replicas_each(choice.server->broker->replicas, consider_replica, &choice);
+    const struct replica *replica = choice.replica;
+    for (int64_t left = 1 + random_below(run, FLIPS_PER_FAULT_MAX);
+         replica != NULL && left > 0 && run->flip_count < FLIPS_MAX; left--) {
+        char path[256];
+        struct batch_choice batch = {.run = run,
+                                     .start_offset = log_start(replica_log(replica)),
+                                     .end_offset = replicated_end(&choice, replica)};
+        batch.flip.server = choice.server;
+        batch.flip.tracked =
+            checker_find_log(run->checker, replica_topic(replica), replica_partition(replica));
+        snprintf(path, sizeof path, "%s/%s-%d", server_replica_dir(choice.server, replica),
+                 replica_topic(replica), replica_partition(replica));
+        sim_disk_walk(choice.server->node, path, consider_file, &batch);
+        if (batch.seen > 0 && !overlaps_other_damage(run, &batch.flip)) {
+            damage(run, &batch);
+        }
+    }
+    /* Recovery and a restart without recovery meet the damage in different ways. */
+    if (replica != NULL && random_chance(run, 5)) {
+        server_stop(choice.server);
+    } else if (replica != NULL && random_chance(run, 5)) {
+        server_crash(choice.server, random_chance(run, 50) ? SIM_KILL : SIM_POWER);
+    }
+}
+
+/* The conditions for damage seldom hold among other faults, so it is attempted often. */
+static void next_flip(void *ctx)
+{
+    struct simulation *run = ctx;
+    if (!run->recovering) {
+        flip_some_batches(run);
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, ATTEMPT_GAP_MAX_US), next_flip,
+               run);
+    }
+}
+
+void faults_flip_begin(struct simulation *run)
+{
+    if (run->fault_kinds & (1U << FAULT_FLIP)) {
+        next_flip(run);
+    }
+}
+
+/* The bytes before the damaged one tell a repair that has moved other bytes here from no repair. */
+static bool remains(const struct flipped_bytes *flip)
+{
+    for (int i = 0; i < FLIP_CONTEXT_BYTES; i++) {
+        if (sim_disk_stored_byte(flip->server->node, flip->path, flip->at - i) != flip->stored[i]) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool faults_flip_resolved(struct simulation *run)
 {
-    if (run->flip.server != NULL && byte_at(&run->flip) != run->flip.value) {
-        run->stats->flips_found++;
-        run->flip.server = NULL;
+    int kept = 0;
+    for (int i = 0; i < run->flip_count; i++) {
+        if (remains(&run->flips[i])) {
+            run->flips[kept++] = run->flips[i];
+        }
     }
-    if (run->flip.server != NULL && sim_now_us(run->sim) >= run->flip.revert_us) {
-        revert_flip(run);
+    run->stats->flips_found += (uint64_t)(run->flip_count - kept);
+    run->flip_count = kept;
+    return kept == 0;
+}
+
+struct search {
+    struct simulation *run;
+    const struct flipped_bytes *flip;
+    bool overdue;
+};
+
+static void search_replica(void *ctx, struct replica *replica)
+{
+    const struct search *search = ctx;
+    if (replica_log(replica) != NULL &&
+        checker_find_log(search->run->checker, replica_topic(replica),
+                         replica_partition(replica)) == search->flip->tracked &&
+        (search->overdue || !log_dir_scrub_progress(replica_dir(replica)).enabled)) {
+        (void)sim_disk_evict(search->flip->server->node, search->flip->path);
+        log_check_segment(replica_log(replica), search->flip->first_offset);
     }
-    return run->flip.server == NULL && run->flip.due == NULL;
+}
+
+/* Stands in for a scrubber that is off, or too slow for the recovery phase. */
+static void point_out_damage(void *ctx)
+{
+    struct simulation *run = ctx;
+    if (faults_flip_resolved(run)) {
+        return;
+    }
+    for (int i = 0; i < run->flip_count; i++) {
+        struct search search = {run, &run->flips[i],
+                                sim_now_us(run->sim) - run->flips_ended_us >= SCRUBBER_WAIT_US};
+        if (search.flip->server->ready) {
+            replicas_each(search.flip->server->broker->replicas, search_replica, &search);
+        }
+    }
+    sim_at(run->sim, sim_now_us(run->sim) + CHECK_EVERY_US, point_out_damage, run);
 }
 
 void faults_flip_end(struct simulation *run)
 {
-    if (!faults_flip_resolved(run)) {
-        revert_flip(run);
-    }
+    run->flips_ended_us = sim_now_us(run->sim);
+    point_out_damage(run);
 }
 
 bool faults_is_corrupted(const struct simulation *run, const struct server *server, int tracked)
 {
-    return run->flip.server == server && run->flip.tracked == tracked;
+    for (int i = 0; i < run->flip_count; i++) {
+        if (run->flips[i].server == server && run->flips[i].tracked == tracked) {
+            return true;
+        }
+    }
+    return false;
 }

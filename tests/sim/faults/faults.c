@@ -182,8 +182,7 @@ static void inject_fault(struct simulation *run, enum fault fault)
         faults_wipe(run);
         break;
     case FAULT_FLIP:
-        faults_flip(run);
-        break;
+        break; /* bit_flip.c has its own schedule. */
     case FAULT_PARTITION:
     case FAULT_SLOW:
     case FAULT_STORM:
@@ -284,6 +283,7 @@ void faults_begin(struct simulation *run)
         run->fault_kinds = 0;
         return;
     }
+    faults_flip_begin(run);
     sim_at(run->sim, sim_now_us(run->sim) + random_below(run, 2000 * run->fault_gap_ms), next_fault,
            run);
 }

@@ -258,7 +258,7 @@ static void await_catch_up(void *ctx)
     struct simulation *run = ctx;
     struct server *server = run->wiped;
     if (server->ready && checker_delivered(run->checker, server) >= run->wiped_goal &&
-        checker_can_wipe(run->checker, server) && faults_flip_resolved(run)) {
+        checker_can_wipe(run->checker, server)) {
         run->wiped = NULL;
     } else if (!run->recovering) {
         poll_later(run, await_catch_up);
@@ -268,12 +268,8 @@ static void await_catch_up(void *ctx)
 static void wipe(struct simulation *run)
 {
     run->wiped_goal = checker_committed(run->checker);
-    if (run->flipping) {
-        faults_flip_prepare(run, run->wiped);
-    } else {
-        count_fault(run, FAULT_WIPE);
-        server_wipe(run->wiped);
-    }
+    count_fault(run, FAULT_WIPE);
+    server_wipe(run->wiped);
     poll_later(run, await_catch_up);
 }
 
@@ -285,7 +281,8 @@ bool faults_may_lose_disk(struct simulation *run, const struct server *server)
     run->leader_faults_until_us = 0;
     run->storm_until_us = 0;
     return all_ready(run) && sim_now_us(run->sim) > run->faults_until_us &&
-           checker_can_wipe(run->checker, server) && checker_voters_have_state(run->checker);
+           faults_flip_resolved(run) && checker_can_wipe(run->checker, server) &&
+           checker_voters_have_state(run->checker);
 }
 
 /* Polls until the chosen broker's disks can be wiped without losing data. */
@@ -314,7 +311,6 @@ void faults_wipe(struct simulation *run)
         return;
     }
     run->wiped = server;
-    run->flipping = false;
     run->wipe_attempts_left = WIPE_ATTEMPTS;
     if (server->is_broker) {
         wipe_when_safe(run);
@@ -322,15 +318,5 @@ void faults_wipe(struct simulation *run)
         wipe(run);
     } else {
         run->wiped = NULL;
-    }
-}
-
-void faults_flip(struct simulation *run)
-{
-    if (run->wiped == NULL && run->broker_count > 1) {
-        run->wiped = &run->servers[random_below(run, run->broker_count)];
-        run->flipping = true;
-        run->wipe_attempts_left = WIPE_ATTEMPTS;
-        wipe_when_safe(run);
     }
 }

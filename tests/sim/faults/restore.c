@@ -141,7 +141,7 @@ static void take_copy(void *ctx)
     }
     /* Do not copy a disk that is still empty, or that another fault has damaged. */
     if (!checker_voters_have_state(run->checker) || run->wiped != NULL ||
-        !sim_disk_exists(self->server->node, QUORUM_STATE_PATH)) {
+        !faults_flip_resolved(run) || !sim_disk_exists(self->server->node, QUORUM_STATE_PATH)) {
         after(run, POLL_MS, take_copy);
         return;
     }

@@ -20,6 +20,8 @@ unit_test(test_log_many_partitions SOURCES test_log_many_partitions.c fixture.c 
 unit_test(test_log_corruption SOURCES test_log_corruption.c dir_save_restore.c fixture.c file_format_checker.c
   USES log simenv env wire base)
 unit_test(test_log_derived_files SOURCES test_log_derived_files.c dir_save_restore.c fixture.c USES log simenv env wire base)
+unit_test(test_log_damage SOURCES test_log_damage.c txn_batches.c keyed_log_fixture.c fixture.c file_format_checker.c
+  USES log simenv env wire base)
 unit_test(test_log_segment_manifest SOURCES test_log_segment_manifest.c fixture.c file_format_checker.c USES log simenv env wire base)
 unit_test(test_log_reads SOURCES test_log_reads.c fixture.c USES log simenv env wire base)
 unit_test(test_log_cached_reads SOURCES test_log_cached_reads.c fixture.c USES log simenv env wire base)

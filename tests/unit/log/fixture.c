@@ -197,8 +197,10 @@ static void on_full(void *ctx, struct log *log)
     fx->full_events++;
 }
 
-static const struct log_events events = {
-    .written = on_written, .durable = on_durable, .failed = on_failed, .full = on_full};
+static void on_damaged(void *ctx, struct log *log)
+{
+    assert_ptr_equal(((struct log_fixture *)ctx)->log, log);
+}
 
 bool fixture_open_dir(struct log_fixture *fx)
 {
@@ -222,6 +224,11 @@ bool fixture_open_dir(struct log_fixture *fx)
 
 bool fixture_open_log(struct log_fixture *fx)
 {
+    const struct log_events events = {.written = on_written,
+                                      .durable = on_durable,
+                                      .failed = on_failed,
+                                      .full = on_full,
+                                      .damaged = fx->repairs_damage ? on_damaged : NULL};
     fx->completed = false;
     fx->log = log_open(fx->dir, "topic", 3, &fx->topic_id, &fx->config, ENV_WORKER_APPEND,
                        ENV_WORKER_COMMIT, &events, on_opened, fx);

@@ -52,8 +52,9 @@ struct log_fixture {
     uint32_t keys; /* Number of distinct keys; 0 means FIXTURE_KEYS. */
     bool tombstones_may_expire;
     bool reads_as_consumer;
-    bool deleting; /* log_delete() has been called. */
-    bool deleted;  /* log_delete() has completed. */
+    bool repairs_damage; /* The log is opened with a log_events.damaged callback. */
+    bool deleting;       /* log_delete() has been called. */
+    bool deleted;        /* log_delete() has completed. */
     bool crashed;
     bool ready; /* The log is open. */
     /* The reference model has not been compared with the log since the last crash. */

@@ -195,7 +195,7 @@ static void log_set_closed(void *ctx, enum err error, const struct err_text *tex
     m->set->waiting--;
 }
 
-static const struct log_events no_events = {NULL, NULL, NULL, NULL};
+static const struct log_events no_events = {0};
 
 static bool all_completed(void *ctx)
 {

@@ -66,7 +66,7 @@ static void wait_for(struct log_set *s, bool (*until)(void *ctx))
     assert_int_equal(s->errors, 0);
 }
 
-static const struct log_events no_events = {NULL, NULL, NULL, NULL};
+static const struct log_events no_events = {0};
 
 static void open_logs(struct log_set *s)
 {

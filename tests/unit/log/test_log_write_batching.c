@@ -53,7 +53,7 @@ static void append_to(struct log_set *s, int i)
 /* Opens `count` logs, appends one batch to each and waits for background work to finish. */
 static void log_set_open(struct log_set *s, uint64_t seed, int count)
 {
-    static const struct log_events no_events = {NULL, NULL, NULL, NULL};
+    static const struct log_events no_events = {0};
     *s = (struct log_set){.fx = fixture_new(seed)};
     s->fx->config.segment_bytes = 1 << 20;
     assert_true(fixture_open_dir(s->fx));

@@ -1,0 +1,31 @@
+/* Repair fetches, with which another replica asks for batches that are damaged in its own log
+ * (broker/replica/repair.c). Any replica serves them, up to its log end offset, because the other
+ * replica compares the leader epochs. The client needs ClusterAction (fetch.c). */
+#include "broker/api/fetch.h"
+#include "broker/log/cleaner/removal.h"
+
+bool fetch_is_repair(const struct request *request)
+{
+    const struct fetch_request *body = request->body;
+    return body->repair && fetch_replica_id(request) < 0;
+}
+
+bool fetch_check_repair(struct fetch_part *part, struct replica *replica)
+{
+    int16_t error = replica_check(replica, -1, false);
+    if (error != KAFKA_NONE) {
+        fetch_error(part, error);
+        return false;
+    }
+    const struct log *log = replica_log(replica);
+    if (part->requested.fetch_offset < log_start(log) ||
+        part->requested.fetch_offset >= log_assigned_end(log)) {
+        fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
+        return false;
+    }
+    part->out.high_watermark = replica_high_watermark(replica);
+    part->out.log_start_offset = log_start(log);
+    part->out.clean_offset = log_clean_offset(log);
+    part->limit_offset = log_end(log);
+    return part->requested.fetch_offset < part->limit_offset;
+}

@@ -1,0 +1,410 @@
+/* Keeps a log's list of damaged ranges, and schedules the work that depends on it.
+ *
+ * Damage is rare, so whatever has to wait for another job polls with one timer. The other parts of
+ * the log then need not know that anything is waiting. */
+#include "broker/log/repair/damage_list.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+
+enum { POLL_MS = 20, REBUILD_INTERVAL_MS = 1000, LOGGED_RANGES_MAX = 3 };
+
+void damage_findings_add(struct damage_findings *findings, int64_t segment_base_offset,
+                         const struct damaged_range *range, const struct err_text *cause)
+{
+    ASSERT(range->first_offset >= segment_base_offset && range->size > 0);
+    if (findings->cause == NULL) {
+        findings->cause = mem_alloc(sizeof *findings->cause);
+        *findings->cause = *cause;
+    }
+    *MEM_PUSH(findings->entries, findings->count, findings->capacity) =
+        (struct damage_entry){.range = {.first_offset = range->first_offset,
+                                        .next_offset = range->next_offset,
+                                        .segment_base_offset = segment_base_offset,
+                                        .position = range->position,
+                                        .size = range->size},
+                              .header_only = range->header_only,
+                              .unreadable = range->unreadable};
+}
+
+void damage_findings_free(struct damage_findings *findings)
+{
+    mem_free(findings->entries);
+    mem_free(findings->cause);
+    *findings = (struct damage_findings){0};
+}
+
+size_t log_damage_count(const struct log *log)
+{
+    return log->damage != NULL ? log->damage->count : 0;
+}
+
+const struct log_damage *log_damage_at(const struct log *log, size_t index)
+{
+    ASSERT(index < log_damage_count(log));
+    return &log->damage->entries[index].range;
+}
+
+/* Returns the index of the first range that ends above `offset`. */
+static size_t index_from(const struct log *log, int64_t offset)
+{
+    size_t low = 0;
+    for (size_t high = log_damage_count(log); low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (log->damage->entries[middle].range.next_offset <= offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+const struct log_damage *log_damage_from(const struct log *log, int64_t offset)
+{
+    size_t index = index_from(log, offset);
+    return index < log_damage_count(log) ? log_damage_at(log, index) : NULL;
+}
+
+struct damage_entry *damage_list_find(const struct log *log, int64_t offset)
+{
+    const struct log_damage *range = log_damage_from(log, offset);
+    return range != NULL && range->first_offset <= offset
+               ? &log->damage->entries[index_from(log, offset)]
+               : NULL;
+}
+
+struct log_damage_stats log_dir_damage_stats(const struct log_dir *dir)
+{
+    return dir->damage_stats;
+}
+
+static bool is_being_repaired_above(const struct log *log, int64_t offset)
+{
+    for (size_t i = index_from(log, offset); i < log_damage_count(log); i++) {
+        if (log_damage_at(log, i)->state == LOG_DAMAGE_REPAIRING) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool damage_blocks_segment(const struct log *log, const struct segment *segment)
+{
+    return log->damage != NULL && log->damage->rewritten_base == segment->base_offset;
+}
+
+bool damage_hides_timestamps(const struct log *log, const struct segment *segment)
+{
+    for (size_t i = index_from(log, segment->base_offset);
+         i < log_damage_count(log) &&
+         log_damage_at(log, i)->segment_base_offset == segment->base_offset;
+         i++) {
+        if (log->damage->entries[i].unindexed &&
+            log_damage_at(log, i)->state != LOG_DAMAGE_NO_COPY) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool damage_blocks_producers(const struct log *log)
+{
+    const struct producers_damage *damage = &log->producers.damage;
+    return damage->found && (log_damage_from(log, damage->first_offset) == NULL ||
+                             is_being_repaired_above(log, damage->first_offset));
+}
+
+/* Rebuilds producer state that was replayed across damage, once that can give a better result.
+ * Returns true if it has to be called again later. */
+static bool rebuild_producers_step(struct log *log)
+{
+    struct damage_list *list = log->damage;
+    int64_t offset = log->producers.damage.first_offset;
+    bool due = log->producers.damage.found && !is_being_repaired_above(log, offset) &&
+               (list->producers_outdated || log_damage_from(log, offset) == NULL);
+    if (!due) {
+        return false;
+    }
+    if (list->check != NULL || list->check_count > 0 || list->repair != NULL ||
+        log_is_truncating(log) || env_now_ms(log->env) < list->rebuild_after_ms) {
+        return true;
+    }
+    list->rebuild_after_ms = env_now_ms(log->env) + REBUILD_INTERVAL_MS;
+    list->producers_outdated = false;
+    log_rebuild_producers(log);
+    return false;
+}
+
+static void on_timer(struct env_timer *timer)
+{
+    struct damage_list *list = CONTAINER_OF(timer, struct damage_list, timer);
+    struct log *log = list->log;
+    bool waits = repair_step(log);
+    if (log->state == LOG_OPEN && !log->failed) {
+        waits = segment_check_step(log) || waits;
+        waits = rebuild_producers_step(log) || waits;
+    }
+    if (waits) {
+        env_timer_after(log->env, timer, POLL_MS);
+    }
+    struct list lookups;
+    list_init(&lookups);
+    list_splice(&lookups, &list->delayed_lookups);
+    for (struct list *node = list_pop(&lookups); node != NULL; node = list_pop(&lookups)) {
+        task_cancel(CONTAINER_OF(node, struct task, delay_node));
+    }
+}
+
+struct damage_list *damage_list_of(struct log *log)
+{
+    if (log->damage == NULL) {
+        log->damage = mem_zalloc(sizeof *log->damage);
+        log->damage->log = log;
+        log->damage->rewritten_base = -1;
+        log->damage->timer.fire = on_timer;
+        list_init(&log->damage->delayed_lookups);
+    }
+    return log->damage;
+}
+
+void damage_list_free(struct log *log)
+{
+    if (log->damage != NULL) {
+        env_timer_cancel(log->env, &log->damage->timer);
+        segment_check_free(log->damage->check);
+        mem_free(log->damage->entries);
+        mem_free(log->damage->check_offsets);
+        mem_free(log->damage);
+    }
+}
+
+void damage_schedule(struct log *log)
+{
+    env_timer_after(log->env, &damage_list_of(log)->timer, 0);
+}
+
+void damage_list_delay(struct log *log, struct task *task)
+{
+    struct damage_list *list = damage_list_of(log);
+    list_push(&list->delayed_lookups, &task->delay_node);
+    if (!env_timer_armed(&list->timer)) {
+        env_timer_after(log->env, &list->timer, POLL_MS);
+    }
+}
+
+/* Replaces `removed` entries at `index` with `count` others. */
+static void splice_entries(struct damage_list *list, size_t index, size_t removed,
+                           const struct damage_entry *entries, size_t count)
+{
+    size_t tail = list->count - index - removed;
+    for (size_t i = removed; i < count; i++) {
+        (void)MEM_PUSH(list->entries, list->count, list->capacity);
+    }
+    list->count = index + count + tail;
+    memmove(list->entries + index + count, list->entries + index + removed,
+            tail * sizeof *list->entries);
+    for (size_t i = 0; i < count; i++) {
+        ASSERT(entries[i].range.first_offset < entries[i].range.next_offset);
+        list->entries[index + i] = entries[i];
+    }
+}
+
+static void describe_range(const struct log *log, const struct log_damage *range,
+                           struct err_text *text)
+{
+    err_set(text,
+            "%s/%020" PRId64 ".log is corrupt at offset %" PRId64 ": %" PRId64
+            " bytes at position %" PRId64 " should hold the offsets up to %" PRId64,
+            log->path, range->segment_base_offset, range->first_offset, range->size,
+            range->position, range->next_offset - 1);
+}
+
+static bool is_new(const struct log *log, const struct log_damage *range)
+{
+    const struct log_damage *listed = log_damage_from(log, range->first_offset);
+    return range->next_offset > range->first_offset && range->next_offset > log->start &&
+           (listed == NULL || listed->first_offset >= range->next_offset);
+}
+
+static void add_entry(struct log *log, const struct damage_entry *found)
+{
+    struct damage_entry entry = *found;
+    entry.range.state = LOG_DAMAGE_REPAIRING;
+    entry.range.found_ms = env_wall_ms(log->env);
+    splice_entries(damage_list_of(log), index_from(log, entry.range.first_offset), 0, &entry, 1);
+    log->dir->damage_stats.found++;
+    /* Nothing else in this segment may be served without a check either. */
+    size_t at = log_segment_index(log, entry.range.first_offset);
+    ASSERT(at < log->segment_count);
+    position_cache_drop_before(&log->positions, log->segments[at]->end_offset);
+    cleaner_cancel(log);
+    log_activate(log)->events.damaged = true;
+    log_notify_owner(log);
+}
+
+enum err damage_list_report(struct log *log, const struct damage_findings *findings,
+                            struct err_text *text)
+{
+    int added = 0;
+    for (size_t i = 0; i < findings->count; i++) {
+        struct err_text description;
+        if (!is_new(log, &findings->entries[i].range)) {
+            continue;
+        }
+        describe_range(log, &findings->entries[i].range, &description);
+        err_set(text, "%s%s%s", description.text, i == 0 ? "; " : "",
+                i == 0 ? findings->cause->text : "");
+        if (log->owner.events->damaged == NULL) {
+            log_fail(log, ERR_CORRUPT, text);
+            return ERR_CORRUPT;
+        }
+        if (log_damage_count(log) >= LOG_DAMAGE_MAX) {
+            return ERR_IO;
+        }
+        add_entry(log, &findings->entries[i]);
+        if (++added <= LOGGED_RANGES_MAX) {
+            log_report(log, LOGGER_WARN, "%s. The other offsets stay available. Check the disk",
+                       text->text);
+        }
+    }
+    return ERR_NONE;
+}
+
+void damage_list_adopt(struct log *log, const struct damage_findings *findings)
+{
+    struct err_text text;
+    (void)damage_list_report(log, findings, &text); /* A read finds a range that did not fit. */
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct log_damage *found = &findings->entries[i].range;
+        for (size_t k = index_from(log, found->first_offset);
+             k < log_damage_count(log) && log_damage_at(log, k)->first_offset < found->next_offset;
+             k++) {
+            log->damage->entries[k].unindexed = true;
+        }
+    }
+    const struct producers_damage *replayed = &log->producers.damage;
+    if (replayed->found && damage_list_find(log, replayed->first_offset) == NULL) {
+        log_check_segment(log, replayed->first_offset);
+    }
+}
+
+void damage_list_replace(struct log *log, const struct log_damage *range,
+                         const struct damage_entry *rest, size_t count, int64_t shift_bytes)
+{
+    struct damage_list *list = log->damage;
+    size_t index = index_from(log, range->first_offset);
+    for (size_t i = index; i < list->count; i++) {
+        struct log_damage *later = &list->entries[i].range;
+        later->position +=
+            later->segment_base_offset == range->segment_base_offset ? shift_bytes : 0;
+    }
+    const struct damage_entry *listed = damage_list_find(log, range->first_offset);
+    if (listed == NULL) {
+        return;
+    }
+    /* A truncation may have shortened the range during the repair. */
+    int64_t end_offset = listed->range.next_offset;
+    while (count > 0 && rest[count - 1].range.first_offset >= end_offset) {
+        count--;
+    }
+    splice_entries(list, index, 1, rest, count);
+    if (count > 0 && list->entries[index + count - 1].range.next_offset > end_offset) {
+        list->entries[index + count - 1].range.next_offset = end_offset;
+    }
+}
+
+void damage_list_remove(struct log *log, int64_t from, int64_t to)
+{
+    size_t first = index_from(log, from);
+    if (first == log_damage_count(log)) {
+        return;
+    }
+    struct log_damage *range = &log->damage->entries[first].range;
+    if (range->first_offset < from && range->next_offset <= to) {
+        range->next_offset = from;
+        first++;
+    }
+    size_t end = index_from(log, to);
+    splice_entries(log->damage, first, end > first ? end - first : 0, NULL, 0);
+    damage_schedule(log);
+}
+
+struct marker_task {
+    struct task task;
+    int64_t base_offset;
+};
+
+static void marker_run(struct task *task, struct env_fs *fs)
+{
+    struct marker_task *t = CONTAINER_OF(task, struct marker_task, task);
+    char *path = segment_path(task->path, t->base_offset, DAMAGE_MARKER_SUFFIX);
+    task->error = file_put(fs, path, NULL, 0, false, &task->text);
+    task->error =
+        task->error == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : task->error;
+    mem_free(path);
+}
+
+static void marker_finished(struct task *task)
+{
+    if (task->error == ERR_IO) {
+        log_fail(task->log, task->error, &task->text);
+    } else if (task->error != ERR_NONE) {
+        log_report(task->log, LOGGER_WARN,
+                   "after a restart, the damage in %s is listed only when it is next read: %s",
+                   task->log->name, task->text.text);
+    }
+}
+
+void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state state)
+{
+    static const struct task_ops marker_ops = {marker_run, marker_finished, NULL};
+    struct damage_entry *entry = damage_list_find(log, offset);
+    if (entry == NULL || entry->range.state == state) {
+        return;
+    }
+    if (entry->range.state == LOG_DAMAGE_REPAIRING && log->state == LOG_OPEN &&
+        !log_is_paused(log)) {
+        struct marker_task *task = task_new(sizeof *task, log->dir, log, &marker_ops);
+        task->base_offset = entry->range.segment_base_offset;
+        task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
+    }
+    entry->range.state = state;
+    damage_schedule(log);
+}
+
+enum err damage_read_error(const struct log *log, const struct log_damage *range,
+                           struct err_text *text)
+{
+    static const enum err errors[] = {[LOG_DAMAGE_REPAIRING] = ERR_BUSY,
+                                      [LOG_DAMAGE_SOURCE_UNAVAILABLE] = ERR_IO,
+                                      [LOG_DAMAGE_NO_COPY] = ERR_CORRUPT};
+    describe_range(log, range, text);
+    /* As in Kafka, a failed read is a storage error, which clients retry. */
+    bool unreadable = damage_list_find(log, range->first_offset)->unreadable;
+    return unreadable && range->state == LOG_DAMAGE_NO_COPY ? ERR_IO : errors[range->state];
+}
+
+enum err damage_list_check_read(const struct log *log, const struct segment *segment,
+                                struct log_read *read, int64_t *limit_offset)
+{
+    if (damage_blocks_segment(log, segment)) {
+        err_set(&read->text, "segment %" PRId64 " of %s is being repaired", segment->base_offset,
+                log->name);
+        return ERR_BUSY;
+    }
+    /* The offset may lie in a gap before the segment. */
+    int64_t offset = read->offset > segment->base_offset ? read->offset : segment->base_offset;
+    const struct log_damage *range = log_damage_from(log, offset);
+    if (range != NULL && range->first_offset <= offset) {
+        read->damage_end_offset = range->next_offset;
+        return damage_read_error(log, range, &read->text);
+    }
+    if (range != NULL && range->segment_base_offset == segment->base_offset &&
+        range->first_offset < *limit_offset) {
+        *limit_offset = range->first_offset;
+    }
+    return ERR_NONE;
+}

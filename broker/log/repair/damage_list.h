@@ -1,0 +1,98 @@
+/* A log's list of damaged ranges, and the jobs that work on it. Private to the log module; the
+ * interface is broker/log/damage.h. Event-loop thread only. */
+#ifndef BROKER_LOG_REPAIR_DAMAGE_LIST_H
+#define BROKER_LOG_REPAIR_DAMAGE_LIST_H
+
+#include "broker/log/damage.h"
+#include "broker/log/log_internal.h"
+
+/* A segment with a file of this suffix had lasting damage, and is checked when the log is opened.
+ */
+#define DAMAGE_MARKER_SUFFIX ".damaged"
+
+struct damage_entry {
+    struct log_damage range;
+    bool header_only; /* as in struct damaged_range */
+    bool unreadable;
+    /* The segment's indexes and timestamps, and perhaps the leader epoch cache, were built without
+     * the batches of this range. */
+    bool unindexed;
+    bool partly_repaired; /* The range is what a patch has left of a larger one. */
+};
+
+/* The damaged ranges that one disk job has found, in file order. A zeroed struct is empty. */
+struct damage_findings {
+    struct damage_entry *entries;
+    size_t count;
+    size_t capacity;
+    struct err_text *cause; /* what is wrong with the first range; NULL if there is none */
+};
+
+/* A log allocates this when it first needs it. */
+struct damage_list {
+    struct log *log;
+    struct damage_entry *entries; /* sorted by offset, without overlaps */
+    size_t count;
+    size_t capacity;
+    int64_t *check_offsets; /* an offset in each segment that is waiting for a check */
+    size_t check_count;
+    size_t check_capacity;
+    struct segment_check *check; /* the check in progress, or NULL */
+    struct repair_task *repair;  /* the repair that is waiting or running, or NULL */
+    int64_t rewritten_base;      /* the segment whose files a repair is replacing, or -1 */
+    bool producers_outdated;     /* Batches that the producer state lacks have become readable. */
+    int64_t rebuild_after_ms;    /* The producer state is not rebuilt again before this time. */
+    struct list delayed_lookups;
+    struct env_timer timer; /* armed while any of the above waits */
+};
+
+/* Adds a range to the findings. May be called on a worker thread. */
+void damage_findings_add(struct damage_findings *findings, int64_t segment_base_offset,
+                         const struct damaged_range *range, const struct err_text *cause);
+void damage_findings_free(struct damage_findings *findings);
+
+/* Returns the log's list, and allocates it if necessary. */
+struct damage_list *damage_list_of(struct log *log);
+void damage_list_free(struct log *log);
+/* Returns the entry that contains `offset`, or NULL. */
+struct damage_entry *damage_list_find(const struct log *log, int64_t offset);
+/* Lists the ranges that are new, and notifies the owner. The job that found them must not have
+ * raced with a change to the segment files. Returns ERR_IO if the list is full. If the owner does
+ * not handle damage, takes the log offline and returns ERR_CORRUPT. */
+enum err damage_list_report(struct log *log, const struct damage_findings *findings,
+                            struct err_text *text);
+/* Lists the ranges that recovery or a truncation has passed while it rebuilt a segment's indexes,
+ * and has those located that it passed while it replayed the producer state. */
+void damage_list_adopt(struct log *log, const struct damage_findings *findings);
+/* Replaces `range`, if it is still listed, with the `count` entries in `rest`. Moves the later
+ * ranges of its segment by `shift_bytes`. */
+void damage_list_replace(struct log *log, const struct log_damage *range,
+                         const struct damage_entry *rest, size_t count, int64_t shift_bytes);
+/* Removes the ranges that lie within the offsets [from, to). A range that begins below `from` and
+ * ends within them is shortened. */
+void damage_list_remove(struct log *log, int64_t from, int64_t to);
+/* Returns the error for a read that begins inside the range. */
+enum err damage_read_error(const struct log *log, const struct log_damage *range,
+                           struct err_text *text);
+/* Returns the error for a read of `segment`, and sets read->text and read->damage_end_offset.
+ * Otherwise lowers *limit_offset to the next damaged range. */
+enum err damage_list_check_read(const struct log *log, const struct segment *segment,
+                                struct log_read *read, int64_t *limit_offset);
+/* Makes an unsubmitted task complete with ERR_CANCELLED after a short time, so that its lookup
+ * starts again. */
+void damage_list_delay(struct log *log, struct task *task);
+/* Returns true while a repair is replacing the segment's files. */
+bool damage_blocks_segment(const struct log *log, const struct segment *segment);
+/* Returns true if the segment's time index lacks damaged batches that may yet be repaired. */
+bool damage_hides_timestamps(const struct log *log, const struct segment *segment);
+/* Returns true while the producer state lacks batches that are about to be repaired. */
+bool damage_blocks_producers(const struct log *log);
+/* Starts whatever is due: a repair, a check, or rebuilding the producer state. */
+void damage_schedule(struct log *log);
+
+/* Each starts its job if it can run now, and returns true if it has to be called again later. */
+bool repair_step(struct log *log);
+bool segment_check_step(struct log *log);
+void segment_check_free(struct segment_check *check);
+
+#endif

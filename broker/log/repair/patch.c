@@ -1,0 +1,238 @@
+/* Builds the replacement for a damaged range, and decides where it goes in the file. */
+#include "broker/log/repair/patch.h"
+
+#include <inttypes.h>
+
+#include "common/base/assert.h"
+
+enum { LOCAL_PATCH_MAX_BYTES = 16 << 20, MAGIC_AT = 16 };
+
+static void add_batch(struct patch *patch, const uint8_t *data, const struct batch *batch)
+{
+    bytes_append(&patch->batches, data, batch->size);
+    patch->batches_end = batch_next_offset(batch);
+    patch->next_offset = patch->batches_end;
+    patch->transactional = patch->transactional || (batch->attributes & BATCH_TRANSACTIONAL) != 0;
+}
+
+/* Two logs that have the same leader epoch at an offset are equal up to that offset (KIP-101). If
+ * the cache was built without the damaged batches, an epoch that begins among them is missing or
+ * begins too late. */
+static bool epoch_matches(const struct damage_entry *entry, const struct epochs *epochs,
+                          const struct batch *batch)
+{
+    int32_t epoch = batch->partition_leader_epoch;
+    int32_t cached = epochs_at(epochs, batch->base_offset);
+    return epoch == cached || cached < 0 || epoch < 0 ||
+           (entry->unindexed && epoch > cached &&
+            epoch <= epochs_at(epochs, entry->range.next_offset));
+}
+
+/* Returns why the batch at `data` cannot extend the patch, or NULL. `size` bytes are available. */
+static const char *reject_batch(const struct patch *patch, const struct damage_entry *entry,
+                                const struct epochs *epochs, const struct batch *batch,
+                                const uint8_t *data, size_t size)
+{
+    struct batch next;
+    int64_t lowest = patch->batches.size > 0 ? patch->next_offset : entry->range.first_offset;
+    bool overlaps_next =
+        batch->base_offset > patch->next_offset &&
+        batch_parse_header(data + batch->size, size - batch->size, &next, NULL) == ERR_NONE &&
+        next.base_offset < batch_next_offset(batch);
+    bool crosses_end = batch->base_offset < entry->range.next_offset &&
+                       batch_next_offset(batch) > entry->range.next_offset;
+    if (!batch_crc_ok(data, batch)) {
+        return "does not match its CRC";
+    }
+    if (batch->base_offset < lowest || batch_next_offset(batch) <= patch->next_offset ||
+        overlaps_next || crosses_end) {
+        return "has offsets that do not fit this log";
+    }
+    return epoch_matches(entry, epochs, batch) ? NULL : "is from another leader epoch";
+}
+
+enum err patch_from_records(struct patch *patch, const struct damage_entry *entry,
+                            const struct epochs *epochs, int64_t offset, const uint8_t *records,
+                            size_t size, struct err_text *text)
+{
+    const char *rejection = "is incomplete or invalid";
+    struct batch batch;
+    patch->first_offset = offset;
+    patch->batches_end = offset;
+    patch->next_offset = offset;
+    for (size_t at = 0; patch->next_offset < entry->range.next_offset &&
+                        batch_parse(records + at, size - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        rejection = reject_batch(patch, entry, epochs, &batch, records + at, size - at);
+        if (rejection != NULL) {
+            break;
+        }
+        if (batch.base_offset >= entry->range.next_offset) {
+            patch->next_offset = entry->range.next_offset; /* The rest has been compacted. */
+        } else {
+            patch->first_offset =
+                batch.base_offset < patch->first_offset ? batch.base_offset : patch->first_offset;
+            add_batch(patch, records + at, &batch);
+        }
+    }
+    if (patch->next_offset > offset) {
+        return ERR_NONE;
+    }
+    err_set(text, "its batch for offset %" PRId64 " %s", offset, rejection);
+    return ERR_CORRUPT;
+}
+
+/* Recomputes the four fields that the CRC does not cover. The base offset is certain only if the
+ * batch fills the range, or if the stored one lies within it and so another field is wrong. */
+static void restore_header(struct patch *patch, const struct log_damage *range,
+                           const struct epochs *epochs, uint8_t *data)
+{
+    struct batch batch;
+    uint32_t length = (uint32_t)range->size - BATCH_PREFIX_BYTES;
+    struct wire_in in = wire_in_of(data, BATCH_HEADER_BYTES);
+    int64_t stored_offset = wire_get_i64(&in);
+    for (int i = 0; i < 4; i++) {
+        data[BATCH_PREFIX_BYTES - 1 - i] = (uint8_t)(length >> (8 * i));
+    }
+    data[MAGIC_AT] = 2;
+    batch_set_base_offset(data, range->first_offset);
+    if (batch_parse(data, (size_t)range->size, &batch, NULL) != ERR_NONE ||
+        !batch_crc_ok(data, &batch)) {
+        return;
+    }
+    int64_t highest = range->next_offset - 1 - batch.last_offset_delta;
+    batch.base_offset = highest == range->first_offset ? highest : stored_offset;
+    if (batch.base_offset < range->first_offset || batch.base_offset > highest ||
+        epochs_at(epochs, batch.base_offset) < 0) {
+        return;
+    }
+    batch_set_base_offset(data, batch.base_offset);
+    batch_set_leader_epoch(data, epochs_at(epochs, batch.base_offset));
+    add_batch(patch, data, &batch);
+}
+
+static void add_restored_batch(struct patch *patch, const struct log_damage *range,
+                               const struct epochs *epochs, struct env_fs *fs,
+                               struct env_file *file)
+{
+    size_t got = 0;
+    uint8_t *data = mem_alloc((size_t)range->size);
+    if (env_fs_read(fs, file, data, (size_t)range->size, range->position, &got, NULL) == ERR_NONE &&
+        got == (size_t)range->size) {
+        restore_header(patch, range, epochs, data);
+    }
+    mem_free(data);
+}
+
+enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
+                         const struct segment_reader *reader, struct env_fs *fs,
+                         const char *log_path, struct err_text *text)
+{
+    const struct log_damage *range = &entry->range;
+    struct env_file *file = NULL;
+    patch->first_offset = range->first_offset;
+    if (segment_open_file(fs, log_path, range->segment_base_offset, ".log", ENV_OPEN_READ, &file,
+                          text) != ERR_NONE) {
+        return ERR_CORRUPT;
+    }
+    struct segment_checker checker;
+    struct scanned_batch found;
+    struct segment_context context = reader->context;
+    context.end_offset = range->next_offset;
+    segment_checker_init(&checker, fs, file, range->position, range->position + range->size,
+                         &context);
+    checker.next_offset = range->first_offset;
+    /* A batch after a gap may owe that gap to a damaged base offset. */
+    for (int64_t expected = range->first_offset;
+         patch->batches.size < LOCAL_PATCH_MAX_BYTES &&
+         segment_checker_next_intact(&checker, &found, text) == ERR_NONE &&
+         found.batch.base_offset == expected;
+         expected = patch->next_offset) {
+        add_batch(patch, found.bytes, &found.batch);
+    }
+    segment_checker_free(&checker);
+    if (patch->batches.size == 0 && entry->header_only) {
+        add_restored_batch(patch, range, context.epochs, fs, file);
+    }
+    env_file_unref(file);
+    if ((int64_t)patch->batches.size == range->size) {
+        patch->next_offset = range->next_offset;
+    }
+    return patch->batches.size > 0 ? ERR_NONE : ERR_CORRUPT;
+}
+
+void patch_add_empty_batches(struct patch *patch, const struct epochs *epochs)
+{
+    size_t next_epoch = 0;
+    int64_t to = patch->next_offset;
+    while (patch->batches_end < to) {
+        int64_t from = patch->batches_end;
+        while (next_epoch < epochs->count && epochs->entries[next_epoch].start_offset <= from) {
+            next_epoch++;
+        }
+        int64_t end = next_epoch < epochs->count && epochs->entries[next_epoch].start_offset < to
+                          ? epochs->entries[next_epoch].start_offset
+                          : to;
+        end = end - from > INT32_MAX ? from + INT32_MAX : end;
+        uint8_t header[BATCH_HEADER_BYTES];
+        struct batch batch = {.base_offset = from,
+                              .size = BATCH_HEADER_BYTES,
+                              .partition_leader_epoch = epochs_at(epochs, from),
+                              .magic = 2,
+                              .last_offset_delta = (int32_t)(end - from - 1),
+                              .base_timestamp = -1,
+                              .max_timestamp = -1,
+                              .producer_id = -1,
+                              .producer_epoch = -1,
+                              .base_sequence = -1};
+        batch_write_header(header, &batch);
+        bytes_append(&patch->batches, header, sizeof header);
+        patch->batches_end = end;
+    }
+}
+
+static void add_rest(struct placement *placement, const struct damage_entry *entry,
+                     int64_t first_offset, int64_t next_offset, int64_t position, int64_t size)
+{
+    struct damage_entry *rest = &placement->rest[placement->rest_count++];
+    *rest = *entry;
+    rest->header_only = false;
+    rest->partly_repaired = true;
+    rest->range.first_offset = first_offset;
+    rest->range.next_offset = next_offset;
+    rest->range.position = position;
+    rest->range.size = size;
+}
+
+/* The bytes that remain keep the damage visible in the file, so that it is found again after a
+ * restart. In a log without compaction, a patch at either end leaves exactly the bytes that the
+ * next one needs. */
+struct placement patch_place(const struct patch *patch, const struct damage_entry *entry,
+                             int64_t file_size, int64_t start_offset)
+{
+    const struct log_damage *range = &entry->range;
+    ASSERT(patch->first_offset >= range->first_offset && patch->next_offset <= range->next_offset);
+    bool damage_before = patch->first_offset > range->first_offset;
+    bool damage_after = patch->next_offset < range->next_offset;
+    int64_t before = damage_before ? BATCH_HEADER_BYTES : 0;
+    int64_t after = damage_after ? BATCH_HEADER_BYTES : 0;
+    int64_t spare = range->size - (int64_t)patch->batches.size - before - after;
+    if (spare > 0 && damage_after) {
+        after += spare;
+    } else if (spare > 0 && damage_before) {
+        before += spare;
+    }
+    struct placement placement = {.position = range->position + before};
+    placement.shift_bytes = before + (int64_t)patch->batches.size + after - range->size;
+    bool grows_file = placement.shift_bytes > 0 && range->position + range->size == file_size;
+    placement.in_place = placement.shift_bytes == 0 || grows_file;
+    if (damage_before && patch->first_offset > start_offset) {
+        add_rest(&placement, entry, range->first_offset, patch->first_offset, range->position,
+                 before);
+    }
+    if (damage_after) {
+        add_rest(&placement, entry, patch->next_offset, range->next_offset,
+                 placement.position + (int64_t)patch->batches.size, after);
+    }
+    return placement;
+}

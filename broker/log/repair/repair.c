@@ -1,0 +1,425 @@
+/* Replaces damaged ranges of an open log, one at a time (log_repair and its variants).
+ *
+ * Happy path: a job overwrites the damaged bytes and syncs them. Appends and other reads continue.
+ *
+ * A repair needs more if the segment's indexes were built without the damaged batches, or if the
+ * new batches have another size. The segment is then rolled first, and is unreadable while the job
+ * rebuilds its indexes.
+ *
+ * Another replica may have compacted less than this one. Its batches can then bring back superseded
+ * and aborted records, so the cleaner visits them again and the aborted transactions are rebuilt.
+ *
+ * Failure modes: a repair waits for other jobs on its segment, and is cancelled by a truncation. */
+#include <inttypes.h>
+
+#include "broker/log/repair/patch.h"
+#include "common/base/assert.h"
+
+enum repair_source { SOURCE_REPLICA, SOURCE_LOCAL, SOURCE_SKIP };
+
+struct repair_task {
+    struct task task;
+    enum repair_source source;
+    int64_t offset; /* identifies the range */
+    uint32_t generation;
+    uint64_t checkpoint; /* the write of the cleaner's checkpoint that must finish first */
+    struct patch patch;
+    log_repair_done *done;
+    void *ctx;
+    /* The remaining fields are set when the job is submitted. */
+    bool submitted;
+    struct damage_entry entry;
+    struct placement placement;
+    struct segment_reader reader;
+    bool reindexes;
+    bool removes_snapshots;
+    int32_t index_interval_bytes;
+    struct segment_summary summary; /* the result, if `reindexes` is set */
+    bool written;                   /* The patch is in the file, even if the job failed later. */
+};
+
+static void repair_release(struct task *task)
+{
+    struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
+    bytes_free(&t->patch.batches);
+    segment_reader_free(&t->reader);
+    index_free(&t->summary.index);
+}
+
+static bool pass_damage(void *ctx, struct segment_checker *checker, const struct err_text *cause)
+{
+    (void)ctx;
+    (void)checker;
+    (void)cause;
+    return true;
+}
+
+static enum err rebuild_indexes(struct repair_task *t, struct env_fs *fs)
+{
+    struct segment_scan_options options = {.context = t->reader.context,
+                                           .index_interval_bytes = t->index_interval_bytes,
+                                           .on_damage = pass_damage};
+    struct env_file *file = NULL;
+    int64_t base_offset = options.context.base_offset;
+    options.context.epochs = NULL; /* The patch may complete the leader epoch cache. */
+    enum err e = segment_open_file(fs, t->task.path, base_offset, ".log", ENV_OPEN_READ, &file,
+                                   &t->task.text);
+    if (e == ERR_NONE) {
+        e = segment_scan(fs, file, t->reader.size + t->placement.shift_bytes, &options, &t->summary,
+                         &t->task.text);
+    }
+    env_file_unref(file);
+    if (e == ERR_NONE) {
+        index_add_time(&t->summary.index, base_offset, t->summary.max_timestamp,
+                       t->summary.max_timestamp_offset);
+        e = segment_write_indexes(fs, t->task.path, base_offset, &t->summary.index, true,
+                                  &t->task.text);
+    }
+    if (e == ERR_NO_SPACE) { /* Missing indexes are rebuilt later; incomplete ones are not. */
+        e = segment_remove_indexes(fs, t->task.path, base_offset, &t->task.text);
+    }
+    return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+}
+
+static void repair_run(struct task *task, struct env_fs *fs)
+{
+    struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
+    const struct log_damage *range = &t->entry.range;
+    if (t->source == SOURCE_LOCAL && t->patch.batches.size == 0) {
+        task->error =
+            patch_from_file(&t->patch, &t->entry, &t->reader, fs, task->path, &task->text);
+        return;
+    }
+    enum err e = ERR_NONE;
+    if (t->source == SOURCE_SKIP) {
+        e = patch_save_damaged_bytes(&t->entry, &t->reader, fs, task->path, &task->text);
+    }
+    if (e == ERR_NONE && t->removes_snapshots) {
+        e = producers_remove_snapshots_above(fs, task->path, range->first_offset, &task->text);
+    }
+    if (e == ERR_NONE && t->reindexes && t->placement.in_place) {
+        e = segment_remove_indexes(fs, task->path, range->segment_base_offset, &task->text);
+        e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+    }
+    if (e == ERR_NONE) {
+        e = patch_write(&t->patch, &t->entry, &t->placement, &t->reader, fs, task->path,
+                        &task->text);
+    }
+    t->written = e == ERR_NONE;
+    task->error = t->written && t->reindexes ? rebuild_indexes(t, fs) : e;
+}
+
+static struct segment *segment_of(const struct log *log, const struct log_damage *range)
+{
+    size_t at = log_segment_index(log, range->first_offset);
+    ASSERT(at < log->segment_count && log->segments[at]->base_offset == range->segment_base_offset);
+    return log->segments[at];
+}
+
+/* Adds what the patch's batches tell about the segment's timestamps and the leader epochs. */
+static void learn_from_patch(struct log *log, struct segment *segment, const struct patch *patch)
+{
+    struct batch batch;
+    for (size_t at = 0; at < patch->batches.size; at += batch.size) {
+        enum err parsed =
+            batch_parse(patch->batches.data + at, patch->batches.size - at, &batch, NULL);
+        ASSERT(parsed == ERR_NONE);
+        if (batch.max_timestamp > segment->max_timestamp) {
+            segment->max_timestamp = batch.max_timestamp;
+            segment->max_timestamp_offset = batch_last_offset(&batch);
+        }
+        if (batch.base_offset >= log->start && batch.base_offset < log->assigned &&
+            epochs_insert(&log->epochs, batch.partition_leader_epoch, batch.base_offset)) {
+            log->epoch_file.dirty = true;
+            log->epoch_file.end_offset = 0;
+            epoch_checkpoint_schedule(log);
+        }
+    }
+}
+
+static void report_result(struct log *log, const struct repair_task *t)
+{
+    const struct log_damage *range = &t->entry.range;
+    struct log_damage_stats *stats = &log->dir->damage_stats;
+    if (t->source == SOURCE_SKIP) {
+        stats->skipped++;
+        log_report(log, LOGGER_WARN,
+                   "skipped the damaged offsets %" PRId64 " to %" PRId64
+                   " of %s; their bytes are in %s/%020" PRId64 ".skipped",
+                   range->first_offset, range->next_offset - 1, log->name, log->path,
+                   range->first_offset);
+        return;
+    }
+    stats->repaired_bytes += (int64_t)t->patch.batches.size;
+    stats->repaired += t->placement.rest_count == 0;
+    log_report(log, t->placement.rest_count == 0 ? LOGGER_INFO : LOGGER_DEBUG,
+               "repaired the offsets %" PRId64 " to %" PRId64 " of %s with %zu bytes from %s",
+               t->patch.first_offset, t->patch.next_offset - 1, log->name, t->patch.batches.size,
+               t->source == SOURCE_LOCAL ? "its own file" : "another replica");
+}
+
+static void apply_patch(struct log *log, struct repair_task *t, struct segment *segment)
+{
+    struct placement *placement = &t->placement;
+    struct producers_damage *producers = &log->producers.damage;
+    segment->size += placement->shift_bytes;
+    segment->written += placement->shift_bytes;
+    log->bytes += placement->shift_bytes;
+    if (segment->flushed) {
+        file_cache_evict(segment); /* The name may belong to a new file. */
+    }
+    if (log->move != NULL && segment->base_offset < log->move->truncated_to) {
+        log->move->truncated_to = segment->base_offset;
+    }
+    if (log->generation == t->generation) {
+        learn_from_patch(log, segment, &t->patch);
+    }
+    damage_list_replace(log, &t->entry.range, placement->rest, placement->rest_count,
+                        placement->shift_bytes);
+    if (producers->found && t->patch.next_offset > producers->first_offset) {
+        /* The patch may hold aborted records that the producer state does not know of. */
+        producers_limit_stable_offset(&log->producers, producers->first_offset);
+        log->damage->producers_outdated = true;
+    }
+    report_result(log, t);
+}
+
+static void repair_finished(struct task *task)
+{
+    struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
+    struct log *log = task->log;
+    if (t->submitted) {
+        struct segment *segment = segment_of(log, &t->entry.range);
+        segment->busy = false;
+        log_activate(log)->jobs.segment_changes--;
+        log->damage->rewritten_base = -1;
+        log->layout++; /* A concurrent read may have seen the old bytes. */
+        if (t->written) {
+            apply_patch(log, t, segment);
+        }
+        write_queue_schedule(log);
+    }
+    log->damage->repair = NULL;
+    damage_schedule(log);
+    if (t->submitted && !t->written && task->error == ERR_NONE) {
+        /* The job has only read a local patch, which a second job writes. */
+        struct repair_task *next = task_new(sizeof *next, log->dir, log, task->ops);
+        next->source = t->source;
+        next->offset = t->offset;
+        next->generation = t->generation;
+        next->done = t->done;
+        next->ctx = t->ctx;
+        next->patch = t->patch;
+        t->patch = (struct patch){0};
+        log->damage->repair = next;
+        return;
+    }
+    if (task->error == ERR_IO || (t->written && task->error != ERR_NONE)) {
+        err_wrap(&task->text, "cannot repair %s", log->name);
+        log_fail(log, ERR_IO, &task->text);
+    } else if (task->error == ERR_TRUNCATED) {
+        log_check_segment(log, t->offset);
+        task->error = ERR_BUSY;
+    }
+    t->done(t->ctx, task->error, &task->text);
+}
+
+static void fail(struct repair_task *t, enum err error)
+{
+    t->task.error = error;
+    t->task.base.job.done(&t->task.base.job);
+}
+
+/* Returns the reason why the repair cannot go on, or ERR_NONE. */
+static enum err check_repair(const struct log *log, struct repair_task *t)
+{
+    if (log->state != LOG_OPEN || log->failed || log->generation != t->generation) {
+        err_set(&t->task.text, "%s was closed or truncated during the repair", log->name);
+        return ERR_CANCELLED;
+    }
+    if (t->task.error != ERR_NONE) {
+        return t->task.error;
+    }
+    if (log_is_truncating(log) || log_is_paused(log)) {
+        err_set(&t->task.text, "%s is being truncated or moved; try again", log->name);
+        return ERR_BUSY;
+    }
+    if (damage_list_find(log, t->offset) == NULL) {
+        err_set(&t->task.text, "offset %" PRId64 " of %s is not damaged", t->offset, log->name);
+        return ERR_NOT_FOUND;
+    }
+    return ERR_NONE;
+}
+
+/* Makes the cleaner visit the range again. Returns true once that is on disk. */
+static bool mark_dirty(struct log *log, struct repair_task *t)
+{
+    if (log->removal.copied_clean_offset > t->entry.range.first_offset) {
+        log->removal.copied_clean_offset = t->entry.range.first_offset;
+    }
+    if (log->entry->first_dirty_offset > t->entry.range.first_offset) {
+        log->entry->first_dirty_offset = t->entry.range.first_offset;
+        t->checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
+    }
+    return log->dir->checkpoints.completed >= t->checkpoint;
+}
+
+static void submit(struct log *log, struct repair_task *t, struct segment *segment)
+{
+    segment_reader_prepare(&t->reader, log, segment);
+    t->index_interval_bytes = log->config->index_interval_bytes;
+    t->submitted = true;
+    segment->busy = true;
+    log_activate(log)->jobs.segment_changes++;
+    log->entry->clean = false;
+    if (t->reindexes) {
+        log->damage->rewritten_base = segment->base_offset;
+        position_cache_drop_before(&log->positions, segment->end_offset);
+        log->layout++;
+    }
+    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+}
+
+/* Decides how to write the patch. Returns ERR_BUSY if the repair has to wait. */
+static enum err plan_write(struct log *log, struct repair_task *t, struct segment *segment)
+{
+    t->placement = patch_place(&t->patch, &t->entry, segment->size, log->start);
+    if (segment->size + t->placement.shift_bytes > INT32_MAX) {
+        err_set(&t->task.text,
+                "segment %" PRId64 " of %s would exceed 2 GiB; reassign the partition to another "
+                "broker and back",
+                segment->base_offset, log->name);
+        return ERR_TOO_LARGE;
+    }
+    t->reindexes = !t->placement.in_place || (t->entry.unindexed && t->placement.rest_count == 0);
+    bool may_revive =
+        t->source == SOURCE_REPLICA &&
+        (log->config->compacted || log->entry->first_dirty_offset >= 0) &&
+        (t->placement.shift_bytes != 0 || t->placement.rest_count > 0 || t->entry.partly_repaired);
+    bool needs_flushed = t->reindexes || t->placement.shift_bytes != 0;
+    if (needs_flushed && !segment->sealed) {
+        write_queue_roll(log, segment->end_offset);
+        write_queue_schedule(log);
+    }
+    if ((may_revive && !mark_dirty(log, t)) || (needs_flushed && !segment->flushed)) {
+        err_set(&t->task.text, "log directory %s is full", log->dir->path);
+        return log->dir->space.full ? ERR_NO_SPACE : ERR_BUSY;
+    }
+    t->removes_snapshots = may_revive && t->patch.transactional;
+    if (t->removes_snapshots) {
+        producers_mark_damage(&log->producers, t->entry.range.first_offset, false);
+    }
+    return ERR_NONE;
+}
+
+bool repair_step(struct log *log)
+{
+    struct repair_task *t = log->damage->repair;
+    if (t == NULL || t->submitted) {
+        return false;
+    }
+    enum err e = check_repair(log, t);
+    if (e != ERR_NONE) {
+        fail(t, e);
+        return false;
+    }
+    t->entry = *damage_list_find(log, t->offset);
+    struct segment *segment = segment_of(log, &t->entry.range);
+    if (segment->busy || log->activity->cleaning.state != CLEANING_IDLE) {
+        cleaner_cancel(log);
+        return true;
+    }
+    bool reads_only = t->source == SOURCE_LOCAL && t->patch.batches.size == 0;
+    e = reads_only ? ERR_NONE : plan_write(log, t, segment);
+    if (e == ERR_NONE) {
+        submit(log, t, segment);
+    } else if (e != ERR_BUSY) {
+        fail(t, e);
+    }
+    return e == ERR_BUSY;
+}
+
+static void rejection_finished(struct task *task)
+{
+    struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
+    err_set(&task->text, "another range of %s is being repaired; try again", task->log->name);
+    t->done(t->ctx, ERR_BUSY, &task->text);
+}
+
+/* Returns the new repair, and sets *entry to its range. Returns NULL if there is no patch to make,
+ * because the repair is bound to report an error. */
+static struct repair_task *start(struct log *log, enum repair_source source, int64_t offset,
+                                 log_repair_done *done, void *ctx,
+                                 const struct damage_entry **entry)
+{
+    static const struct task_ops repair_ops = {repair_run, repair_finished, repair_release};
+    static const struct task_ops rejection_ops = {repair_run, rejection_finished, NULL};
+    ASSERT(log->state == LOG_OPEN && done != NULL);
+    struct damage_list *list = damage_list_of(log);
+    bool rejected = list->repair != NULL;
+    struct repair_task *t =
+        task_new(sizeof *t, log->dir, log, rejected ? &rejection_ops : &repair_ops);
+    t->source = source;
+    t->offset = offset;
+    t->generation = log->generation;
+    t->done = done;
+    t->ctx = ctx;
+    if (rejected) {
+        damage_list_delay(log, &t->task);
+        return NULL;
+    }
+    list->repair = t;
+    damage_schedule(log);
+    *entry = damage_list_find(log, offset);
+    if (*entry == NULL) {
+        err_set(&t->task.text, "offset %" PRId64 " of %s is not damaged", offset, log->name);
+        t->task.error = ERR_NOT_FOUND;
+        return NULL;
+    }
+    return t;
+}
+
+void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t size,
+                log_repair_done *done, void *ctx)
+{
+    const struct damage_entry *entry = NULL;
+    struct repair_task *t = start(log, SOURCE_REPLICA, offset, done, ctx, &entry);
+    if (t == NULL) {
+        return;
+    }
+    t->task.error =
+        patch_from_records(&t->patch, entry, &log->epochs, offset, records, size, &t->task.text);
+    /* After a restart, a file's last batch is the only record of where the segment ends. */
+    if (t->task.error == ERR_NONE &&
+        entry->range.position + entry->range.size == segment_of(log, &entry->range)->size) {
+        patch_add_empty_batches(&t->patch, &log->epochs);
+    }
+}
+
+void log_repair_locally(struct log *log, int64_t offset, log_repair_done *done, void *ctx)
+{
+    const struct damage_entry *entry = NULL;
+    (void)start(log, SOURCE_LOCAL, offset, done, ctx, &entry);
+}
+
+void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,
+                     log_repair_done *done, void *ctx)
+{
+    const struct damage_entry *entry = NULL;
+    struct repair_task *t = start(log, SOURCE_SKIP, first_offset, done, ctx, &entry);
+    if (t == NULL) {
+        return;
+    }
+    if (entry->range.first_offset != first_offset || entry->range.next_offset != next_offset) {
+        err_set(&t->task.text,
+                "the damaged range of %s has the offsets %" PRId64 " to %" PRId64 ", not %" PRId64
+                " to %" PRId64,
+                log->name, entry->range.first_offset, entry->range.next_offset - 1, first_offset,
+                next_offset - 1);
+        t->task.error = ERR_NOT_FOUND;
+        return;
+    }
+    t->patch = (struct patch){
+        .first_offset = first_offset, .batches_end = first_offset, .next_offset = next_offset};
+    patch_add_empty_batches(&t->patch, &log->epochs);
+}

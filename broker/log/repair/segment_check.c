@@ -1,0 +1,159 @@
+/* Rereads whole segments to locate their damage (log_check_segment).
+ *
+ * Happy path: one segment at a time is read in steps, and each step lists the ranges that it found.
+ *
+ * Failure modes: a check starts again if a truncation, compaction or repair has changed the files.
+ * A segment that cannot be opened is logged and passed over. */
+#include <string.h>
+
+#include "broker/log/repair/segment_reader.h"
+#include "common/base/assert.h"
+
+enum { STEP_BYTES = 16 << 20 };
+
+/* The progress of a check between its steps. */
+struct segment_check {
+    int64_t offset; /* identifies the segment */
+    int64_t position;
+    int64_t next_offset;
+    uint32_t generation;
+    uint32_t layout;
+    bool running;
+};
+
+struct check_task {
+    struct task task;
+    struct segment_reader reader;
+    struct env_file *file;
+    int64_t position;
+    int64_t next_offset;
+};
+
+void segment_check_free(struct segment_check *check)
+{
+    mem_free(check);
+}
+
+static void check_release(struct task *task)
+{
+    struct check_task *t = CONTAINER_OF(task, struct check_task, task);
+    segment_reader_free(&t->reader);
+    env_file_unref(t->file);
+}
+
+static void check_run(struct task *task, struct env_fs *fs)
+{
+    struct check_task *t = CONTAINER_OF(task, struct check_task, task);
+    struct segment_checker *checker = &t->reader.checker;
+    struct scanned_batch found;
+    int64_t stop = t->position + STEP_BYTES;
+    enum err e = segment_reader_open(&t->reader, fs, task->path, &t->file, &task->text);
+    if (e != ERR_NONE) {
+        t->position = t->reader.size;
+        task->error = e == ERR_CORRUPT ? ERR_NONE : e;
+        return;
+    }
+    segment_reader_start(&t->reader, fs, t->file, t->position);
+    checker->next_offset = t->next_offset;
+    while ((e == ERR_NONE || e == ERR_CORRUPT) && checker->scan.at < stop) {
+        e = segment_reader_next(&t->reader, &found, &task->text);
+    }
+    t->position = checker->scan.at;
+    t->next_offset = checker->next_offset;
+    task->error = e == ERR_CORRUPT || e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+static void end_check(struct damage_list *list)
+{
+    segment_check_free(list->check);
+    list->check = NULL;
+}
+
+static void check_finished(struct task *task)
+{
+    struct check_task *t = CONTAINER_OF(task, struct check_task, task);
+    struct log *log = task->log;
+    struct segment_check *check = log->damage->check;
+    check->running = false;
+    if (log->state != LOG_OPEN || log->failed) {
+        return;
+    }
+    damage_schedule(log);
+    if (log_read_is_stale(log, check->generation, check->layout, task->error)) {
+        return;
+    }
+    struct err_text text;
+    enum err reported = segment_reader_report(&t->reader, log, &text);
+    if (reported == ERR_CANCELLED) {
+        return;
+    }
+    if (task->error != ERR_NONE) {
+        log_report(log, LOGGER_WARN, "cannot check %s/%020lld.log for damage: %s", log->path,
+                   (long long)t->reader.context.base_offset, task->text.text);
+    }
+    check->position = t->position;
+    check->next_offset = t->next_offset;
+    if (task->error != ERR_NONE || reported != ERR_NONE || t->position >= t->reader.size) {
+        end_check(log->damage);
+    }
+}
+
+static void submit_step(struct log *log, struct segment_check *check, const struct segment *segment)
+{
+    static const struct task_ops task_ops = {check_run, check_finished, check_release};
+    if (check->position == 0 || check->generation != log->generation ||
+        check->layout != log->layout) {
+        check->position = 0;
+        check->next_offset = segment->base_offset;
+        check->generation = log->generation;
+        check->layout = log->layout;
+    }
+    struct check_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
+    segment_reader_prepare(&t->reader, log, segment);
+    t->position = check->position;
+    t->next_offset = check->next_offset;
+    check->running = true;
+    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+}
+
+bool segment_check_step(struct log *log)
+{
+    struct damage_list *list = log->damage;
+    if (list->check == NULL && list->check_count > 0) {
+        list->check = mem_zalloc(sizeof *list->check);
+        list->check->offset = list->check_offsets[0];
+        memmove(list->check_offsets, list->check_offsets + 1,
+                --list->check_count * sizeof *list->check_offsets);
+    }
+    if (list->check == NULL || list->check->running) {
+        return false;
+    }
+    if (list->repair != NULL || log_is_truncating(log) || log_is_swapping(log) ||
+        log_is_paused(log)) {
+        return true;
+    }
+    size_t at = log_segment_index(log, list->check->offset);
+    if (at == log->segment_count || log->segments[at]->written == 0 ||
+        log->segments[at]->end_offset <= log->start) {
+        end_check(list);
+        return list->check_count > 0;
+    }
+    submit_step(log, list->check, log->segments[at]);
+    return false;
+}
+
+void log_check_segment(struct log *log, int64_t offset)
+{
+    size_t at = log_segment_index(log, offset);
+    if (at == log->segment_count) {
+        return;
+    }
+    struct damage_list *list = damage_list_of(log);
+    for (size_t i = 0; i < list->check_count; i++) {
+        if (log_segment_index(log, list->check_offsets[i]) == at) {
+            return;
+        }
+    }
+    *MEM_PUSH(list->check_offsets, list->check_count, list->check_capacity) = offset;
+    damage_schedule(log);
+}

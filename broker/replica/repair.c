@@ -1,0 +1,394 @@
+/* Repairs a replica's damaged ranges with batches from the partition's other replicas, whether this
+ * broker leads or follows.
+ *
+ * Happy path: the log reports a range and cannot repair it from its own bytes. The replica fetches
+ * the range from another replica, the leader first, and the log puts the batches in place.
+ *
+ * The request is a Fetch from Kafka's debugging consumer, which any replica serves. Its private tag
+ * makes barnabasd serve the whole log, and report where its own damage ends.
+ *
+ * Failure modes: if no replica has the first batch of a range, the attempt continues after the
+ * shortest damage that one of them reported. What remains is marked as having no copy, or as having
+ * no available source if a replica did not respond, and is tried again every few seconds. */
+#include "broker/log/cleaner/removal.h"
+#include "broker/log/damage.h"
+#include "broker/replica/replica_internal.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/batch.h"
+#include "common/wire/kafka_error.h"
+
+enum {
+    DEBUGGING_CONSUMER_ID = -2,
+    FETCH_VERSION = 13, /* has topic ids, and the replica id in a plain field */
+    FETCH_MAX_BYTES = 1 << 20,
+    FETCH_TIMEOUT_MS = 5000,
+    ACTIVE_MAX = 8, /* replicas that are repaired at once, each with one response in memory */
+    QUICK_RETRY_MS = 200,
+    RETRY_MS = 5000,
+    /* Readers wait this long for a replica that does not respond, before they get an error. */
+    SOURCE_WAIT_MS = 10000
+};
+
+/* The repair of one replica. A round visits each of its damaged ranges in offset order. */
+struct repair {
+    struct replica *replica;
+    struct list node; /* Entry in manager->repairs.waiting until the round may start. */
+    struct env_timer timer;
+    bool active;         /* A round is in progress. */
+    bool repeat;         /* Another round is due soon after this one. */
+    int64_t range_start; /* The attempt concerns the damage from this offset on. */
+    int64_t offset;      /* The first offset that the replicas are being asked for. */
+    int32_t source;      /* The number of replicas that have been asked for `offset`. */
+    int64_t resume_at;   /* The lowest offset at which one of them is intact again. */
+    bool unanswered;     /* A replica that may have a copy did not respond. */
+    int64_t unanswered_since_ms;
+    struct err_text reasons; /* Why each replica could not help. */
+    bool fetching;
+    struct replica_call call;
+    struct fetch_request request;
+    struct fetch_request_topic topic;
+    struct fetch_request_partition partition;
+};
+
+static void start_range(struct repair *repair, int64_t offset);
+static void ask_next_source(struct repair *repair);
+
+static void start_waiting_rounds(struct repairs *repairs)
+{
+    while (repairs->active < ACTIVE_MAX && !list_empty(&repairs->waiting)) {
+        struct repair *repair = CONTAINER_OF(list_pop(&repairs->waiting), struct repair, node);
+        repairs->active++;
+        repair->active = true;
+        env_timer_after(repair->replica->manager->env, &repair->timer, 0);
+    }
+}
+
+static void leave_round(struct repair *repair)
+{
+    struct repairs *repairs = &repair->replica->manager->repairs;
+    repairs->active -= repair->active;
+    repair->active = false;
+    list_remove(&repair->node);
+    start_waiting_rounds(repairs);
+}
+
+static void on_timer(struct env_timer *timer)
+{
+    struct repair *repair = CONTAINER_OF(timer, struct repair, timer);
+    if (repair->active) {
+        repair->repeat = false;
+        start_range(repair, 0);
+    } else {
+        list_push(&repair->replica->manager->repairs.waiting, &repair->node);
+        start_waiting_rounds(&repair->replica->manager->repairs);
+    }
+}
+
+static void end_round(struct repair *repair)
+{
+    struct replica *replica = repair->replica;
+    leave_round(repair);
+    if (replica->state != REPLICA_ONLINE || log_damage_count(replica->log) == 0) {
+        repair_free(replica);
+        return;
+    }
+    env_timer_after(replica->manager->env, &repair->timer,
+                    repair->repeat ? QUICK_RETRY_MS : RETRY_MS);
+}
+
+static void log_state(const struct repair *repair, const struct log_damage *range,
+                      enum log_damage_state state)
+{
+    const struct replica *replica = repair->replica;
+    replica_log_line(
+        replica, LOGGER_ERROR, "%s-%d: the offsets %lld to %lld are damaged, and %s (%s). %s",
+        replica->topic, replica->key.partition, (long long)range->first_offset,
+        (long long)range->next_offset - 1,
+        state == LOG_DAMAGE_NO_COPY ? "no replica has an intact copy"
+                                    : "a replica that may have a copy is unavailable",
+        repair->reasons.text[0] != '\0' ? repair->reasons.text : "there is no other replica",
+        state == LOG_DAMAGE_NO_COPY
+            ? "Restore the file from a backup, or give up these records with "
+              "\"barnabas partition skip-damage\""
+            : "Bring that broker back; the repair is retried");
+}
+
+/* Ends the attempt on the damage below `end_offset`, and records why it remains. */
+static void give_up(struct repair *repair, int64_t end_offset)
+{
+    struct replica *replica = repair->replica;
+    int64_t now_ms = env_now_ms(replica->manager->env);
+    enum log_damage_state state =
+        repair->unanswered ? LOG_DAMAGE_SOURCE_UNAVAILABLE : LOG_DAMAGE_NO_COPY;
+    if (repair->unanswered && repair->unanswered_since_ms < 0) {
+        repair->unanswered_since_ms = now_ms;
+    }
+    const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
+    for (; range != NULL && range->first_offset < end_offset;
+         range = log_damage_from(replica->log, range->next_offset)) {
+        if (repair->unanswered && range->state == LOG_DAMAGE_REPAIRING &&
+            now_ms - repair->unanswered_since_ms < SOURCE_WAIT_MS) {
+            repair->repeat = true;
+        } else if (range->state != state) {
+            log_state(repair, range, state);
+            log_damage_set_state(replica->log, range->first_offset, state);
+            replica_fire_watches(replica);
+        }
+    }
+    start_range(repair, end_offset);
+}
+
+static void note_reason(struct repair *repair, bool answered, const char *reason)
+{
+    struct err_text before = repair->reasons;
+    repair->unanswered = repair->unanswered || !answered;
+    if (repair->offset == repair->range_start) {
+        err_set(&repair->reasons, "%s%sbroker %d: %s", before.text,
+                before.text[0] != '\0' ? "; " : "", repair->call.broker_id, reason);
+    }
+}
+
+/* Returns true if the log has neither accepted nor rejected a patch. The round is then over. */
+static bool end_round_on_error(struct repair *repair, enum err error, const struct err_text *text)
+{
+    struct replica *replica = repair->replica;
+    bool lasting = error == ERR_NO_SPACE || error == ERR_TOO_LARGE;
+    if (replica->state == REPLICA_ONLINE && (error == ERR_NONE || error == ERR_CORRUPT)) {
+        return false;
+    }
+    if (replica->state == REPLICA_ONLINE && lasting) {
+        err_set(&repair->reasons, "%s", text->text);
+        const struct log_damage *range = log_damage_from(replica->log, repair->offset);
+        if (range != NULL && range->state != LOG_DAMAGE_SOURCE_UNAVAILABLE) {
+            replica_log_line(replica, LOGGER_ERROR, "%s-%d: cannot repair offset %lld: %s",
+                             replica->topic, replica->key.partition, (long long)repair->offset,
+                             text->text);
+            log_damage_set_state(replica->log, range->first_offset, LOG_DAMAGE_SOURCE_UNAVAILABLE);
+        }
+    }
+    repair->repeat = repair->repeat || !lasting;
+    end_round(repair);
+    return true;
+}
+
+/* Continues the round at the first damage that is left from `offset` on. */
+static void on_patched(struct repair *repair)
+{
+    struct replica *replica = repair->replica;
+    replica_fire_watches(replica);
+    const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
+    if (range != NULL && range->first_offset < repair->offset &&
+        range->next_offset <= repair->offset) {
+        give_up(repair, repair->offset); /* The patch came after offsets that no replica has. */
+    } else {
+        start_range(repair, repair->range_start);
+    }
+}
+
+static void on_repaired(void *ctx, enum err error, const struct err_text *text)
+{
+    struct repair *repair = ctx;
+    if (end_round_on_error(repair, error, text)) {
+        return;
+    }
+    if (error == ERR_NONE) {
+        on_patched(repair);
+        return;
+    }
+    if (repair->source > 0) {
+        note_reason(repair, true, text->text);
+    }
+    ask_next_source(repair);
+}
+
+static const struct fetch_response_partition *find_partition(const struct fetch_response *response)
+{
+    return response->responses.count == 1 && response->responses.items[0].partitions.count == 1
+               ? &response->responses.items[0].partitions.items[0]
+               : NULL;
+}
+
+/* Returns true if the other replica may have records whose tombstones or abort markers this log has
+ * removed. That takes an absence of log.cleaner.replica.timeout.ms. Kafka reports no offset. */
+static bool may_revive_records(const struct repair *repair,
+                               const struct fetch_response_partition *part)
+{
+    int64_t removed_offset = log_removed_offset(repair->replica->log);
+    return repair->offset < removed_offset && part->clean_offset > 0 &&
+           part->clean_offset < removed_offset;
+}
+
+static void on_response(struct replica_call *call, const struct replica_call_result *result)
+{
+    struct repair *repair = CONTAINER_OF(call, struct repair, call);
+    const struct fetch_response *response = result->response;
+    repair->fetching = false;
+    if (repair->replica->state != REPLICA_ONLINE) {
+        end_round(repair);
+        return;
+    }
+    const struct fetch_response_partition *part =
+        result->error == ERR_NONE ? find_partition(response) : NULL;
+    if (part == NULL) {
+        note_reason(repair, false,
+                    result->error != ERR_NONE ? result->reason
+                                              : kafka_error_name(response->error_code));
+    } else if (part->error_code == KAFKA_NONE && may_revive_records(repair, part)) {
+        note_reason(repair, false, "it has not compacted as far as this replica");
+    } else if (part->error_code == KAFKA_NONE && part->records.size > 0) {
+        log_repair(repair->replica->log, repair->offset, part->records.data,
+                   (size_t)part->records.size, on_repaired, repair);
+        return;
+    } else if (part->error_code == KAFKA_CORRUPT_MESSAGE) {
+        note_reason(repair, true, "its copy is damaged too");
+        if (part->damage_end_offset > repair->offset &&
+            part->damage_end_offset < repair->resume_at) {
+            repair->resume_at = part->damage_end_offset;
+        }
+    } else if (part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
+        note_reason(repair, true, "its log does not contain the offset");
+    } else {
+        note_reason(repair, false,
+                    part->error_code != KAFKA_NONE ? kafka_error_name(part->error_code)
+                                                   : "it returned no records");
+    }
+    ask_next_source(repair);
+}
+
+static void send_fetch(struct repair *repair, int32_t broker_id, const struct log_damage *range)
+{
+    const struct replica *replica = repair->replica;
+    /* One more header shows where the range ends, if the other replica has compacted its last
+     * batch. A batch that exceeds this size is returned all the same (KIP-74). */
+    int64_t wanted = range->size + BATCH_HEADER_BYTES;
+    bool size_is_known = range->size > BATCH_HEADER_BYTES && wanted < FETCH_MAX_BYTES;
+    wire_defaults(&wire_fetch_request, &repair->request);
+    wire_struct_defaults(&wire_struct_fetch_request_topic, &repair->topic);
+    wire_struct_defaults(&wire_struct_fetch_request_partition, &repair->partition);
+    repair->partition.partition = replica->key.partition;
+    repair->partition.fetch_offset = repair->offset;
+    repair->partition.partition_max_bytes = size_is_known ? (int32_t)wanted : FETCH_MAX_BYTES;
+    repair->topic.topic_id = replica->key.topic_id;
+    repair->topic.partitions.items = &repair->partition;
+    repair->topic.partitions.count = 1;
+    repair->request.replica_id = DEBUGGING_CONSUMER_ID;
+    repair->request.repair = true;
+    repair->request.topics.items = &repair->topic;
+    repair->request.topics.count = 1;
+    repair->call = (struct replica_call){.broker_id = broker_id,
+                                         .channel = REPLICA_CHANNEL_REPAIR,
+                                         .api_key = WIRE_FETCH,
+                                         .min_version = FETCH_VERSION,
+                                         .max_version = FETCH_VERSION,
+                                         .request = &repair->request,
+                                         .timeout_ms = FETCH_TIMEOUT_MS,
+                                         .done = on_response};
+    repair->fetching = true;
+    const struct replica_transport *transport = replica->manager->config.transport;
+    transport->send(transport->ctx, &repair->call);
+}
+
+/* Returns the `number`th replica to ask, counting from 0, or -1. The leader comes first, and fenced
+ * brokers last, because a request to them may take until its timeout. */
+static int32_t source_at(const struct replica *replica, int32_t number)
+{
+    const struct replica_manager *manager = replica->manager;
+    for (int rank = 0; manager->config.transport != NULL && rank < 3; rank++) {
+        for (int32_t i = 0; i < replica->replica_count; i++) {
+            int32_t id = replica->replica_ids[i];
+            const struct image_broker *broker = replicas_broker(manager, id);
+            int id_rank = broker == NULL || broker->fenced ? 2 : id == replica->leader_id ? 0 : 1;
+            if (id != manager->config.broker_id && id_rank == rank && number-- == 0) {
+                return id;
+            }
+        }
+    }
+    return -1;
+}
+
+static void ask_next_source(struct repair *repair)
+{
+    const struct log_damage *range = log_damage_from(repair->replica->log, repair->offset);
+    if (range == NULL || range->first_offset > repair->offset) {
+        start_range(repair, repair->range_start); /* A truncation or an operator has removed it. */
+        return;
+    }
+    int32_t broker_id = source_at(repair->replica, repair->source);
+    if (broker_id < 0 && repair->resume_at < range->next_offset) {
+        repair->offset = repair->resume_at;
+        repair->resume_at = INT64_MAX;
+        repair->source = 0;
+        broker_id = source_at(repair->replica, 0);
+    }
+    if (broker_id < 0) {
+        give_up(repair, range->next_offset);
+        return;
+    }
+    repair->source++;
+    send_fetch(repair, broker_id, range);
+}
+
+/* Starts an attempt on the first damage from `offset` on, or ends the round. */
+static void start_range(struct repair *repair, int64_t offset)
+{
+    struct log *log = repair->replica->log;
+    const struct log_damage *range = NULL;
+    if (repair->replica->state == REPLICA_ONLINE) {
+        offset = offset > log_start(log) ? offset : log_start(log);
+        range = log_damage_from(log, offset);
+    }
+    if (range == NULL) {
+        end_round(repair);
+        return;
+    }
+    repair->range_start = range->first_offset > offset ? range->first_offset : offset;
+    repair->offset = repair->range_start;
+    repair->source = 0;
+    repair->resume_at = INT64_MAX;
+    repair->unanswered = false;
+    repair->reasons.text[0] = '\0';
+    log_repair_locally(log, repair->offset, on_repaired, repair);
+}
+
+void repair_start(struct replica *replica)
+{
+    if (replica->repair == NULL) {
+        replica->repair = mem_zalloc(sizeof *replica->repair);
+        replica->repair->replica = replica;
+        replica->repair->timer.fire = on_timer;
+        list_init(&replica->repair->node);
+    }
+    struct repair *repair = replica->repair;
+    repair->repeat = true;
+    repair->unanswered_since_ms = -1;
+    if (!repair->active && list_empty(&repair->node)) {
+        env_timer_after(replica->manager->env, &repair->timer, 0);
+    }
+}
+
+void repair_stop(struct replica *replica)
+{
+    struct repair *repair = replica->repair;
+    /* Otherwise the log is about to call on_repaired, which ends the round. */
+    if (repair != NULL &&
+        (!repair->active || repair->fetching || env_timer_armed(&repair->timer))) {
+        repair_free(replica);
+    }
+}
+
+void repair_free(struct replica *replica)
+{
+    struct repair *repair = replica->repair;
+    if (repair == NULL) {
+        return;
+    }
+    if (repair->fetching) {
+        const struct replica_transport *transport = replica->manager->config.transport;
+        transport->cancel(transport->ctx, &repair->call);
+    }
+    leave_round(repair);
+    env_timer_cancel(replica->manager->env, &repair->timer);
+    mem_free(repair);
+    replica->repair = NULL;
+}

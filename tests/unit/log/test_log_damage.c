@@ -1,0 +1,467 @@
+/* Tests a log whose owner repairs damage (broker/log/damage.h). The reference model plays the other
+ * replica. Whatever the damage, only the damaged batches may become unreadable, and their repair
+ * must restore the files byte for byte. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/log/damage.h"
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "tests/unit/log/keyed_log_fixture.h"
+#include "tests/unit/log/txn_batches.h"
+
+enum { BATCHES = 24, PER_SEGMENT = 8, RECORDS = 2, IN_RECORDS = 70, CHECKPOINTS_MS = 70000 };
+enum restart { NO_RESTART, CLEAN_RESTART, CRASH, RESTARTS };
+
+struct path {
+    char text[96];
+};
+
+static struct path file_of(int64_t base_offset, const char *suffix)
+{
+    struct path path;
+    snprintf(path.text, sizeof path.text, "/data/logs/topic-3/%020lld%s", (long long)base_offset,
+             suffix);
+    return path;
+}
+
+static int64_t batch_bytes(const struct log_fixture *fx)
+{
+    return (int64_t)fx->model.items[0].bytes->size;
+}
+
+static void append(struct log_fixture *fx, size_t value_bytes, int producer)
+{
+    struct rng rng = fx->rng; /* The same codec and values give every batch the same size. */
+    assert_int_equal(fixture_append(fx, RECORDS, value_bytes, producer), KAFKA_NONE);
+    assert_int_equal(fx->model.items[fx->model.count - 1].bytes->size, batch_bytes(fx));
+    fx->rng = rng;
+}
+
+/* Returns a log of three segments of equal batches, with a new leader epoch every five batches. */
+static struct log_fixture *open_filled_log(size_t value_bytes)
+{
+    struct log_fixture *fx = fixture_new(1);
+    fx->repairs_damage = true;
+    fx->config.index_interval_bytes = 200;
+    fx->config.segment_bytes = 1 << 20;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < BATCHES; i++) {
+        fx->epoch += i % 5 == 0;
+        append(fx, value_bytes, i % 2);
+        fx->config.segment_bytes = (int32_t)(PER_SEGMENT * batch_bytes(fx));
+        log_configure(fx->log, &fx->config);
+    }
+    assert_true(fixture_wait_durable(fx));
+    log_set_high_watermark(fx->log, log_end(fx->log));
+    assert_true(fixture_run(fx, CHECKPOINTS_MS));
+    return fx;
+}
+
+static void stop(struct log_fixture *fx, enum restart how)
+{
+    if (how == CLEAN_RESTART) {
+        assert_true(fixture_close(fx));
+    } else if (how == CRASH) {
+        fixture_crash(fx, SIM_POWER);
+    }
+}
+
+static void start(struct log_fixture *fx, enum restart how)
+{
+    if (how == CRASH) {
+        fixture_restart(fx);
+    }
+    if (how != NO_RESTART && !fixture_open(fx)) {
+        fail_msg("%s", fx->text.text);
+    }
+}
+
+static struct path segment_of_batch(int batch)
+{
+    return file_of((int64_t)batch / PER_SEGMENT * PER_SEGMENT * RECORDS, ".log");
+}
+
+static void flip(struct log_fixture *fx, int batch, int64_t at, int bit)
+{
+    assert_true(sim_disk_flip_bit(fx->node, segment_of_batch(batch).text,
+                                  batch % PER_SEGMENT * batch_bytes(fx) + at, (uint8_t)(1U << bit),
+                                  true));
+}
+
+static void on_read(struct log_read *read)
+{
+    ((struct log_fixture *)read->ctx)->completed = true;
+}
+
+/* Reads the batch at `offset`. If there is one, asserts that it equals the model's. */
+static enum err read_batch(struct log_fixture *fx, int64_t offset)
+{
+    struct log_read read = {.offset = offset,
+                            .limit_offset = INT64_MAX,
+                            .max_bytes = 1,
+                            .min_one_batch = true,
+                            .want_bytes = true,
+                            .done = on_read,
+                            .ctx = fx};
+    fx->completed = false;
+    fx->error = ERR_NONE;
+    assert_true(log_read(fx->log, &read) || fixture_wait(fx));
+    if (read.error == ERR_NONE && fx->model.count > 0) {
+        const struct buf *expected = fx->model.items[offset / RECORDS].bytes;
+        assert_int_equal(read.size, expected->size);
+        assert_memory_equal(read.bytes->data, expected->data, expected->size);
+    }
+    buf_unref(read.bytes);
+    return read.error;
+}
+
+/* Asserts that exactly the batches [first, end) are unreadable and listed. */
+static void check_damaged(struct log_fixture *fx, int first, int end)
+{
+    assert_int_equal(log_end(fx->log), BATCHES * RECORDS);
+    for (int i = BATCHES - 1; i >= 0; i--) {
+        enum err error = read_batch(fx, (int64_t)i * RECORDS);
+        if (error != (i >= first && i < end ? ERR_BUSY : ERR_NONE)) {
+            fail_msg("batches [%d, %d) are damaged, but batch %d gives: %s", first, end, i,
+                     err_name(error));
+        }
+    }
+    assert_int_equal(log_damage_at(fx->log, 0)->first_offset, first * RECORDS);
+    assert_int_equal(log_damage_at(fx->log, log_damage_count(fx->log) - 1)->next_offset,
+                     end * RECORDS);
+}
+
+static void on_repaired(void *ctx, enum err error, const struct err_text *text)
+{
+    struct log_fixture *fx = ctx;
+    fx->completed = true;
+    fx->error = error;
+    fx->text = *text;
+}
+
+static enum err await_repair(struct log_fixture *fx)
+{
+    fx->completed = false;
+    fx->error = ERR_NONE;
+    (void)fixture_wait(fx);
+    return fx->error;
+}
+
+/* Offers the model's batches [first, end), as another replica's response. */
+static enum err repair_with(struct log_fixture *fx, int first, int end)
+{
+    struct bytes records = {0};
+    for (int i = first; i < end; i++) {
+        bytes_append(&records, fx->model.items[i].bytes->data, fx->model.items[i].bytes->size);
+    }
+    log_repair(fx->log, (int64_t)first * RECORDS, records.data, records.size, on_repaired, fx);
+    bytes_free(&records);
+    return await_repair(fx);
+}
+
+static void repair_all(struct log_fixture *fx)
+{
+    while (log_damage_count(fx->log) > 0) {
+        int first = (int)(log_damage_at(fx->log, 0)->first_offset / RECORDS);
+        assert_int_equal(repair_with(fx, first, first + 3 < BATCHES ? first + 3 : BATCHES),
+                         ERR_NONE);
+    }
+}
+
+static void check_restored(struct log_fixture *fx)
+{
+    assert_true(fixture_run(fx, 2000));
+    assert_int_equal(log_damage_count(fx->log), 0);
+    assert_true(fixture_check_exact(fx));
+    assert_int_equal(fixture_append(fx, RECORDS, 10, 1), KAFKA_NONE); /* The sequence is known. */
+    assert_true(fixture_close(fx));
+    fixture_check_files(fx);
+    fixture_free(fx);
+}
+
+/* Flips each bit of the header in turn, and some of the records, in the first, a middle and the
+ * last batch of a rolled and of the active segment. */
+static void test_any_flip_hides_one_batch(void **state)
+{
+    (void)state;
+    static const int batches[] = {0, 5, 7, 16, 20, 23};
+    for (int how = 0; how < RESTARTS; how++) {
+        struct log_fixture *fx = open_filled_log(20);
+        for (int bit = 0; bit < 8 * batch_bytes(fx); bit += bit < 8 * BATCH_CRC_START ? 1 : 13) {
+            int batch = batches[(bit + bit / 8) % 6];
+            stop(fx, how);
+            flip(fx, batch, bit / 8, bit % 8);
+            start(fx, how);
+            check_damaged(fx, batch, batch + 1);
+            if (bit < 8 * (BATCH_CRC_START - 4)) {
+                log_repair_locally(fx->log, (int64_t)batch * RECORDS, on_repaired, fx);
+                assert_int_equal(await_repair(fx), ERR_NONE);
+            }
+            repair_all(fx);
+            log_set_high_watermark(fx->log, log_end(fx->log));
+            assert_true(fixture_run(fx, how == CRASH ? CHECKPOINTS_MS : 100));
+        }
+        check_restored(fx);
+    }
+}
+
+static void test_lost_bytes(void **state)
+{
+    (void)state;
+    /* The batches [first, end) are lost, by zeroing them or by cutting the file before them. */
+    static const struct {
+        int first, end;
+        bool cut;
+    } cases[] = {{1, 6, false}, {4, 8, false}, {8, 11, false}, {20, 24, false},
+                 {5, 8, true},  {8, 16, true}, {19, 24, true}, {16, 24, true}};
+    for (size_t i = 0; i < RESTARTS * (sizeof cases / sizeof *cases); i++) {
+        enum restart how = (enum restart)(i % RESTARTS);
+        int first = cases[i / RESTARTS].first;
+        int end = cases[i / RESTARTS].end;
+        struct log_fixture *fx = open_filled_log(20);
+        struct bytes content = {0};
+        struct path path = segment_of_batch(first);
+        size_t at = (size_t)(first % PER_SEGMENT * batch_bytes(fx));
+        stop(fx, how);
+        assert_true(sim_disk_get(fx->node, path.text, &content));
+        for (size_t k = at; k < at + (size_t)((end - first) * batch_bytes(fx)); k++) {
+            assert_true(sim_disk_flip_bit(fx->node, path.text, (int64_t)k, content.data[k], true));
+        }
+        if (cases[i / RESTARTS].cut && how != NO_RESTART) {
+            sim_disk_remove(fx->node, path.text);
+            if (at > 0) {
+                sim_disk_put(fx->node, path.text, content.data, at);
+            }
+        }
+        bytes_free(&content);
+        start(fx, how);
+        check_damaged(fx, first, end);
+        repair_all(fx);
+        check_restored(fx);
+    }
+}
+
+static void test_unreadable_sector(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(3000);
+    assert_true(sim_disk_evict(fx->node, segment_of_batch(10).text));
+    sim_disk_make_unreadable(fx->node, segment_of_batch(10).text, 2 * batch_bytes(fx) + 500, 512);
+    check_damaged(fx, 10, 11);
+    log_damage_set_state(fx->log, 10 * RECORDS, LOG_DAMAGE_NO_COPY);
+    assert_int_equal(read_batch(fx, 10 * RECORDS), ERR_IO);
+    repair_all(fx);
+    stop(fx, CLEAN_RESTART);
+    start(fx, CLEAN_RESTART);
+    check_restored(fx);
+}
+
+/* Several replicas each have a part of the range, and one offers another history. */
+static void test_repair_in_pieces(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    for (int batch = 1; batch < 7; batch++) {
+        flip(fx, batch, IN_RECORDS, 0);
+    }
+    check_damaged(fx, 1, 7);
+    batch_set_leader_epoch(fx->model.items[1].bytes->data, fx->model.items[1].epoch + 1);
+    assert_int_equal(repair_with(fx, 1, 7), ERR_CORRUPT);
+    batch_set_leader_epoch(fx->model.items[1].bytes->data, fx->model.items[1].epoch);
+    fx->model.items[1].bytes->data[IN_RECORDS] ^= 1;
+    assert_int_equal(repair_with(fx, 1, 7), ERR_CORRUPT);
+    fx->model.items[1].bytes->data[IN_RECORDS] ^= 1;
+    assert_int_equal(repair_with(fx, 3, 5), ERR_NONE);
+    assert_int_equal(log_damage_count(fx->log), 2);
+    assert_int_equal(read_batch(fx, 3 * RECORDS), ERR_NONE);
+    assert_int_equal(repair_with(fx, 6, 9), ERR_NONE);
+    repair_all(fx);
+    check_restored(fx);
+}
+
+/* A crash at any point of a skip leaves the range damaged or skipped, and the rest intact. */
+static void test_crash_during_skip(void **state)
+{
+    (void)state;
+    bool finished = false;
+    for (uint64_t operation = 1; !finished; operation++) {
+        struct log_fixture *fx = open_filled_log(20);
+        flip(fx, 18, IN_RECORDS, 0);
+        check_damaged(fx, 18, 19);
+        fixture_crash_at(fx, operation, operation % 2 == 0 ? SIM_POWER : SIM_POWER_CUT);
+        log_skip_damage(fx->log, 18 * RECORDS, 19 * RECORDS, on_repaired, fx);
+        finished = await_repair(fx) == ERR_NONE && !fx->crashed;
+        if (finished) {
+            fixture_crash(fx, SIM_POWER);
+            assert_true(sim_disk_exists(fx->node, file_of(18 * RECORDS, ".skipped").text));
+        }
+        start(fx, CRASH);
+        for (int i = 0; i < BATCHES; i++) {
+            assert_true(i == 18 || read_batch(fx, (int64_t)i * RECORDS) == ERR_NONE);
+        }
+        fixture_clear_model(fx);
+        enum err error = read_batch(fx, 18 * RECORDS);
+        assert_true(error == ERR_NONE || (error == ERR_BUSY && !finished));
+        fixture_free(fx);
+    }
+}
+
+/* A truncation neither fails at damage nor ends the log before it. */
+static void test_truncation_into_damage(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    for (int batch = 10; batch < 14; batch++) {
+        flip(fx, batch, IN_RECORDS, 0);
+    }
+    fixture_truncate(fx, 12 * RECORDS);
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(log_end(fx->log), 12 * RECORDS);
+    assert_int_equal(log_damage_at(fx->log, 0)->next_offset, 12 * RECORDS);
+    assert_int_equal(repair_with(fx, 10, 12), ERR_NONE);
+    check_restored(fx);
+}
+
+/* One flipped bit above the checkpoints is not an incomplete write, so nothing is truncated. */
+static void test_flip_above_checkpoints(void **state)
+{
+    (void)state;
+    for (int batch = BATCHES; batch < BATCHES + 3; batch++) {
+        struct log_fixture *fx = open_filled_log(20);
+        for (int i = 0; i < 3; i++) {
+            append(fx, 20, 0);
+        }
+        assert_true(fixture_wait_durable(fx));
+        stop(fx, CRASH);
+        flip(fx, batch, IN_RECORDS, 3);
+        start(fx, CRASH);
+        assert_int_equal(log_end(fx->log), (BATCHES + 3) * RECORDS);
+        assert_int_equal(repair_with(fx, batch, batch + 1), ERR_NONE);
+        check_restored(fx);
+    }
+}
+
+/* A record's value may be a valid batch with plausible offsets. It must never be served as one. */
+static void test_batch_inside_a_record(void **state)
+{
+    (void)state;
+    for (int64_t at = 0; at < BATCH_HEADER_BYTES; at++) {
+        struct log_fixture *fx = open_filled_log(20);
+        struct batch_builder builder;
+        struct bytes outer = {0};
+        struct log_append_result result;
+        struct buf *inner = fixture_build(fx, 1, 5, -1, 1000);
+        int64_t offset = log_end(fx->log);
+        batch_set_base_offset(inner->data, offset + 1);
+        batch_set_leader_epoch(inner->data, fx->epoch);
+        batch_builder_init(&builder);
+        for (int i = 0; i < 2; i++) {
+            batch_builder_add(&builder, 1000, (struct wire_bytes){NULL, -1},
+                              (struct wire_bytes){inner->data, (int32_t)inner->size}, NULL, 0);
+        }
+        assert_int_equal(batch_build(&builder, &outer, NULL), ERR_NONE);
+        for (int i = 0; i < 2; i++) {
+            struct buf *buf = buf_copy(outer.data, outer.size);
+            log_append_as_leader(fx->log, buf, 0, buf->size, fx->epoch, &result);
+            buf_unref(buf);
+        }
+        assert_true(fixture_wait_durable(fx));
+        fixture_clear_model(fx);
+        assert_true(sim_disk_flip_bit(fx->node, file_of(offset, ".log").text, at, 0x55, true));
+        assert_int_equal(read_batch(fx, offset + 1), ERR_BUSY);
+        assert_int_equal(read_batch(fx, offset + 2), ERR_NONE);
+        batch_builder_free(&builder);
+        bytes_free(&outer);
+        buf_unref(inner);
+        fixture_free(fx);
+    }
+}
+
+/* While an abort marker is unreadable, its transaction must not pass as part of the next one. */
+static void test_damaged_abort_marker(void **state)
+{
+    (void)state;
+    static const enum txn_kind kinds[] = {TXN_DATA, TXN_ABORT, TXN_DATA, TXN_COMMIT};
+    struct log_fixture *fx = fixture_new(1);
+    struct bytes content = {0};
+    struct batch first;
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    for (size_t i = 0; i < 4; i++) {
+        assert_int_equal(txn_append(fx->log, 7, kinds[i], env_wall_ms(fx->env)), ERR_NONE);
+    }
+    assert_true(fixture_wait_durable(fx));
+    stop(fx, CRASH);
+    assert_true(sim_disk_get(fx->node, file_of(0, ".log").text, &content));
+    assert_int_equal(batch_parse(content.data, content.size, &first, NULL), ERR_NONE);
+    assert_true(sim_disk_flip(fx->node, file_of(0, ".log").text, first.size + IN_RECORDS, 1));
+    for (int restarts = 0; restarts < 2; restarts++) {
+        start(fx, restarts == 0 ? CRASH : CLEAN_RESTART);
+        assert_true(fixture_run(fx, 2000));
+        assert_int_equal(log_last_stable_offset(fx->log, 4), 0);
+        stop(fx, restarts == 0 ? CLEAN_RESTART : NO_RESTART);
+    }
+    log_repair(fx->log, 1, content.data + first.size, content.size - first.size, on_repaired, fx);
+    assert_int_equal(await_repair(fx), ERR_NONE);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        assert_true(fixture_run(fx, 2000));
+        assert_int_equal(log_last_stable_offset(fx->log, 4), 4);
+        assert_int_equal(log_each_aborted_txn(fx->log, 0, 1, NULL, NULL), 1);
+        assert_int_equal(log_each_aborted_txn(fx->log, 2, 4, NULL, NULL), 0);
+        stop(fx, CLEAN_RESTART);
+        start(fx, CLEAN_RESTART);
+    }
+    bytes_free(&content);
+    fixture_free(fx);
+}
+
+/* A replica that has compacted less supplies a superseded record, which must be removed again. The
+ * cleaner waits while the range is damaged. */
+static void test_repair_from_less_compacted_replica(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_keyed_log(true);
+    struct bytes original = {0};
+    fx->repairs_damage = true;
+    stop(fx, CLEAN_RESTART);
+    start(fx, CLEAN_RESTART);
+    assert_int_equal(put(fx, "ab"), KAFKA_NONE);
+    assert_int_equal(put(fx, "a"), KAFKA_NONE);
+    assert_true(fixture_wait_durable(fx));
+    assert_true(sim_disk_get(fx->node, file_of(0, ".log").text, &original));
+    roll_and_compact(fx);
+    assert_string_equal(describe_log(fx), "b1 a2");
+    assert_true(sim_disk_flip_bit(fx->node, file_of(0, ".log").text, BATCH_HEADER_BYTES, 1, true));
+    assert_int_equal(put(fx, "c"), KAFKA_NONE);
+    roll_and_compact(fx);
+    assert_int_equal(log_damage_count(fx->log), 1);
+    log_repair(fx->log, 0, original.data, original.size, on_repaired, fx);
+    assert_int_equal(await_repair(fx), ERR_NONE);
+    assert_string_equal(describe_log(fx), "a0 b1 a2 c3");
+    roll_and_compact(fx);
+    assert_string_equal(describe_log(fx), "b1 a2 c3");
+    bytes_free(&original);
+    fixture_free(fx);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_any_flip_hides_one_batch),
+        cmocka_unit_test(test_lost_bytes),
+        cmocka_unit_test(test_unreadable_sector),
+        cmocka_unit_test(test_repair_in_pieces),
+        cmocka_unit_test(test_crash_during_skip),
+        cmocka_unit_test(test_truncation_into_damage),
+        cmocka_unit_test(test_flip_above_checkpoints),
+        cmocka_unit_test(test_batch_inside_a_record),
+        cmocka_unit_test(test_damaged_abort_marker),
+        cmocka_unit_test(test_repair_from_less_compacted_replica),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
