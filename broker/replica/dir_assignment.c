@@ -5,9 +5,10 @@
  * the assignment is queued for the server to report to the controller.
  *
  * Failure modes:
- * - An unreadable replica in a healthy directory returns KAFKA_STORAGE_ERROR and is reported as
- *   DIRECTORY_LOST, so the controller removes it from the ISR. Once another broker leads, the
- *   damaged files are renamed to "-stray" and the replica restarts as an empty follower.
+ * - A replica whose log does not open in a healthy directory returns KAFKA_STORAGE_ERROR and is
+ *   reported as DIRECTORY_LOST, so the controller removes it from the ISR. Once another broker
+ *   leads, its files are renamed to "-stray" and it restarts as an empty follower. Damaged batches
+ *   do not keep a log from opening (repair.c).
  * - The last ISR member is left untouched, because no other replica has all its data. It returns if
  *   a later open verifies every batch, or restarts empty after an unclean election.
  * - A replica that may be in an offline directory is not recreated elsewhere, because the
