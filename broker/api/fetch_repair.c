@@ -25,7 +25,7 @@ bool fetch_check_repair(struct fetch_part *part, struct replica *replica)
     }
     part->out.high_watermark = replica_high_watermark(replica);
     part->out.log_start_offset = log_start(log);
-    part->out.clean_offset = log_clean_offset(log);
+    part->out.clean_offset = log_highest_clean_offset(log);
     part->limit_offset = log_end(log);
     return part->requested.fetch_offset < part->limit_offset;
 }

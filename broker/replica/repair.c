@@ -209,16 +209,6 @@ static const struct fetch_response_partition *find_partition(const struct fetch_
                : NULL;
 }
 
-/* Returns true if the other replica may have records whose tombstones or abort markers this log has
- * removed. That takes an absence of log.cleaner.replica.timeout.ms. Kafka reports no offset. */
-static bool may_revive_records(const struct repair *repair,
-                               const struct fetch_response_partition *part)
-{
-    int64_t removed_offset = log_removed_offset(repair->replica->log);
-    return repair->offset < removed_offset && part->clean_offset > 0 &&
-           part->clean_offset < removed_offset;
-}
-
 static void on_response(struct replica_call *call, const struct replica_call_result *result)
 {
     struct repair *repair = CONTAINER_OF(call, struct repair, call);
@@ -234,8 +224,12 @@ static void on_response(struct replica_call *call, const struct replica_call_res
         note_reason(repair, false,
                     result->error != ERR_NONE ? result->reason
                                               : kafka_error_name(response->error_code));
-    } else if (part->error_code == KAFKA_NONE && may_revive_records(repair, part)) {
-        note_reason(repair, false, "it has not compacted as far as this replica");
+    } else if (part->error_code == KAFKA_NONE &&
+               !log_may_mix_batches(repair->replica->log, repair->offset, part->clean_offset,
+                                    part->removed_offset)) {
+        note_reason(repair, false,
+                    "one of the two replicas has missed a compaction, so its batches could restore "
+                    "deleted records");
     } else if (part->error_code == KAFKA_NONE && part->records.size > 0) {
         log_repair(repair->replica->log, repair->offset, part->records.data,
                    (size_t)part->records.size, on_repaired, repair);

@@ -180,6 +180,21 @@ int64_t log_removed_offset(const struct log *log)
     return log->removal.record.removed_offset;
 }
 
+int64_t log_highest_clean_offset(const struct log *log)
+{
+    const struct removal_record *record = &log->removal.record;
+    return max_i64(log_clean_offset(log), max_i64(record->mapped_offset, record->removed_offset));
+}
+
+bool log_may_mix_batches(const struct log *log, int64_t offset, int64_t highest_clean_offset,
+                         int64_t removed_offset)
+{
+    int64_t own_removed = log_removed_offset(log);
+    bool other_is_behind = offset < own_removed && highest_clean_offset < own_removed;
+    bool is_behind = offset < removed_offset && log_highest_clean_offset(log) < removed_offset;
+    return highest_clean_offset == 0 || (!other_is_behind && !is_behind);
+}
+
 /* A consumer may read a record from an in-sync replica that has not compacted it away, and then
  * continue on this one. It gets delete.retention.ms to reach the tombstone. */
 static bool in_sync_replica_needs_held(const struct log *log)

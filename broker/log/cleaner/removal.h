@@ -19,6 +19,15 @@
 int64_t log_clean_offset(const struct log *log);
 int64_t log_removed_offset(const struct log *log); /* 0 if nothing was ever removed */
 
+/* Like log_clean_offset, but a repair does not lower it. A repair only brings back records whose
+ * tombstones and markers every replica still has. */
+int64_t log_highest_clean_offset(const struct log *log);
+/* Returns true if batches from `offset` on may be taken from a replica with this highest clean
+ * offset and removed offset: neither log lacks a tombstone or marker that the other's records need.
+ * Only a timeout makes it false. Apache Kafka reports no offsets, which gives true. */
+bool log_may_mix_batches(const struct log *log, int64_t offset, int64_t highest_clean_offset,
+                         int64_t removed_offset);
+
 /* The lowest clean offsets of a partition's replicas. 0 means unknown. */
 struct replica_clean_offsets {
     int64_t all;     /* Compaction removes only what is of no use to a log with this offset. */

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/cleaner/removal.h"
+#include "broker/log/log_internal.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 
 #define STATE_PATH "/data/logs/topic-3/.barnabas-compaction"
@@ -341,6 +341,29 @@ static void test_copy_inherits_the_removed_offset(void **state)
     fixture_free(fx);
 }
 
+/* The log has compacted up to offset 6, and removed a tombstone below offset 3. */
+static void test_repair_sources(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_replicated_log();
+    assert_int_equal(put(fx, "ab"), 0);
+    assert_int_equal(put_tombstones(fx, "a"), 0);
+    set_replicas(fx, 3, INT64_MAX);
+    run_passes(fx, 3);
+    assert_true(log_may_mix_batches(fx->log, 0, 3, 0));
+    assert_false(log_may_mix_batches(fx->log, 0, 2, 0));
+    assert_true(log_may_mix_batches(fx->log, 3, 2, 0));
+    assert_true(log_may_mix_batches(fx->log, 0, 0, 0));
+    assert_false(log_may_mix_batches(fx->log, 0, 9, 7));
+    assert_true(log_may_mix_batches(fx->log, 7, 9, 7));
+    /* An earlier repair must not prevent the next one, here or on another replica. */
+    fx->log->entry->first_dirty_offset = 0;
+    assert_int_equal(log_clean_offset(fx->log), 1);
+    assert_int_equal(log_highest_clean_offset(fx->log), 6);
+    assert_true(log_may_mix_batches(fx->log, 0, 9, 6));
+    fixture_free(fx);
+}
+
 /* Kafka leaves no file or an old one. Any compacted offset may then have lost a tombstone. */
 static void test_unusable_state_file(void **state)
 {
@@ -381,6 +404,7 @@ int main(void)
         cmocka_unit_test(test_copied_placeholders),
         cmocka_unit_test(test_emptied_batch_opens_no_transaction),
         cmocka_unit_test(test_copy_inherits_the_removed_offset),
+        cmocka_unit_test(test_repair_sources),
         cmocka_unit_test(test_unusable_state_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
