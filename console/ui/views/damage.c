@@ -64,7 +64,7 @@ static const struct column columns[] = {
     {"from", 4, 0, TEXT_RIGHT, 0, first_value},
     {"offsets", 7, 0, TEXT_RIGHT, 1, count_value},
     {"size", 9, 0, TEXT_RIGHT, 2, size_value},
-    {"state", 9, 18, TEXT_LEFT, 0, state_value},
+    {"state", 18, 18, TEXT_LEFT, 0, state_value},
     {"file", 24, 60, TEXT_NAME, 3, file_value},
 };
 

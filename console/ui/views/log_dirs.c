@@ -47,7 +47,7 @@ static void used_value(const struct row *row, struct cell *c)
     const struct model_dir *d = row->item;
     int64_t percent = model_dir_used_percent(d);
     cell_number(c, percent);
-    meter_with_percent(percent, 100, 10, c->text);
+    meter_with_percent(percent, 100, 8, c->text);
     c->style = model_reason_of_dir(MODEL_REASON_DIR_FULL, d) ? STYLE_CRITICAL : STYLE_NORMAL;
 }
 
@@ -129,7 +129,7 @@ static const struct column columns[] = {
     {"last scrub", 10, 0, TEXT_RIGHT, 7, last_scrub_value},
     {"damaged", 7, 0, TEXT_RIGHT, 6, damaged_value},
     {"repaired", 8, 0, TEXT_RIGHT, 4, repaired_value},
-    {"state", 5, 24, TEXT_LEFT, 0, state_value},
+    {"state", 7, 24, TEXT_LEFT, 0, state_value},
 };
 
 static void load(struct view *v)
