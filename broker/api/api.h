@@ -118,6 +118,7 @@ struct api_context {
     struct sequence_guard sequence_guard;
     /* ListOffsets lookups whose client has disconnected. The server initializes the list. */
     struct list orphans;
+    struct list skips; /* The SkipDamage calls that a log has not finished. Initialized likewise. */
 };
 
 /* Waits for the request handlers' worker jobs at shutdown; call it after closing all connections.

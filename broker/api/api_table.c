@@ -1,6 +1,6 @@
 /* The supported APIs, the listeners that serve them, their authorization checks (access.h), which
  * are those of Kafka 4.4.0, and their order on a connection. ApiVersions advertises exactly these
- * APIs. */
+ * APIs, but the private ones at the end only to the console. */
 #include "broker/api/handlers.h"
 
 /* The checks with an operation take optional fields of struct access_check as further arguments. */
@@ -142,6 +142,8 @@ static const struct api_row rows[] = {
     {WIRE_UPDATE_RAFT_VOTER, API_CONTROLLER, API_INDEPENDENT, api_quorum_call,
      {CLUSTER(CLUSTER_ACTION)}},
     {WIRE_UNREGISTER_CONTROLLER, API_FORWARDED, API_SERIAL, api_controller_call, {CLUSTER(ALTER)}},
+    {WIRE_SKIP_DAMAGE, API_BROKER, API_SERIAL, api_skip_damage,
+     {WHOLE(DELETE, TOPIC, "topic", .audit = true)}},
 };
 /* clang-format on */
 

@@ -2,7 +2,9 @@
  *
  * A request of an unknown version gets a version 0 response with UNSUPPORTED_VERSION and the
  * supported range, so that a newer client can retry with a lower version. Features with a minimum
- * level of 0 are omitted before version 4, because older clients reject them (KAFKA-17011). */
+ * level of 0 are omitted before version 4, because older clients reject them (KAFKA-17011).
+ * Private APIs are listed only for the console's client library, so that other tools see Kafka's.
+ */
 #include <ctype.h>
 
 #include "broker/api/handlers.h"
@@ -10,12 +12,15 @@
 
 static void fill_ranges(struct request *request, struct api_versions_response *response)
 {
+    const struct api_versions_request *body = request->body;
+    bool is_console = wire_str_is(body->client_software_name, "barnabas");
     int count = 0;
     const struct api_row *rows = api_table(&count);
     API_ARRAY(request, response->api_keys, count);
     response->api_keys.count = 0;
     for (int i = 0; i < count; i++) {
-        if (!(rows[i].listeners & (int)request->context.listener)) {
+        if (!(rows[i].listeners & (int)request->context.listener) ||
+            (rows[i].key >= WIRE_FIRST_PRIVATE_KEY && !is_console)) {
             continue;
         }
         const struct wire_api *api = wire_api_of(rows[i].key);

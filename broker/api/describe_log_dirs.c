@@ -1,11 +1,16 @@
 /* DescribeLogDirs (KIP-113, KIP-827, KIP-1066) returns the replicas, future replicas and disk usage
- * of each log directory. */
+ * of each log directory. A private tagged field adds the damaged ranges and the scrubber's progress
+ * for a client that asks for them. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/api/handlers.h"
 #include "broker/config/cordoned_dirs.h"
+#include "broker/log/damage.h"
+#include "broker/log/scrub/scrubber.h"
 #include "common/base/mem.h"
+
+enum { MAX_LISTED_RANGES = 1000 }; /* For each directory. */
 
 struct replica_list {
     struct replica **items;
@@ -93,8 +98,78 @@ static void fill_replicas(struct request *request, const struct replica_list *li
     }
 }
 
+/* Lists the ranges that are being repaired, or else the other ones, as far as `out` has room. */
+static void add_damaged_ranges(struct request *request, const struct replica *replica,
+                               bool being_repaired,
+                               struct describe_log_dirs_response_integrity *out)
+{
+    static const int8_t wire_states[] = {
+        [LOG_DAMAGE_REPAIRING] = 0, [LOG_DAMAGE_SOURCE_UNAVAILABLE] = 1, [LOG_DAMAGE_NO_COPY] = 2};
+    const struct log *log = replica_log(replica);
+    for (size_t i = 0; i < log_damage_count(log) && out->damaged_ranges.count < MAX_LISTED_RANGES;
+         i++) {
+        const struct log_damage *damage = log_damage_at(log, i);
+        if ((damage->state == LOG_DAMAGE_REPAIRING) != being_repaired) {
+            continue;
+        }
+        out->unlisted_count--;
+        out->damaged_ranges.items[out->damaged_ranges.count++] =
+            (struct describe_log_dirs_response_damaged_range){
+                .topic = wire_str(arena_strdup(&request->arena, replica_topic(replica))),
+                .partition = replica_partition(replica),
+                .state = wire_states[damage->state],
+                .first_offset = damage->first_offset,
+                .next_offset = damage->next_offset,
+                .segment_offset = damage->segment_base_offset,
+                .size_bytes = damage->size,
+                .found_ms = damage->found_ms};
+    }
+}
+
+static bool is_stored_in(const struct replica_list *list, size_t i, const struct log_dir *dir)
+{
+    return is_listed_in(list, i, dir) && replica_dir(list->items[i]) == dir;
+}
+
+static struct describe_log_dirs_response_integrity *
+describe_integrity(struct request *request, const struct replica_list *list,
+                   const struct log_dir *dir)
+{
+    struct log_damage_stats stats = log_dir_damage_stats(dir);
+    struct log_scrub_progress scrub = log_dir_scrub_progress(dir);
+    struct describe_log_dirs_response_integrity *out = arena_alloc(&request->arena, sizeof *out);
+    *out = (struct describe_log_dirs_response_integrity){.found_count = stats.found,
+                                                         .repaired_count = stats.repaired,
+                                                         .skipped_count = stats.skipped,
+                                                         .repaired_bytes = stats.repaired_bytes,
+                                                         .rebuilt_files = stats.rebuilt_files,
+                                                         .scrub_enabled = scrub.enabled,
+                                                         .scrub_checked_bytes = scrub.checked_bytes,
+                                                         .scrub_total_bytes = scrub.total_bytes,
+                                                         .scrub_completed_ms =
+                                                             scrub.last_completed_ms};
+    for (size_t i = 0; i < list->count; i++) {
+        if (is_stored_in(list, i, dir)) {
+            out->unlisted_count += (int64_t)log_damage_count(replica_log(list->items[i]));
+        }
+    }
+    API_ARRAY(request, out->damaged_ranges,
+              out->unlisted_count < MAX_LISTED_RANGES ? out->unlisted_count : MAX_LISTED_RANGES);
+    out->damaged_ranges.count = 0;
+    /* The ranges that need an operator come first, so that the limit never hides all of them. */
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; i < list->count && out->unlisted_count > 0; i++) {
+            if (is_stored_in(list, i, dir)) {
+                add_damaged_ranges(request, list->items[i], pass == 1, out);
+            }
+        }
+    }
+    return out;
+}
+
 void api_describe_log_dirs(struct request *request)
 {
+    const struct describe_log_dirs_request *body = request->body;
     struct describe_log_dirs_response *response = api_response(request);
     const struct api_context *api = request->api;
     struct replica_list requested = find_requested(request);
@@ -109,6 +184,9 @@ void api_describe_log_dirs(struct request *request)
         }
         result->is_cordoned = cordoned_dirs_contain(api->settings, log_dir_path(api->dirs[i]));
         fill_replicas(request, &requested, api->dirs[i], result);
+        if (body->include_integrity) {
+            result->integrity = describe_integrity(request, &requested, api->dirs[i]);
+        }
     }
     mem_free(requested.items);
     request_respond(request, response);

@@ -55,6 +55,7 @@ static void operation_free(struct list_offsets *operation)
 void api_free_orphans(struct api_context *api)
 {
     validation_jobs_free(api);
+    api_free_pending_skips(api);
     while (api->orphans.next != NULL && !list_empty(&api->orphans)) {
         operation_free(CONTAINER_OF(api->orphans.next, struct list_offsets, orphan));
     }

@@ -4,6 +4,12 @@
 #include "broker/metrics/counters.h"
 #include "common/wire/reflection.h"
 
+static int type_of(int16_t key)
+{
+    return key < WIRE_FIRST_PRIVATE_KEY ? key
+                                        : REQUEST_TYPE_FIRST_PRIVATE + key - WIRE_FIRST_PRIVATE_KEY;
+}
+
 static void count_request(const struct request *request, int type, int64_t duration_us)
 {
     struct request_counters *counters = counters_of_request(request->api->counters, type);
@@ -23,7 +29,7 @@ void request_metrics_complete(const struct request *request)
     bool was_delayed = env->callback_start_us > request->dispatched_us;
     int64_t duration_us =
         (was_delayed ? env->callback_start_us : env_stopwatch_us(env)) - request->dispatched_us;
-    count_request(request, request->row->key, duration_us);
+    count_request(request, type_of(request->row->key), duration_us);
     if (request->row->key == WIRE_FETCH) {
         bool is_follower = fetch_replica_id(request) >= 0;
         count_request(request,
@@ -38,7 +44,7 @@ void request_metrics_errors(const struct request *request, const void *response)
     if (request->api->counters != NULL && request->row->key != WIRE_PRODUCE) {
         int16_t key = request->row->key;
         wire_count_errors(wire_api_of(key)->response, request->encode_version, response,
-                          counters_of_request(request->api->counters, key)->by_error,
+                          counters_of_request(request->api->counters, type_of(key))->by_error,
                           COUNTED_ERRORS);
     }
 }

@@ -456,6 +456,7 @@ static void init_api(struct broker *broker)
         broker->supported[i] = (struct image_feature_range){known->name, known->min, known->max};
     }
     list_init(&broker->api.orphans);
+    list_init(&broker->api.skips);
     list_init(&broker->api.validations);
     const char *selector = settings_string(values, "replica.selector.class");
     broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;

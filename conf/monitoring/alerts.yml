@@ -95,6 +95,34 @@ groups:
           summary: "{{ $labels.instance }} has an offline log directory or replica."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasstorageoffline
 
+      - alert: BarnabasUnrepairableDamage
+        expr: barnabas_damaged_range_bytes{state!="repairing"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot read or repair offsets {{ $labels.first_offset }} to {{ $labels.last_offset }}
+            of {{ $labels.topic }}-{{ $labels.partition }} ({{ $labels.state }}).
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasunrepairabledamage
+
+      - alert: BarnabasDamageFound
+        expr: |
+          increase(barnabas_damage_found_total[1h]) > 0
+          or increase(barnabas_damage_rebuilt_files_total[1h]) > 0
+          or barnabas_damaged_ranges{state="repairing"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged data on its disk."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdamagefound
+
+      - alert: BarnabasScrubStalled
+        expr: barnabas_scrub_running == 1 and changes(barnabas_scrub_checked_bytes[1h]) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The scrubber of {{ $labels.path }} on {{ $labels.instance }} makes no progress."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasscrubstalled
+
       - alert: BarnabasDiskSpaceLow
         expr: barnabas_log_dir_free_bytes / barnabas_log_dir_size_bytes < 0.1
         for: 5m

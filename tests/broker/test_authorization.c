@@ -116,6 +116,31 @@ static void test_no_rights(void **state)
     one_broker_free(b);
 }
 
+static int16_t skip_damage_as(struct one_broker *b, const char *user)
+{
+    struct raw_conn *c = connect_as(b, 9092, user);
+    struct skip_damage_request request = {
+        .topic = wire_str(image_topic_by_id(b->broker->image, &b->topic_id)->name),
+        .topic_id = b->topic_id};
+    struct skip_damage_response *response = raw_conn_call(c, WIRE_SKIP_DAMAGE, 0, &request, &arena);
+    raw_conn_free(c);
+    return response->error_code;
+}
+
+/* Skipping a range destroys records, so it needs the same right as DeleteRecords. */
+static void test_skip_damage_needs_delete(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(4, (const char *[]){AUTHORIZER, SUPER_USERS, NULL});
+    create_acl(b, ACL_ALLOW, ACL_WRITE);
+    create_acl(b, ACL_ALLOW, ACL_ALTER);
+    assert_int_equal(skip_damage_as(b, "alice"), KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    create_acl(b, ACL_ALLOW, ACL_DELETE);
+    assert_int_equal(skip_damage_as(b, "alice"),
+                     KAFKA_OFFSET_OUT_OF_RANGE); /* Nothing is damaged. */
+    one_broker_free(b);
+}
+
 static int16_t partition_error(const struct fetch_response *response)
 {
     assert_int_equal(response->responses.count, 1);
@@ -331,6 +356,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_api_declares_its_rule),
         cmocka_unit_test(test_no_rights),
+        cmocka_unit_test(test_skip_damage_needs_delete),
         cmocka_unit_test(test_allow_everyone_if_no_acl_found),
         cmocka_unit_test(test_fetch_sessions_and_delayed_fetches),
         cmocka_unit_test(test_forwarding),

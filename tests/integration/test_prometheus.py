@@ -33,6 +33,9 @@ FAULTS = {
     'UncleanElection': {'kafka_controller_controllerstats_uncleanleaderelections_total': ('1+0', '0+1')},
     'CompactionWaiting': {'barnabas_compaction_waiting_partitions': ('0+0', '1+0')},
     'StorageOffline': {'kafka_log_logmanager_offlinelogdirectorycount': ('0+0', '1+0')},
+    'UnrepairableDamage': {'barnabas_damaged_range_bytes{state="no_copy"}': ('_', '900+0')},
+    'DamageFound': {'barnabas_damage_found_total': ('1+0', '0+1')},
+    'ScrubStalled': {'barnabas_scrub_running': ('1+0', '1+0'), 'barnabas_scrub_checked_bytes': ('0+5', '5+0')},
     'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('20+0', '5+0'), 'barnabas_log_dir_size_bytes': ('100+0', '100+0')},
     **{alert: {'barnabas_%s_seconds_bucket{le="%s"}' % (metric, le): ('0+100', '0+90' if le == '0.1' else '0+100')
                for le in ('0.1', '1', '+Inf')} for alert, metric in (('SlowFsync', 'fsync_duration'), ('EventLoopDelayed', 'event_loop_delay'))},
@@ -123,6 +126,7 @@ class Prometheus(unittest.TestCase):
             else:
                 self.assertIn('%s{%s}' % (name, ','.join(sorted(labels))), observed)
             served.setdefault(name, set()).update(labels)
+        served['barnabas_damaged_range_bytes'] = DOCUMENTED['barnabas_damaged_range_bytes']  # See test_damage.py.
         self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)
 
     def check_exposition(self, endpoint):

@@ -90,7 +90,10 @@ static void add_log_dirs(const struct broker *broker, struct samples *out)
         log_dir_space(broker->dirs[i], &free_bytes, &total_bytes);
         if (log_dir_failed(broker->dirs[i])) {
             offline++;
-        } else if (total_bytes >= 0) {
+            continue;
+        }
+        scrape_add_dir_integrity(out, broker->dirs[i]);
+        if (total_bytes >= 0) {
             const struct labels *labels =
                 samples_label(out, NULL, "path", log_dir_path(broker->dirs[i]));
             samples_add(out, METRIC_DIR_FREE, labels, free_bytes);
@@ -186,9 +189,12 @@ bool scrape_requests(struct scrape *scrape)
     int type = scrape->next_request_type++;
     struct request_counters *counters = scrape->broker->env->counters->requests[type];
     if (counters != NULL) {
+        int key = type < REQUEST_TYPE_FIRST_PRIVATE
+                      ? type
+                      : WIRE_FIRST_PRIVATE_KEY + type - REQUEST_TYPE_FIRST_PRIVATE;
         const char *name = type == REQUEST_TYPE_FETCH_CONSUMER   ? "FetchConsumer"
                            : type == REQUEST_TYPE_FETCH_FOLLOWER ? "FetchFollower"
-                                                                 : wire_api_of((int16_t)type)->name;
+                                                                 : wire_api_of((int16_t)key)->name;
         add_request_type(scrape, name, counters);
     }
     return scrape->next_request_type < REQUEST_TYPES;

@@ -75,6 +75,7 @@ static void add_partition(struct scrape *scrape, const struct image_partition *p
     add_sample(scrape, METRIC_LOG_SIZE, log_bytes(log));
     add_sample(scrape, METRIC_LOG_START, log_start(log));
     add_sample(scrape, METRIC_LOG_END, log_end(log));
+    scrape_add_damaged_ranges(scrape, log);
     if (statistics.is_leader) {
         add_leader(scrape, partition, replica, &statistics);
     } else if (partition->leader >= 0) {
@@ -139,6 +140,7 @@ bool scrape_partitions(struct scrape *scrape)
     }
     if (broker->settings->roles & BROKER_ROLE_BROKER) {
         scrape_add_totals(scrape, METRIC_REPLICAS, METRIC_REASSIGNING);
+        scrape_add_damage_totals(scrape);
         samples_add(scrape->samples, METRIC_MAX_FETCHER_LAG,
                     samples_label(scrape->samples, NULL, "clientId", "Replica"),
                     scrape->totals[METRIC_MAX_FETCHER_LAG]);

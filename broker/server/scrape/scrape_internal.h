@@ -6,6 +6,7 @@
 
 #include "broker/coordinator/group/group_scan.h"
 #include "broker/coordinator/transaction/txn_scan.h"
+#include "broker/log/damage.h"
 #include "broker/metrics/counters.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"
@@ -39,6 +40,8 @@ struct group_position {
     struct consumed_topic *consumed; /* The offsets whose lag is yet to be added, newest first. */
 };
 
+enum { DAMAGE_STATE_COUNT = LOG_DAMAGE_NO_COPY + 1 };
+
 struct scrape {
     struct broker *broker;
     struct samples *samples;
@@ -48,6 +51,7 @@ struct scrape {
     int64_t longest_slice_us;
     int64_t longest_slice_cpu_us;
     int64_t totals[METRICS]; /* The running values of gauges that sum up many steps. */
+    int64_t damaged_ranges[DAMAGE_STATE_COUNT];
     int next_request_type;
     struct partition_position partitions;
     struct group_position groups;
@@ -68,6 +72,12 @@ bool scrape_group_lag(struct scrape *scrape);
 void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric last);
 /* Adds the TOPIC_COUNTERS values of a topic or of the whole broker. */
 void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, const int64_t *values);
+
+/* Counts the damaged ranges of the current partition, and names them up to a limit. */
+void scrape_add_damaged_ranges(struct scrape *scrape, const struct log *log);
+void scrape_add_damage_totals(struct scrape *scrape);
+/* Adds the damage counters and the scrubber's progress. */
+void scrape_add_dir_integrity(struct samples *out, const struct log_dir *dir);
 
 /* Returns the entry that scrape_watermarks() will fill in, or NULL if the partition was created
  * during the scrape. */
