@@ -148,6 +148,14 @@ const struct setting_def table_log[] = {
            "partitions do not all roll their segments at once."),
     NUMBER("log.roll.ms", LONG, NULL, 1, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
            "The maximum age of the active segment before the log rolls to a new segment."),
+    NUMBER("log.scrubber.backoff.ms", LONG, "3600000", 0, INT64_MAX, "ms", IMPLEMENTED,
+           CLUSTER | OURS | UNLISTED,
+           "Specifies how long the scrubber of a log directory waits between the end of one pass "
+           "and the start of the next."),
+    NUMBER("log.scrubber.io.max.bytes.per.second", LONG, "4194304", 0, INT64_MAX, "bytes/s",
+           IMPLEMENTED, CLUSTER | OURS | UNLISTED,
+           "The rate at which the scrubber of each log directory rereads stored data from the disk "
+           "to find damage. A value of 0 disables the scrubber."),
     NUMBER("log.segment.bytes", INT, "1073741824", 1048576, INT32_MAX, "bytes", IMPLEMENTED,
            CLUSTER, "The maximum size of a segment file before the log rolls to a new segment."),
     NUMBER("log.segment.delete.delay.ms", LONG, "60000", 0, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,

@@ -169,9 +169,9 @@ enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env
 /* Advises that the range will be written soon. The file's size and content do not change, but the
  * range may occupy disk space until the file is truncated or deleted. */
 void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size);
-/* Evicts the pages around the range from the page cache, so that the next read comes from the disk.
- * The kernel keeps pages that are unsynced or in use. */
-void env_fs_evict(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size);
+/* Evicts the file from the page cache, so that the next read comes from the disk. The kernel keeps
+ * pages that are unsynced or in use. */
+void env_fs_evict(struct env_fs *fs, struct env_file *file);
 /* Makes earlier writes to the file durable (fdatasync). Some handle must have stayed open since
  * those writes: the kernel may forget the write-back error of a closed file.
  *
@@ -424,7 +424,7 @@ struct env_fs_ops {
     enum err (*write)(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                       int iov_count, int64_t at, struct err_text *text);
     void (*will_write)(struct env_file *file, int64_t at, int64_t size); /* may be NULL */
-    void (*evict)(struct env_file *file, int64_t at, int64_t size);
+    void (*evict)(struct env_file *file);
     enum err (*sync_data)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*truncate)(struct env_fs *fs, struct env_file *file, int64_t size,
                          struct err_text *text);

@@ -37,10 +37,9 @@ void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int
     }
 }
 
-void env_fs_evict(struct env_fs *fs, struct env_file *file, int64_t at, int64_t size)
+void env_fs_evict(struct env_fs *fs, struct env_file *file)
 {
-    ASSERT(at >= 0 && size > 0);
-    fs->ops->evict(file, at, size);
+    fs->ops->evict(file);
 }
 
 enum err env_fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)

@@ -282,13 +282,9 @@ static void fs_will_write(struct env_file *file, int64_t at, int64_t size)
     }
 }
 
-/* The kernel keeps a large folio that the range covers only in part, so the range is widened. */
-static void fs_evict(struct env_file *file, int64_t at, int64_t size)
+static void fs_evict(struct env_file *file)
 {
-    enum { FOLIO_MAX_BYTES = 2 << 20 };
-    int64_t from = at - at % FOLIO_MAX_BYTES;
-    int64_t end = (at + size + FOLIO_MAX_BYTES - 1) / FOLIO_MAX_BYTES * FOLIO_MAX_BYTES;
-    (void)posix_fadvise(os_file_fd(file), from, end - from, POSIX_FADV_DONTNEED);
+    (void)posix_fadvise(os_file_fd(file), 0, 0, POSIX_FADV_DONTNEED);
 }
 
 static enum err fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)

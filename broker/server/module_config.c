@@ -2,6 +2,7 @@
 
 #include "broker/config/cordoned_dirs.h"
 #include "broker/server/replica_client.h"
+#include "broker/log/scrub/scrubber.h"
 #include "broker/server/server_internal.h"
 
 struct override {
@@ -105,6 +106,13 @@ void node_configure_log_dir(const struct broker *broker, struct log_dir *dir)
 {
     struct log_cleaner_config cleaner = cleaner_settings(broker);
     log_dir_configure_cleaner(dir, &cleaner);
+    if (broker->phase == BROKER_RUNNING) {
+        const struct settings *values = broker->settings->values;
+        struct log_scrub_config scrubber = {
+            .bytes_per_second = settings_long(values, "log.scrubber.io.max.bytes.per.second"),
+            .pause_ms = settings_long(values, "log.scrubber.backoff.ms")};
+        log_dir_configure_scrubber(dir, &scrubber);
+    }
     env_disk_set_bulk_threads(broker->env, log_dir_path(dir),
                               recovery_threads(broker->settings->values));
 }

@@ -608,6 +608,9 @@ void node_ready(struct broker *broker)
     }
     broker->phase = BROKER_RUNNING;
     log_ready(broker);
+    for (int i = 0; i < broker->all_dir_count; i++) {
+        node_configure_log_dir(broker, broker->dirs[i]); /* This starts the scrubber. */
+    }
     node_conns_serve(broker);
     if (broker->callbacks.ready != NULL) {
         broker->callbacks.ready(broker->callbacks.ctx, broker);

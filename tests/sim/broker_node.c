@@ -169,6 +169,10 @@ void server_configure(struct server *server, const char *voters)
     }
     /* The sizes range from less than one batch to more than a run ever fills. */
     set_number(server, "log.batch.cache.bytes", random_below(run, 256 << random_below(run, 10)));
+    /* The scrubber is off, or takes from one batch to a whole segment in each step. */
+    set_number(server, "log.scrubber.io.max.bytes.per.second",
+               random_chance(run, 25) ? 0 : 8192 << random_below(run, 8));
+    set_number(server, "log.scrubber.backoff.ms", random_below(run, 5000));
     /* The same timer frees the working state of idle logs. */
     set_number(server, "replica.high.watermark.checkpoint.interval.ms",
                5000 >> random_below(run, 6));

@@ -107,6 +107,7 @@ void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
     dir_stop_checkpoints(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);
+    scrubber_stop(dir);
     /* Cancel the delayed file deletions. The next broker start removes those files. */
     dir_drop_deletions(dir);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
@@ -128,6 +129,7 @@ void log_dir_free(struct log_dir *dir)
     dir_drop_deletions(dir);
     remnants_free(&dir->remnants);
     env_tasks_free(&dir->tasks);
+    scrubber_free(dir);
     sync_group_fini(&dir->partition_creator);
     sync_group_fini(&dir->epoch_writer);
     for (int i = 0; i < ENV_WORKERS; i++) {

@@ -214,6 +214,7 @@ struct log_dir {
     struct disk_space space;
     struct dir_checkpoints checkpoints;
     struct dir_cleaner cleaner;
+    struct scrubber *scrubber; /* NULL until it is first enabled */
     struct dir_close close;
     struct dir_loads loads;
     struct log_damage_stats damage_stats;
@@ -282,6 +283,12 @@ void cleaner_discard(struct log *log);
 /* Delays a read if compaction is replacing `segment` or the log is paused, and returns true in that
  * case. Afterwards, the read task completes with ERR_CANCELLED so that the reader retries. */
 bool cleaner_delay_read(struct task *task, const struct segment *segment);
+
+/* Moves the scrubber past a partition that is about to be removed from the table. */
+void scrubber_forget_entry(struct log_dir *dir, const struct dir_entry *entry);
+/* Stops the scrubber for good, and starts a job that saves its position. */
+void scrubber_stop(struct log_dir *dir);
+void scrubber_free(struct log_dir *dir);
 
 /* Caches `file` as the segment's open file and takes over the reference. */
 void file_cache_put(struct log *log, struct segment *segment, struct env_file *file);

@@ -29,6 +29,17 @@ static void report(struct derived_check *check, enum derived_file file, const ch
     }
 }
 
+/* Reports a file that is corrupt or has an unreadable sector, and returns any other error. */
+static enum err report_read(struct derived_check *check, enum derived_file file, enum err e,
+                            const char *corruption)
+{
+    if (e != ERR_CORRUPT && e != ERR_IO) {
+        return e;
+    }
+    report(check, file, e == ERR_IO ? "cannot be read" : corruption);
+    return ERR_NONE;
+}
+
 static enum err read_index(struct derived_check *check, struct env_fs *fs, const char *log_path,
                            enum derived_file file, bool *is_missing, struct err_text *text)
 {
@@ -50,11 +61,8 @@ static enum err read_index(struct derived_check *check, struct env_fs *fs, const
         check->index.times = index.times;
         check->index.time_count = index.time_count;
     }
-    if (e == ERR_CORRUPT) {
-        report(check, file, malformed);
-    }
     *is_missing = e == ERR_NOT_FOUND;
-    return e == ERR_CORRUPT || e == ERR_NOT_FOUND ? ERR_NONE : e;
+    return e == ERR_NOT_FOUND ? ERR_NONE : report_read(check, file, e, malformed);
 }
 
 static enum err read_txn_index(struct derived_check *check, struct env_fs *fs, const char *log_path,
@@ -63,10 +71,7 @@ static enum err read_txn_index(struct derived_check *check, struct env_fs *fs, c
     bool verified = false;
     enum err e =
         txns_read(fs, log_path, check->base_offset, INT64_MAX, &check->aborted, &verified, text);
-    if (e == ERR_CORRUPT) {
-        report(check, DERIVED_TXN_INDEX, TXN_INDEX_DAMAGED);
-    }
-    return e == ERR_CORRUPT ? ERR_NONE : e;
+    return report_read(check, DERIVED_TXN_INDEX, e, TXN_INDEX_DAMAGED);
 }
 
 static enum err read_snapshot(struct derived_check *check, struct env_fs *fs, const char *log_path,
@@ -75,10 +80,8 @@ static enum err read_snapshot(struct derived_check *check, struct env_fs *fs, co
     struct producers producers = {0};
     enum err e = producers_read_snapshot(&producers, fs, log_path, check->base_offset, text);
     producers_free(&producers);
-    if (e == ERR_CORRUPT) {
-        report(check, DERIVED_SNAPSHOT, SNAPSHOT_DAMAGED);
-    }
-    return e == ERR_CORRUPT || e == ERR_NOT_FOUND ? ERR_NONE : e;
+    return e == ERR_NOT_FOUND ? ERR_NONE
+                              : report_read(check, DERIVED_SNAPSHOT, e, SNAPSHOT_DAMAGED);
 }
 
 enum err derived_check_begin(struct derived_check *check, struct env_fs *fs, const char *log_path,

@@ -52,7 +52,7 @@ struct derived_check {
  *                   caller passes.
  * log_start_offset  A transaction's batches below this offset need not be in the .txnindex.
  *
- * Damage is not an error; only a failed read is. Call derived_check_free in either case. */
+ * Damage is not an error, and includes ERR_IO. Call derived_check_free in either case. */
 enum err derived_check_begin(struct derived_check *check, struct env_fs *fs, const char *log_path,
                              int64_t base_offset, bool complete, int64_t log_start_offset,
                              struct err_text *text);

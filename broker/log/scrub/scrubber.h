@@ -9,6 +9,16 @@
 
 struct log_dir;
 
+struct log_scrub_config {
+    int64_t bytes_per_second; /* log.scrubber.io.max.bytes.per.second; 0 disables the scrubber */
+    int64_t pause_ms;         /* log.scrubber.backoff.ms, from the end of a pass to the next one */
+};
+
+/* The scrubber is disabled until this is called. It passes over partitions that are not open, so
+ * enable it after they have been opened. Its first read follows after the pause or 30 seconds,
+ * whichever is shorter. An interrupted pass continues when the scrubber is enabled again. */
+void log_dir_configure_scrubber(struct log_dir *dir, const struct log_scrub_config *config);
+
 struct log_scrub_progress {
     bool enabled;
     bool running; /* A pass is in progress. False during the pause between two passes. */

@@ -291,10 +291,8 @@ static enum err fs_write(struct env_fs *fs, struct env_file *base, const struct 
     return ERR_NONE;
 }
 
-static void fs_evict(struct env_file *base, int64_t at, int64_t size)
+static void fs_evict(struct env_file *base)
 {
-    (void)at;
-    (void)size;
     sim_inode_evict(file_of(base)->inode);
 }
 

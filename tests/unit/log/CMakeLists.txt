@@ -25,6 +25,7 @@ unit_test(test_log_damage SOURCES test_log_damage.c txn_batches.c keyed_log_fixt
 unit_test(test_log_segment_manifest SOURCES test_log_segment_manifest.c fixture.c file_format_checker.c USES log simenv env wire base)
 unit_test(test_log_reads SOURCES test_log_reads.c fixture.c USES log simenv env wire base)
 unit_test(test_log_cached_reads SOURCES test_log_cached_reads.c fixture.c USES log simenv env wire base)
+unit_test(test_log_scrubber SOURCES test_log_scrubber.c fixture.c USES log simenv env wire base)
 unit_test(test_log_stray_partitions SOURCES test_log_stray_partitions.c fixture.c USES log simenv env wire base)
 unit_test(test_log_disk_full SOURCES test_log_disk_full.c fixture.c USES log simenv env wire base)
 unit_test(test_log_disk_full_metadata SOURCES test_log_disk_full_metadata.c fixture.c USES log simenv env wire base)

@@ -242,7 +242,7 @@ static void test_any_load_ends_trust(void **state)
 
     /* An append reloads the beginning of the last page. */
     struct env_iov iov = {&byte, 1};
-    env_fs_evict(fs, file, 0, FROM + SIZE);
+    env_fs_evict(fs, file);
     assert_int_equal(env_fs_write(fs, file, &iov, 1, FROM + SIZE, NULL), ERR_NONE);
     assert_true(os_file_resident(file, SIZE, FROM));
     assert_false(os_file_stayed_cached(file, SIZE, FROM, before_ms));
