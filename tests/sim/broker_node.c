@@ -179,6 +179,9 @@ void server_configure(struct server *server, const char *voters)
     set_snapshots(server);
     if (run->transactions != NULL) {
         set_transactions(server);
+    } else {
+        /* These runs compare __consumer_offsets byte for byte, and a repair can roll it. */
+        set(server, "log.cleaner.enable", "false");
     }
     /* On about half of the nodes, run automatic preferred leader elections every few seconds. */
     if (random_chance(run, 50)) {
