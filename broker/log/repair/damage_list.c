@@ -150,10 +150,10 @@ static void on_timer(struct env_timer *timer)
     if (waits) {
         env_timer_after(log->env, timer, POLL_MS);
     }
-    struct list lookups;
-    list_init(&lookups);
-    list_splice(&lookups, &list->delayed_lookups);
-    for (struct list *node = list_pop(&lookups); node != NULL; node = list_pop(&lookups)) {
+    struct list tasks;
+    list_init(&tasks);
+    list_splice(&tasks, &list->delayed_tasks);
+    for (struct list *node = list_pop(&tasks); node != NULL; node = list_pop(&tasks)) {
         task_cancel(CONTAINER_OF(node, struct task, delay_node));
     }
 }
@@ -165,7 +165,7 @@ struct damage_list *damage_list_of(struct log *log)
         log->damage->log = log;
         log->damage->rewritten_base = -1;
         log->damage->timer.fire = on_timer;
-        list_init(&log->damage->delayed_lookups);
+        list_init(&log->damage->delayed_tasks);
     }
     return log->damage;
 }
@@ -189,7 +189,7 @@ void damage_schedule(struct log *log)
 void damage_list_delay(struct log *log, struct task *task)
 {
     struct damage_list *list = damage_list_of(log);
-    list_push(&list->delayed_lookups, &task->delay_node);
+    list_push(&list->delayed_tasks, &task->delay_node);
     if (!env_timer_armed(&list->timer)) {
         env_timer_after(log->env, &list->timer, POLL_MS);
     }

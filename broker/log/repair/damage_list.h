@@ -42,7 +42,7 @@ struct damage_list {
     int64_t rewritten_base;      /* the segment whose files a repair is replacing, or -1 */
     bool producers_outdated;     /* Batches that the producer state lacks have become readable. */
     int64_t rebuild_after_ms;    /* The producer state is not rebuilt again before this time. */
-    struct list delayed_lookups;
+    struct list delayed_tasks;
     struct env_timer timer; /* armed while any of the above waits */
 };
 
@@ -78,8 +78,8 @@ enum err damage_read_error(const struct log *log, const struct log_damage *range
  * Otherwise lowers *limit_offset to the next damaged range. */
 enum err damage_list_check_read(const struct log *log, const struct segment *segment,
                                 struct log_read *read, int64_t *limit_offset);
-/* Makes an unsubmitted task complete with ERR_CANCELLED after a short time, so that its lookup
- * starts again. */
+/* Makes an unsubmitted task complete with ERR_CANCELLED after a short time, so that its owner
+ * tries again. */
 void damage_list_delay(struct log *log, struct task *task);
 /* Returns true while a repair is replacing the segment's files. */
 bool damage_blocks_segment(const struct log *log, const struct segment *segment);

@@ -85,11 +85,6 @@ static void repair_run(struct task *task, struct env_fs *fs)
 {
     struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
     const struct log_damage *range = &t->entry.range;
-    if (t->source == SOURCE_LOCAL && t->patch.batches.size == 0) {
-        task->error =
-            patch_from_file(&t->patch, &t->entry, &t->reader, fs, task->path, &task->text);
-        return;
-    }
     enum err e = ERR_NONE;
     if (t->source == SOURCE_SKIP) {
         e = patch_save_damaged_bytes(&t->entry, &t->reader, fs, task->path, &task->text);
@@ -201,19 +196,6 @@ static void repair_finished(struct task *task)
     }
     log->damage->repair = NULL;
     damage_schedule(log);
-    if (t->submitted && !t->written && task->error == ERR_NONE) {
-        /* The job has only read a local patch, which a second job writes. */
-        struct repair_task *next = task_new(sizeof *next, log->dir, log, task->ops);
-        next->source = t->source;
-        next->offset = t->offset;
-        next->generation = t->generation;
-        next->done = t->done;
-        next->ctx = t->ctx;
-        next->patch = t->patch;
-        t->patch = (struct patch){0};
-        log->damage->repair = next;
-        return;
-    }
     if (task->error == ERR_IO || (t->written && task->error != ERR_NONE)) {
         err_wrap(&task->text, "cannot repair %s", log->name);
         log_fail(log, ERR_IO, &task->text);
@@ -244,8 +226,11 @@ static enum err check_repair(const struct log *log, struct repair_task *t)
         err_set(&t->task.text, "%s is being truncated or moved; try again", log->name);
         return ERR_BUSY;
     }
-    if (damage_list_find(log, t->offset) == NULL) {
-        err_set(&t->task.text, "offset %" PRId64 " of %s is not damaged", t->offset, log->name);
+    const struct damage_entry *entry = damage_list_find(log, t->offset);
+    if (entry == NULL || entry->range.first_offset > t->patch.first_offset ||
+        entry->range.next_offset < t->patch.next_offset) {
+        err_set(&t->task.text, "offset %" PRId64 " of %s is no longer damaged", t->offset,
+                log->name);
         return ERR_NOT_FOUND;
     }
     return ERR_NONE;
@@ -329,8 +314,7 @@ bool repair_step(struct log *log)
         cleaner_cancel(log);
         return true;
     }
-    bool reads_only = t->source == SOURCE_LOCAL && t->patch.batches.size == 0;
-    e = reads_only ? ERR_NONE : plan_write(log, t, segment);
+    e = plan_write(log, t, segment);
     if (e == ERR_NONE) {
         submit(log, t, segment);
     } else if (e != ERR_BUSY) {
@@ -396,10 +380,70 @@ void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t 
     }
 }
 
+/* The attempt to read a patch from the range's own bytes. It changes nothing, so it disturbs no
+ * other job, although it is repeated for as long as the range stays damaged. */
+struct local_task {
+    struct task task;
+    int64_t offset;
+    uint32_t generation;
+    uint32_t layout;
+    struct damage_entry entry;
+    struct segment_reader reader;
+    struct patch patch;
+    log_repair_done *done;
+    void *ctx;
+};
+
+static void local_run(struct task *task, struct env_fs *fs)
+{
+    struct local_task *t = CONTAINER_OF(task, struct local_task, task);
+    task->error = patch_from_file(&t->patch, &t->entry, &t->reader, fs, task->path, &task->text);
+}
+
+static void local_finished(struct task *task)
+{
+    struct local_task *t = CONTAINER_OF(task, struct local_task, task);
+    struct log *log = task->log;
+    if (log->state != LOG_OPEN || log_read_is_stale(log, t->generation, t->layout, task->error)) {
+        err_set(&task->text, "the files of %s changed during the repair", log->name);
+        task->error = ERR_CANCELLED;
+    }
+    if (task->error != ERR_NONE) {
+        t->done(t->ctx, task->error, &task->text);
+        return;
+    }
+    const struct damage_entry *entry = NULL;
+    struct repair_task *repair = start(log, SOURCE_LOCAL, t->offset, t->done, t->ctx, &entry);
+    if (repair != NULL) {
+        repair->patch = t->patch;
+        t->patch = (struct patch){0};
+    }
+}
+
+static void local_release(struct task *task)
+{
+    struct local_task *t = CONTAINER_OF(task, struct local_task, task);
+    bytes_free(&t->patch.batches);
+    segment_reader_free(&t->reader);
+}
+
 void log_repair_locally(struct log *log, int64_t offset, log_repair_done *done, void *ctx)
 {
-    const struct damage_entry *entry = NULL;
-    (void)start(log, SOURCE_LOCAL, offset, done, ctx, &entry);
+    static const struct task_ops local_ops = {local_run, local_finished, local_release};
+    const struct damage_entry *entry = damage_list_find(log, offset);
+    struct local_task *t = task_new(sizeof *t, log->dir, log, &local_ops);
+    t->offset = offset;
+    t->generation = log->generation;
+    t->layout = log->layout;
+    t->done = done;
+    t->ctx = ctx;
+    if (entry == NULL || log_is_paused(log)) {
+        damage_list_delay(log, &t->task);
+        return;
+    }
+    t->entry = *entry;
+    segment_reader_prepare(&t->reader, log, segment_of(log, &entry->range));
+    task_submit(&t->task, log_queue(log, LOG_QUEUE_READ));
 }
 
 void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,
