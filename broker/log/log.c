@@ -217,8 +217,9 @@ size_t log_producers(const struct log *log, struct log_producer *out)
 
 int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)
 {
-    int64_t stable =
-        log->producers_loaded ? producers_stable_offset(&log->producers, high_watermark) : 0;
+    int64_t stable = log->producers_loaded
+                         ? producers_stable_offset(&log->producers, high_watermark)
+                         : log->truncation.stable_offset;
     return stable > log->start ? stable : log->start;
 }
 

@@ -370,8 +370,8 @@ size_t log_producers(const struct log *log, struct log_producer *out);
 /* Returns the last stable offset, the limit for read_committed consumers (KIP-98). Every
  * transaction below it has a marker below the high watermark. */
 int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark);
-/* Returns false while a truncation rebuilds the producer state. log_last_stable_offset returns the
- * log start offset during that time. */
+/* Returns false while a truncation rebuilds the producer state. log_last_stable_offset returns a
+ * lower bound during that time. */
 bool log_last_stable_known(const struct log *log);
 /* Returns the number of aborted transactions that overlap the offsets [from, to), and calls `each`
  * for every one unless it is NULL. */

@@ -91,7 +91,8 @@ struct log_truncation {
     int64_t file_end_offset; /* a lower bound on the log end offset after the truncation */
     /* Sequence number of the checkpoint write that must finish before the files are truncated. */
     uint64_t checkpoint;
-    struct list deferred; /* batches appended during the truncation */
+    int64_t stable_offset; /* the last stable offset while the producer state is rebuilt, or 0 */
+    struct list deferred;  /* batches appended during the truncation */
 };
 
 /* The log's group commit state. */

@@ -325,6 +325,7 @@ static void truncate_finished(struct task *task)
     if (t->rebuild_producers) {
         producers_swap(&log->producers, &t->producers);
         log->producers_loaded = true;
+        log->truncation.stable_offset = 0;
         replay_deferred(log);
     }
     damage_list_remove(log, segment->base_offset, INT64_MAX); /* The scan has found them again. */
@@ -470,6 +471,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
         min_i64(ends_at_truncation(log) ? log->truncation.file_end_offset : offset,
                 min_end_after_truncation(log, offset));
     log->generation++;
+    log->truncation.stable_offset = 0;
     damage_list_remove(log, fully ? 0 : offset, INT64_MAX);
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
     cleaner_cancel(log);
@@ -511,8 +513,10 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
 void log_rebuild_producers(struct log *log)
 {
     ASSERT(log->state == LOG_OPEN && !log->failed && !log_is_truncating(log));
+    int64_t stable_offset = log_last_stable_offset(log, log->high_watermark);
     log->producers_loaded = false;
     request_truncation(log, log->assigned, false);
+    log->truncation.stable_offset = stable_offset;
 }
 
 void log_truncate(struct log *log, int64_t offset)

@@ -274,6 +274,8 @@ static bool submit_copy(struct log_move *move, int64_t max_bytes)
             move->copy_index = i;
             files->segment = copy;
             files->segment_bytes = segment->written;
+            files->segment_end_offset = segment->end_offset;
+            files->log_end_offset = log->written;
             files->segment_flushed = segment->flushed;
             files->max_bytes = max_bytes;
             submit(move, move_copy_segment, on_segment_copied);

@@ -49,12 +49,19 @@ static enum err read_batches(struct move_files *files, struct env_fs *fs, struct
     if (e != ERR_NONE) {
         return e;
     }
-    struct batch_scanner scanner;
-    batch_scanner_init(&scanner, fs, file, segment->bytes, files->segment_bytes);
-    while (e == ERR_NONE && scanner.at < files->segment_bytes &&
+    struct epochs epochs = {0};
+    (void)epochs_parse(files->epochs.data, files->epochs.size, &epochs, NULL);
+    struct segment_context context = {.base_offset = segment->base_offset,
+                                      .end_offset = files->segment_end_offset,
+                                      .epochs = &epochs,
+                                      .epochs_end_offset = files->log_end_offset};
+    struct segment_checker checker;
+    segment_checker_init(&checker, fs, file, segment->bytes, files->segment_bytes, &context);
+    checker.next_offset = segment->end_offset;
+    while (e == ERR_NONE && checker.scan.at < files->segment_bytes &&
            (out->size == 0 || (int64_t)out->size < files->max_bytes)) {
         struct scanned_batch found;
-        e = batch_scanner_next(&scanner, true, &found, text);
+        e = segment_checker_next_intact(&checker, &found, text);
         if (e == ERR_NONE) {
             bytes_append(out, found.bytes, found.batch.size);
             segment->end_offset = batch_next_offset(&found.batch);
@@ -63,7 +70,8 @@ static enum err read_batches(struct move_files *files, struct env_fs *fs, struct
                      (long long)segment->base_offset, (long long)segment->end_offset);
         }
     }
-    batch_scanner_free(&scanner);
+    segment_checker_free(&checker);
+    epochs_free(&epochs);
     env_file_unref(file);
     return e;
 }

@@ -31,6 +31,8 @@ struct move_files {
     /* The inputs and results of the current job. */
     struct segment_copy segment;
     int64_t segment_bytes; /* the valid size of the source segment */
+    int64_t segment_end_offset;
+    int64_t log_end_offset;
     bool segment_flushed;
     int64_t max_bytes;
     struct bytes epochs; /* the content of leader-epoch-checkpoint */

@@ -117,6 +117,27 @@ bool damage_blocks_producers(const struct log *log)
                              is_being_repaired_above(log, damage->first_offset));
 }
 
+/* Returns true until the producer state includes the batches that have been repaired. */
+static bool awaits_producers(const struct log *log)
+{
+    return log->damage != NULL && log->producers.damage.found &&
+           (log->damage->producers_outdated || !log->producers_loaded);
+}
+
+void damage_list_on_patch(struct log *log, int64_t first_offset, int64_t next_offset)
+{
+    struct damage_list *list = log->damage;
+    if (!log->producers.damage.found || next_offset <= log->producers.damage.first_offset) {
+        return;
+    }
+    bool extends = awaits_producers(log);
+    list->repaired_from =
+        extends && list->repaired_from < first_offset ? list->repaired_from : first_offset;
+    list->repaired_to =
+        extends && list->repaired_to > next_offset ? list->repaired_to : next_offset;
+    list->producers_outdated = true;
+}
+
 /* Rebuilds producer state that was replayed across damage, once that can give a better result.
  * Returns true if it has to be called again later. */
 static bool rebuild_producers_step(struct log *log)
@@ -383,7 +404,7 @@ enum err damage_read_error(const struct log *log, const struct log_damage *range
                                       [LOG_DAMAGE_NO_COPY] = ERR_CORRUPT};
     describe_range(log, range, text);
     /* As in Kafka, a failed read is a storage error, which clients retry. */
-    bool unreadable = damage_list_find(log, range->first_offset)->unreadable;
+    bool unreadable = log->damage->entries[index_from(log, range->first_offset)].unreadable;
     return unreadable && range->state == LOG_DAMAGE_NO_COPY ? ERR_IO : errors[range->state];
 }
 
@@ -397,6 +418,15 @@ enum err damage_list_check_read(const struct log *log, const struct segment *seg
     }
     /* The offset may lie in a gap before the segment. */
     int64_t offset = read->offset > segment->base_offset ? read->offset : segment->base_offset;
+    if (read->for_consumer && awaits_producers(log) && offset < log->damage->repaired_to) {
+        if (offset >= log->damage->repaired_from) {
+            err_set(&read->text, "the transactions of %s are being rebuilt", log->name);
+            return ERR_BUSY;
+        }
+        if (log->damage->repaired_from < *limit_offset) {
+            *limit_offset = log->damage->repaired_from;
+        }
+    }
     const struct log_damage *range = log_damage_from(log, offset);
     if (range != NULL && range->first_offset <= offset) {
         read->damage_end_offset = range->next_offset;

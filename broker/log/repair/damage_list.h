@@ -41,7 +41,10 @@ struct damage_list {
     struct repair_task *repair;  /* the repair that is waiting or running, or NULL */
     int64_t rewritten_base;      /* the segment whose files a repair is replacing, or -1 */
     bool producers_outdated;     /* Batches that the producer state lacks have become readable. */
-    int64_t rebuild_after_ms;    /* The producer state is not rebuilt again before this time. */
+    /* Those batches lie within these offsets. They may hold aborted records, so consumers wait. */
+    int64_t repaired_from;
+    int64_t repaired_to;
+    int64_t rebuild_after_ms; /* The producer state is not rebuilt again before this time. */
     struct list delayed_tasks;
     struct env_timer timer; /* armed while any of the above waits */
 };
@@ -68,6 +71,8 @@ void damage_list_adopt(struct log *log, const struct damage_findings *findings);
  * ranges of its segment by `shift_bytes`. */
 void damage_list_replace(struct log *log, const struct log_damage *range,
                          const struct damage_entry *rest, size_t count, int64_t shift_bytes);
+/* Records that the offsets [first_offset, next_offset) have become readable. */
+void damage_list_on_patch(struct log *log, int64_t first_offset, int64_t next_offset);
 /* Removes the ranges that lie within the offsets [from, to). A range that begins below `from` and
  * ends within them is shortened. */
 void damage_list_remove(struct log *log, int64_t from, int64_t to);

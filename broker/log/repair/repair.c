@@ -156,7 +156,6 @@ static void report_result(struct log *log, const struct repair_task *t)
 static void apply_patch(struct log *log, struct repair_task *t, struct segment *segment)
 {
     struct placement *placement = &t->placement;
-    struct producers_damage *producers = &log->producers.damage;
     segment->size += placement->shift_bytes;
     segment->written += placement->shift_bytes;
     log->bytes += placement->shift_bytes;
@@ -171,11 +170,7 @@ static void apply_patch(struct log *log, struct repair_task *t, struct segment *
     }
     damage_list_replace(log, &t->entry.range, placement->rest, placement->rest_count,
                         placement->shift_bytes);
-    if (producers->found && t->patch.next_offset > producers->first_offset) {
-        /* The patch may hold aborted records that the producer state does not know of. */
-        producers_limit_stable_offset(&log->producers, producers->first_offset);
-        log->damage->producers_outdated = true;
-    }
+    damage_list_on_patch(log, t->patch.first_offset, t->patch.next_offset);
     report_result(log, t);
 }
 
