@@ -126,7 +126,7 @@ static bool awaits_producers(const struct log *log)
 
 void damage_list_on_patch(struct log *log, int64_t first_offset, int64_t next_offset)
 {
-    struct damage_list *list = log->damage;
+    struct damage_list *list = damage_list_of(log);
     if (!log->producers.damage.found || next_offset <= log->producers.damage.first_offset) {
         return;
     }

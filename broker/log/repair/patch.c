@@ -161,33 +161,34 @@ enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
     return patch->batches.size > 0 ? ERR_NONE : ERR_CORRUPT;
 }
 
+static void add_empty_batch(struct patch *patch, const struct epochs *epochs, int64_t offset)
+{
+    uint8_t header[BATCH_HEADER_BYTES];
+    struct batch batch = {.base_offset = offset,
+                          .size = BATCH_HEADER_BYTES,
+                          .partition_leader_epoch = epochs_at(epochs, offset),
+                          .magic = 2,
+                          .base_timestamp = -1,
+                          .max_timestamp = -1,
+                          .producer_id = -1,
+                          .producer_epoch = -1,
+                          .base_sequence = -1};
+    batch_write_header(header, &batch);
+    add_batch(patch, header, &batch);
+}
+
+/* Each batch has one offset. A longer one could begin below a follower's log end offset, and that
+ * follower would reject it for ever. */
 void patch_add_empty_batches(struct patch *patch, const struct epochs *epochs)
 {
-    size_t next_epoch = 0;
-    int64_t to = patch->next_offset;
-    while (patch->batches_end < to) {
-        int64_t from = patch->batches_end;
-        while (next_epoch < epochs->count && epochs->entries[next_epoch].start_offset <= from) {
-            next_epoch++;
+    int64_t end_offset = patch->next_offset;
+    for (size_t i = 0; i < epochs->count && epochs->entries[i].start_offset < end_offset; i++) {
+        if (epochs->entries[i].start_offset >= patch->batches_end) {
+            add_empty_batch(patch, epochs, epochs->entries[i].start_offset);
         }
-        int64_t end = next_epoch < epochs->count && epochs->entries[next_epoch].start_offset < to
-                          ? epochs->entries[next_epoch].start_offset
-                          : to;
-        end = end - from > INT32_MAX ? from + INT32_MAX : end;
-        uint8_t header[BATCH_HEADER_BYTES];
-        struct batch batch = {.base_offset = from,
-                              .size = BATCH_HEADER_BYTES,
-                              .partition_leader_epoch = epochs_at(epochs, from),
-                              .magic = 2,
-                              .last_offset_delta = (int32_t)(end - from - 1),
-                              .base_timestamp = -1,
-                              .max_timestamp = -1,
-                              .producer_id = -1,
-                              .producer_epoch = -1,
-                              .base_sequence = -1};
-        batch_write_header(header, &batch);
-        bytes_append(&patch->batches, header, sizeof header);
-        patch->batches_end = end;
+    }
+    if (patch->batches_end < end_offset) {
+        add_empty_batch(patch, epochs, end_offset - 1);
     }
 }
 

@@ -23,7 +23,8 @@ enum err patch_from_records(struct patch *patch, const struct damage_entry *entr
 enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
                          const struct segment_reader *reader, struct env_fs *fs,
                          const char *log_path, struct err_text *text);
-/* Covers the offsets after the last batch with batches without records, one per leader epoch. */
+/* Adds batches without records after the last batch, as compaction leaves them: one where each
+ * leader epoch begins, and one at the patch's last offset. */
 void patch_add_empty_batches(struct patch *patch, const struct epochs *epochs);
 
 /* Where a patch goes, and what remains of the damaged range on either side of it. */

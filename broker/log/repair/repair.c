@@ -48,9 +48,7 @@ static void repair_release(struct task *task)
 
 static bool pass_damage(void *ctx, struct segment_checker *checker, const struct err_text *cause)
 {
-    (void)ctx;
-    (void)checker;
-    (void)cause;
+    damage_findings_add(ctx, checker->context.base_offset, &checker->damage, cause);
     return true;
 }
 
@@ -58,10 +56,11 @@ static enum err rebuild_indexes(struct repair_task *t, struct env_fs *fs)
 {
     struct segment_scan_options options = {.context = t->reader.context,
                                            .index_interval_bytes = t->index_interval_bytes,
-                                           .on_damage = pass_damage};
+                                           .on_damage = pass_damage,
+                                           .ctx = &t->reader.findings};
     struct env_file *file = NULL;
     int64_t base_offset = options.context.base_offset;
-    options.context.epochs = NULL; /* The patch may complete the leader epoch cache. */
+    options.context.ignores_epochs = true; /* The patch may complete the leader epoch cache. */
     enum err e = segment_open_file(fs, t->task.path, base_offset, ".log", ENV_OPEN_READ, &file,
                                    &t->task.text);
     if (e == ERR_NONE) {
@@ -171,6 +170,9 @@ static void apply_patch(struct log *log, struct repair_task *t, struct segment *
     damage_list_replace(log, &t->entry.range, placement->rest, placement->rest_count,
                         placement->shift_bytes);
     damage_list_on_patch(log, t->patch.first_offset, t->patch.next_offset);
+    if (log->generation == t->generation) {
+        damage_list_adopt(log, &t->reader.findings);
+    }
     report_result(log, t);
 }
 

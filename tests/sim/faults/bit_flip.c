@@ -234,12 +234,29 @@ void faults_flip_begin(struct simulation *run)
     }
 }
 
-/* The bytes before the damaged one tell a repair that has moved other bytes here from no repair. */
+static bool has_invalid_batch(const struct flipped_bytes *flip)
+{
+    const uint8_t *data = NULL;
+    size_t size = 0;
+    struct batch batch;
+    int32_t epoch = 0;
+    (void)sim_disk_peek(flip->server->node, flip->path, &data, &size);
+    for (size_t at = 0; at < size; at += batch.size) {
+        if (batch_parse(data + at, size - at, &batch, NULL) != ERR_NONE ||
+            !batch_crc_ok(data + at, &batch) || batch.partition_leader_epoch < epoch) {
+            return true;
+        }
+        epoch = batch.partition_leader_epoch;
+    }
+    return false;
+}
+
+/* The repair of another range can move the damaged bytes, or other bytes to their position. */
 static bool remains(const struct flipped_bytes *flip)
 {
     for (int i = 0; i < FLIP_CONTEXT_BYTES; i++) {
         if (sim_disk_stored_byte(flip->server->node, flip->path, flip->at - i) != flip->stored[i]) {
-            return false;
+            return has_invalid_batch(flip);
         }
     }
     return true;
