@@ -120,7 +120,7 @@ bool damage_blocks_producers(const struct log *log)
 /* Returns true until the producer state includes the batches that have been repaired. */
 static bool awaits_producers(const struct log *log)
 {
-    return log->damage != NULL && log->producers.damage.found &&
+    return log->producers.damage.found &&
            (log->damage->producers_outdated || !log->producers_loaded);
 }
 
@@ -418,7 +418,8 @@ enum err damage_list_check_read(const struct log *log, const struct segment *seg
     }
     /* The offset may lie in a gap before the segment. */
     int64_t offset = read->offset > segment->base_offset ? read->offset : segment->base_offset;
-    if (read->for_consumer && awaits_producers(log) && offset < log->damage->repaired_to) {
+    if (log->damage != NULL && read->for_consumer && awaits_producers(log) &&
+        offset < log->damage->repaired_to) {
         if (offset >= log->damage->repaired_from) {
             err_set(&read->text, "the transactions of %s are being rebuilt", log->name);
             return ERR_BUSY;

@@ -106,9 +106,7 @@ static void verify_compacted_file(void *ctx, const char *path, const uint8_t *da
     for (size_t at = 0; at < size && batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
          at += batch.size) {
         int64_t next = batch_next_offset(&batch);
-        /* A repair may mark the end of a compacted range with an empty batch of its own. */
-        bool is_placeholder = batch.records_count == 0 && batch.producer_id < 0;
-        if (next <= range->from || next > range->below || is_placeholder) {
+        if (next <= range->from || next > range->below) {
             continue;
         }
         bool is_placeholder = batch.records_count == 0 && batch.producer_id < 0;
