@@ -8,6 +8,7 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/log/damage.h"
 #include "broker/log/scrub/scrubber.h"
+#include "broker/replica/statistics.h"
 #include "common/base/mem.h"
 
 enum { MAX_LISTED_RANGES = 1000 }; /* For each directory. */
@@ -126,6 +127,19 @@ static void add_damaged_ranges(struct request *request, const struct replica *re
     }
 }
 
+/* Counts a follower that keeps committed records which its leader lacks, and names the first. */
+static void add_conflict(struct request *request, const struct replica *replica,
+                         struct describe_log_dirs_response_integrity *out)
+{
+    int64_t offset = replica_statistics(replica).conflict_offset;
+    if (offset >= 0 && out->conflict_count++ == 0) {
+        out->conflict_topic = wire_str(arena_strdup(&request->arena, replica_topic(replica)));
+        out->conflict_partition = replica_partition(replica);
+        out->conflict_first_offset = offset;
+        out->conflict_next_offset = replica_high_watermark(replica);
+    }
+}
+
 static bool is_stored_in(const struct replica_list *list, size_t i, const struct log_dir *dir)
 {
     return is_listed_in(list, i, dir) && replica_dir(list->items[i]) == dir;
@@ -148,8 +162,10 @@ describe_integrity(struct request *request, const struct replica_list *list,
                                                          .scrub_total_bytes = scrub.total_bytes,
                                                          .scrub_completed_ms =
                                                              scrub.last_completed_ms};
+    out->conflict_topic = wire_str("");
     for (size_t i = 0; i < list->count; i++) {
         if (is_stored_in(list, i, dir)) {
+            add_conflict(request, list->items[i], out);
             out->unlisted_count += (int64_t)log_damage_count(replica_log(list->items[i]));
         }
     }

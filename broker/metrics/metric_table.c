@@ -85,6 +85,13 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_OFFLINE_REPLICAS] =
         {"kafka_server_replicamanager_offlinereplicacount", "gauge", "",
          "Replicas on this broker that are offline because of a storage error.", NULL},
+    [METRIC_CONFLICTING_REPLICAS] =
+        {"barnabas_conflicting_replicas", "gauge", "",
+         "Followers on this broker that keep committed records which their leader lacks.", NULL},
+    [METRIC_RECOVERING_LEADERS] = {"barnabas_recovering_leaders", "gauge", "",
+                                   "Partitions that are unavailable while this restarted broker "
+                                   "compares its log with the other replicas.",
+                                   NULL},
     [METRIC_LEADERS] = {"kafka_server_replicamanager_leadercount", "gauge", "",
                         "Partitions that this broker leads.", NULL},
     [METRIC_UNDER_REPLICATED] = {"kafka_server_replicamanager_underreplicatedpartitions", "gauge",

@@ -85,6 +85,21 @@ groups:
           summary: "{{ $labels.instance }} elected a leader that may lack acknowledged records."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasuncleanelection
 
+      - alert: BarnabasReplicaConflict
+        expr: barnabas_conflicting_replicas > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has committed records that a partition's leader lacks."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreplicaconflict
+
+      - alert: BarnabasLeaderRecoveryStalled
+        expr: barnabas_recovering_leaders > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not serve {{ $value }} partition(s) until it has the other replicas' records."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleaderrecoverystalled
+
       - alert: BarnabasStorageOffline
         expr: |
           kafka_log_logmanager_offlinelogdirectorycount > 0

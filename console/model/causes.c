@@ -321,6 +321,8 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
             add_group_causes(&d, r);
         } else if (r->id == MODEL_REASON_HANGING) {
             transactions_describe_hanging(m, add_cause(&d, r->id, r->severity, r->advice));
+        } else if (r->id == MODEL_REASON_CONFLICT) {
+            damage_describe_conflicts(m, add_cause(&d, r->id, r->severity, r->advice));
         } else if (r->id == MODEL_REASON_UNREPAIRABLE || r->id == MODEL_REASON_REPAIRING) {
             d.count += damage_causes(m, r, &out[d.count]);
         } else if (r->id == MODEL_REASON_CERTIFICATE) {

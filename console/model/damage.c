@@ -181,3 +181,39 @@ int damage_causes(const struct model *m, const struct model_reason *reason,
     }
     return count;
 }
+
+int64_t damage_count_conflicts(const struct model *m)
+{
+    int64_t count = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        for (int k = 0; m->brokers[i].alive && k < m->brokers[i].dir_count; k++) {
+            count += damage_integrity_of(&m->brokers[i].dirs[k])->conflicts.count;
+        }
+    }
+    return count;
+}
+
+void damage_describe_conflicts(const struct model *m, struct model_cause *cause)
+{
+    for (int i = 0; i < m->broker_count; i++) {
+        for (int k = 0; m->brokers[i].alive && k < m->brokers[i].dir_count; k++) {
+            const struct log_conflicts *c = &damage_integrity_of(&m->brokers[i].dirs[k])->conflicts;
+            if (c->count == 0) {
+                continue;
+            }
+            char text[TEXT_MAX];
+            struct damaged_range range = {.first_offset = c->first_offset,
+                                          .next_offset = c->next_offset};
+            long long others = damage_count_conflicts(m) - 1;
+            text_add(cause->what, "the leader of %s-%d lacks committed records", c->topic,
+                     (int)c->partition);
+            text_add(cause->symptoms, "broker %d keeps %s and does not replicate",
+                     (int)m->brokers[i].id, damage_offsets_text(&range, text));
+            if (others > 0) {
+                text_add(cause->symptoms, "; %lld more such replica%s", others,
+                         others == 1 ? "" : "s");
+            }
+            return;
+        }
+    }
+}

@@ -26,6 +26,16 @@ struct damaged_range {
     int64_t found_ms;
 };
 
+/* The followers in one directory that keep committed records which their leader lacks. The other
+ * fields describe the first of them, if `count` is positive. */
+struct log_conflicts {
+    int32_t count;
+    const char *topic;
+    int32_t partition;
+    int64_t first_offset;
+    int64_t next_offset;
+};
+
 /* The counters and the scrubber's passes are counted from the start of the broker. */
 struct dir_integrity {
     struct damaged_range *ranges;
@@ -41,6 +51,7 @@ struct dir_integrity {
     int64_t scrub_checked_bytes; /* In the current pass. */
     int64_t scrub_total_bytes;
     int64_t scrub_completed_ms; /* When the last pass ended, or 0. */
+    struct log_conflicts conflicts;
 };
 
 /* A position in the ranges of all live brokers. A zeroed struct is the beginning. */
@@ -78,5 +89,10 @@ char *damage_offsets_text(const struct damaged_range *r, char out[TEXT_MAX]);
  * same on several brokers is one cause. The last cause counts the ranges that do not fit. */
 int damage_causes(const struct model *m, const struct model_reason *reason,
                   struct model_cause out[MODEL_MAX_DAMAGE_CAUSES]);
+
+/* Returns the number of followers on live brokers that keep records which their leader lacks. */
+int64_t damage_count_conflicts(const struct model *m);
+/* Names the first of those followers in `cause`. */
+void damage_describe_conflicts(const struct model *m, struct model_cause *cause);
 
 #endif

@@ -39,6 +39,10 @@ static const struct {
     [MODEL_REASON_NO_QUORUM] = {"", MODEL_HEALTH_CRITICAL, "no quorum leader",
                                 "too few controllers are running; metadata cannot change",
                                 "start controllers"},
+    [MODEL_REASON_CONFLICT] =
+        {"in conflict", MODEL_HEALTH_CRITICAL, "replicas in conflict with their leader",
+         "the leader lacks committed records, as after a restore from an old copy",
+         "see Backup and restore in the operations guide"},
     [MODEL_REASON_UNREPAIRABLE] = {"unrepairable", MODEL_HEALTH_CRITICAL,
                                    "ranges damaged beyond repair",
                                    "no reachable replica has an intact copy; reads there fail",
@@ -283,6 +287,7 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
         count_partitions(m, counts);
     }
     counts[MODEL_REASON_HANGING] = transactions_count(m, TRANSACTION_HANGING);
+    counts[MODEL_REASON_CONFLICT] = damage_count_conflicts(m);
     struct damage_cursor at = {0};
     for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
         counts[damage_reason(r)]++;

@@ -234,6 +234,7 @@ static void copy_group(struct arena *a, struct model_group *g)
 static struct dir_integrity *copy_integrity(struct arena *a, const struct dir_integrity *from)
 {
     struct dir_integrity *to = arena_dup(a, from, sizeof *from);
+    to->conflicts.topic = copy_text(a, from->conflicts.topic);
     to->ranges = copy_array(a, from->ranges, from->range_count, sizeof *to->ranges);
     for (int i = 0; i < to->range_count; i++) {
         to->ranges[i].topic = copy_text(a, to->ranges[i].topic);

@@ -94,6 +94,7 @@ enum model_reason_id {
     MODEL_REASON_OFFLINE,     /* Partitions have no leader. */
     MODEL_REASON_UNDER_MIN_ISR,
     MODEL_REASON_NO_QUORUM,
+    MODEL_REASON_CONFLICT,     /* Followers keep committed records that their leader lacks. */
     MODEL_REASON_UNREPAIRABLE, /* Damaged ranges have no intact copy within reach. */
     MODEL_REASON_DIR_FAILED,
     MODEL_REASON_MISSING, /* Brokers have replicas assigned but are not in the metadata. */

@@ -32,6 +32,8 @@ FAULTS = {
                         'kafka_server_broker_metadata_metrics_last_applied_record_offset': ('0+120', '0+0')},
     'UncleanElection': {'kafka_controller_controllerstats_uncleanleaderelections_total': ('1+0', '0+1')},
     'CompactionWaiting': {'barnabas_compaction_waiting_partitions': ('0+0', '1+0')},
+    'ReplicaConflict': {'barnabas_conflicting_replicas': ('0+0', '1+0')},
+    'LeaderRecoveryStalled': {'barnabas_recovering_leaders': ('0+0', '1+0')},
     'StorageOffline': {'kafka_log_logmanager_offlinelogdirectorycount': ('0+0', '1+0')},
     'UnrepairableDamage': {'barnabas_damaged_range_bytes{state="no_copy"}': ('_', '900+0')},
     'DamageFound': {'barnabas_damage_found_total': ('1+0', '0+1')},

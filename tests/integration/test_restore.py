@@ -158,6 +158,9 @@ class Restore(unittest.TestCase):
         for node in self.nodes[1:]:
             node.wait_log(CONFLICT + ' 100 to 199')
             self.assertEqual(self.stored(node), [b'old', b'new'])
+        health = self.health()
+        self.assertEqual(health.returncode, 2, health.stdout)
+        self.assertIn('keeps offsets 100-199', health.stdout)
 
     def test_conflict_is_resolved_for_the_followers(self):
         self.conflict()
@@ -172,6 +175,7 @@ class Restore(unittest.TestCase):
         self.cluster.bootstrap = self.nodes[0].address
         self.cluster.command('config', 'topic', TOPIC, 'unclean.leader.election.enable=true')
         self.expect(b'old', b'other')
+        self.assertNotIn('keeps offsets', self.health().stdout)
 
     def test_requested_unclean_election_converges(self):
         self.begin('replica.high.watermark.checkpoint.interval.ms=50')

@@ -68,6 +68,8 @@ static void add_partition(struct scrape *scrape, const struct image_partition *p
     struct replica_statistics statistics = replica_statistics(replica);
     scrape->totals[METRIC_REPLICAS]++;
     scrape->totals[METRIC_OFFLINE_REPLICAS] += statistics.is_offline;
+    scrape->totals[METRIC_CONFLICTING_REPLICAS] += statistics.conflict_offset >= 0;
+    scrape->totals[METRIC_RECOVERING_LEADERS] += statistics.is_recovering;
     const struct log *log = replica_log(replica);
     if (log == NULL) {
         return;

@@ -40,3 +40,9 @@ response describe_log_dirs_response versions 1-5 flexible 2- key 35
       scrub_checked_bytes int64 2-  # In the current pass.
       scrub_total_bytes int64 2-
       scrub_completed_ms int64 2-  # When the last pass ended, or -1.
+      # The followers that keep committed records which their leader lacks, and the first of them.
+      conflict_count int32 2-
+      conflict_topic string 2-
+      conflict_partition int32 2-
+      conflict_first_offset int64 2-
+      conflict_next_offset int64 2-

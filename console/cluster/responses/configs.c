@@ -230,6 +230,23 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
     }
 }
 
+static struct log_conflicts read_conflicts(struct model *draft,
+                                           const struct describe_log_dirs_response_integrity *from)
+{
+    if (from->conflict_count <= 0) {
+        return (struct log_conflicts){0};
+    }
+    const char *topic = wire_str_dup(&draft->arena, from->conflict_topic);
+    int64_t first_offset = from->conflict_first_offset < 0 ? 0 : from->conflict_first_offset;
+    return (struct log_conflicts){.count = from->conflict_count,
+                                  .topic = topic == NULL ? "" : topic,
+                                  .partition = from->conflict_partition,
+                                  .first_offset = first_offset,
+                                  .next_offset = from->conflict_next_offset < first_offset
+                                                     ? first_offset
+                                                     : from->conflict_next_offset};
+}
+
 static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
                                             const struct describe_log_dirs_response_integrity *from)
 {
@@ -245,6 +262,7 @@ static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
                                  .scrub_total_bytes = model_or_unknown(from->scrub_total_bytes),
                                  .scrub_completed_ms =
                                      from->scrub_completed_ms < 0 ? 0 : from->scrub_completed_ms};
+    to->conflicts = read_conflicts(draft, from);
     to->ranges =
         arena_array(&draft->arena, (size_t)from->damaged_ranges.count + 1, sizeof *to->ranges);
     for (int32_t i = 0; i < from->damaged_ranges.count; i++) {

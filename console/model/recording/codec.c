@@ -430,7 +430,8 @@ static void visit_quorum(struct codec *c, struct model_quorum *q)
 /* The start times of these conditions are in the optional section of visit_integrity(). */
 static bool is_integrity_reason(int id)
 {
-    return id == MODEL_REASON_UNREPAIRABLE || id == MODEL_REASON_REPAIRING;
+    return id == MODEL_REASON_CONFLICT || id == MODEL_REASON_UNREPAIRABLE ||
+           id == MODEL_REASON_REPAIRING;
 }
 
 static void visit_trends(struct codec *c, struct model *m)
@@ -503,6 +504,19 @@ static void visit_damaged_range(struct codec *c, struct damaged_range *r)
     c->failed = c->failed || r->first_offset < 0 || r->next_offset < r->first_offset;
 }
 
+static void visit_conflicts(struct codec *c, struct log_conflicts *v)
+{
+    visit_int32(c, &v->count);
+    if (v->count != 0) {
+        visit_name(c, &v->topic);
+        visit_int32(c, &v->partition);
+        visit_int64(c, &v->first_offset);
+        visit_int64(c, &v->next_offset);
+    }
+    c->failed =
+        c->failed || v->count < 0 || v->first_offset < 0 || v->next_offset < v->first_offset;
+}
+
 static void visit_dir_integrity(struct codec *c, struct model_dir *d)
 {
     bool known = d->integrity != NULL;
@@ -521,6 +535,7 @@ static void visit_dir_integrity(struct codec *c, struct model_dir *d)
     visit_int64(c, &v->scrub_checked_bytes);
     visit_int64(c, &v->scrub_total_bytes);
     visit_time_or_sentinel(c, &v->scrub_completed_ms);
+    visit_conflicts(c, &v->conflicts);
     v->range_count = visit_count(c, v->range_count, 9);
     v->ranges = visit_array(c, v->ranges, v->range_count, sizeof *v->ranges);
     for (int i = 0; i < v->range_count && !c->failed; i++) {

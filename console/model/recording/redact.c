@@ -108,6 +108,9 @@ const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT
             redact_name(&r, "dir", &b->dirs[j].path);
             b->dirs[j].contents = NULL;
             b->dirs[j].content_count = 0;
+            if (damage_integrity_of(&b->dirs[j])->conflicts.count > 0) {
+                redact_topic(&r, &b->dirs[j].integrity->conflicts.topic);
+            }
             for (int k = 0; k < damage_integrity_of(&b->dirs[j])->range_count; k++) {
                 redact_topic(&r, &b->dirs[j].integrity->ranges[k].topic);
             }

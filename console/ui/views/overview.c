@@ -139,6 +139,7 @@ static enum view_id detail_view(enum model_reason_id id)
         return VIEW_OVERVIEW;
     case MODEL_REASON_OFFLINE:
     case MODEL_REASON_UNDER_MIN_ISR:
+    case MODEL_REASON_CONFLICT:
     case MODEL_REASON_AT_MIN_ISR:
     case MODEL_REASON_OUT_OF_SYNC:
     case MODEL_REASON_NOT_PREFERRED:

@@ -25,6 +25,7 @@ struct cluster {
     const char *topic; /* "orders" if NULL. */
     int32_t down;
     int64_t unlisted;
+    int32_t conflicts; /* On each broker that does not lead. */
     bool is_apache_kafka;
     bool has_transactions;
     int64_t elapsed_ms;
@@ -38,6 +39,10 @@ static void report_dirs(struct model *m, const struct cluster *c, int32_t broker
                                                              .scrub_enabled = true,
                                                              .scrub_checked_bytes = 30,
                                                              .scrub_total_bytes = 120};
+    integrity.conflict_count = broker == LEADER ? 0 : c->conflicts;
+    integrity.conflict_topic = wire_str(m->topics[0].name);
+    integrity.conflict_first_offset = 100;
+    integrity.conflict_next_offset = 200;
     for (const struct report *r = c->reports; r->broker != 0; r++) {
         if (r->broker == broker) {
             ranges[integrity.damaged_ranges.count++] =
@@ -111,6 +116,11 @@ static void test_health(void **state)
          MODEL_HEALTH_CRITICAL,
          "orders-0 is damaged at offsets 10-19 on brokers 1, 3: no replica has an intact copy",
          "barnabas partition skip-damage orders 0 10"},
+        {{.conflicts = 2},
+         MODEL_HEALTH_CRITICAL,
+         "orders-0 lacks committed records: broker 1 keeps offsets 100-199 and does not replicate; "
+         "3 more",
+         "Backup and restore"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct model_cause causes[MODEL_MAX_CAUSES];
@@ -154,7 +164,8 @@ static void test_apache_kafka_is_unknown(void **state)
 static void test_redacted_recording(void **state)
 {
     (void)state;
-    const struct model *m = observe(&(struct cluster){.reports = {{2, DAMAGE_NO_COPY, 10, 20}}});
+    const struct model *m =
+        observe(&(struct cluster){.reports = {{2, DAMAGE_NO_COPY, 10, 20}}, .conflicts = 1});
     const struct model *redacted = redact(m, (uint8_t[REDACT_SALT_BYTES]){0});
     const struct model *decoded = NULL;
     struct bytes encoded = {0};
@@ -165,6 +176,8 @@ static void test_redacted_recording(void **state)
     assert_string_equal(r->topic, decoded->topics[0].name);
     assert_string_equal(damage_next(m, &(struct damage_cursor){0})->topic, "orders");
     assert_int_equal(decoded->counted[MODEL_REASON_UNREPAIRABLE], 1);
+    assert_int_equal(decoded->counted[MODEL_REASON_CONFLICT], 2);
+    assert_string_equal(decoded->brokers[0].dirs->integrity->conflicts.topic, r->topic);
     assert_int_equal(damage_scrub_percent(decoded->brokers[0].dirs->integrity), 25);
     bytes_free(&encoded);
     model_unref(decoded);
