@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/inspect/verify_internal.h"
+#include "broker/log/cleaner/removal.h"
 #include "broker/log/format/derived_check.h"
 #include "broker/log/format/segment_checker.h"
 #include "broker/quorum/quorum.h"
@@ -175,6 +176,8 @@ static void verify_segment(struct partition *p, struct segment_file *segment, in
                                       .end_offset = next_base,
                                       .epochs = &p->epochs,
                                       .epochs_end_offset = p->recovery_point,
+                                      .checkpointed_offset =
+                                          next_base < INT64_MAX ? 0 : p->synced_offset,
                                       .read_errors_are_damage = true};
     struct segment_checker checker;
     segment_checker_init(&checker, p->v->fs, file, 0, segment->size, &context);
@@ -200,6 +203,19 @@ static void verify_snapshots(struct partition *p)
             verify_report(p->v, e == ERR_CORRUPT ? INSPECT_REBUILDABLE : INSPECT_FAILED,
                           file_of(p, p->files.names[i]), NULL, "%s", text.text);
         }
+    }
+}
+
+static void verify_removal_file(struct partition *p)
+{
+    struct removal_record record = {0};
+    struct err_text text = {""};
+    enum err e = removal_read(p->v->fs, p->path, &record, &text);
+    if (e != ERR_NONE && e != ERR_NOT_FOUND) {
+        verify_report(p->v, INSPECT_FAILED, file_of(p, REMOVAL_FILE), NULL, "%s", text.text);
+    } else if (record.removed_offset < 0) {
+        verify_report(p->v, INSPECT_REBUILDABLE, file_of(p, REMOVAL_FILE), NULL,
+                      "the file does not match its checksum");
     }
 }
 
@@ -323,6 +339,7 @@ void verify_partition(struct verify *v, const char *name)
             find_gaps(&p);
         }
         verify_snapshots(&p);
+        verify_removal_file(&p);
     }
     if (is_metadata) {
         int64_t snapshot_end = verify_metadata_files(v, name, &p.files);

@@ -171,7 +171,7 @@ class Inspect(unittest.TestCase):
         self.copy(self.crashed)
         last = self.files('*.log')[-1]
         flip(last, os.path.getsize(last) - 1000)
-        self.verify(DAMAGED, 'offsets (from )?120')
+        self.verify(DAMAGED, 'offsets 120 to 121')
 
     def test_a_flip_in_any_other_file_is_found(self):
         names = [os.path.relpath(path, self.dir) for pattern in ('*.index', '*.timeindex', '*.txnindex', '*.snapshot', 'leader-epoch-checkpoint',
@@ -184,6 +184,10 @@ class Inspect(unittest.TestCase):
             flip(path, position)
             self.verify(REBUILDABLE, 'rebuildable: %s: ' % re.escape(path), 'rebuildable: 1\n')
             flip(path, position)
+        with open(os.path.join(self.dir, PARTITION, '.barnabas-compaction'), 'wb') as file:
+            file.write(b'invalid')
+        self.verify(REBUILDABLE, 'barnabas-compaction: ')
+        os.remove(file.name)
         for path in self.files('*.log', '__cluster_metadata-0')[:1] + self.files('*.checkpoint', '*')[:1] + self.files('*.checkpoint', ''):
             flip(path, 70)
             self.verify(DAMAGED, 'damaged: %s: ' % re.escape(path))
