@@ -80,12 +80,16 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     if (damage->next_offset == INT64_MAX) {
         damage->next_offset = checkpointed_end(load);
     }
+    struct batch next;
+    bool next_confirms_file =
+        segment_checker_peek(checker, &next) &&
+        next.partition_leader_epoch == epochs_at(&load->saved_epochs, next.base_offset);
     for (size_t i = 0; scan->rebuilds_epochs && i < load->saved_epochs.count; i++) {
         const struct epoch_entry *saved = &load->saved_epochs.entries[i];
         if (saved->start_offset >= damage->first_offset &&
             saved->start_offset < damage->next_offset &&
             saved->epoch > epochs_last(&load->epochs) &&
-            saved->start_offset < load->recovery_point) {
+            (saved->start_offset < load->recovery_point || next_confirms_file)) {
             epochs_assign(&load->epochs, saved->epoch, saved->start_offset);
         }
     }

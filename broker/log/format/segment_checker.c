@@ -159,8 +159,29 @@ static bool confirms_epoch(const struct segment_checker *c, const struct batch *
            cached_epoch(c, neighbour) != epoch;
 }
 
+/* Judges a leader epoch by the rule that epochs do not decrease. `next` has size 0 if there is no
+ * such batch. Either of two batches may be the wrong one, so a third batch decides. */
+static bool epoch_is_in_order(const struct segment_checker *c, const struct scanned_batch *found,
+                              const struct batch *next)
+{
+    int32_t epoch = found->batch.partition_leader_epoch;
+    struct batch third;
+    if (epoch < (c->previous.size > 0 ? c->previous.partition_leader_epoch : -1)) {
+        return false;
+    }
+    if (next->size == 0 || epoch <= next->partition_leader_epoch) {
+        return true;
+    }
+    int64_t third_position = found->position + (int64_t)found->batch.size + (int64_t)next->size;
+    return peek_header(c, third_position, &third)
+               ? third.partition_leader_epoch >= epoch
+               : c->previous.size == 0 ||
+                     c->previous.partition_leader_epoch > next->partition_leader_epoch;
+}
+
 static bool epoch_is_plausible(const struct segment_checker *c, const struct scanned_batch *found)
 {
+    const struct epochs *epochs = c->context.epochs;
     int32_t epoch = found->batch.partition_leader_epoch;
     int32_t cached = cached_epoch(c, &found->batch);
     struct batch next = {0};
@@ -171,13 +192,15 @@ static bool epoch_is_plausible(const struct segment_checker *c, const struct sca
     if (!peek_header(c, found->position + (int64_t)found->batch.size, &next)) {
         next.size = 0;
     }
-    if (confirms_epoch(c, &next, epoch) || cached >= 0) {
-        return confirms_epoch(c, &next, epoch);
+    if (confirms_epoch(c, &next, epoch)) {
+        return true;
     }
-    int32_t before = c->previous.size > 0 ? c->previous.partition_leader_epoch : -1;
-    bool above_next = c->previous.size > 0 && next.size > 0 &&
-                      before <= next.partition_leader_epoch && epoch > next.partition_leader_epoch;
-    return epoch >= before && !above_next;
+    /* A cache that is right about the next batch is right about the earlier ones (KIP-101). */
+    if (epochs != NULL && next.size > 0 &&
+        epochs_at(epochs, next.base_offset) == next.partition_leader_epoch) {
+        cached = epochs_at(epochs, found->batch.base_offset);
+    }
+    return cached >= 0 ? epoch == cached : epoch_is_in_order(c, found, &next);
 }
 
 static enum err read_batch(struct segment_checker *c, struct scanned_batch *found,

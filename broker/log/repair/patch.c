@@ -84,9 +84,10 @@ enum err patch_from_records(struct patch *patch, const struct damage_entry *entr
 
 /* Recomputes the four fields that the CRC does not cover. The base offset is certain only if the
  * batch fills the range, or if the stored one lies within it and so another field is wrong. */
-static void restore_header(struct patch *patch, const struct log_damage *range,
+static void restore_header(struct patch *patch, const struct damage_entry *entry,
                            const struct epochs *epochs, uint8_t *data)
 {
+    const struct log_damage *range = &entry->range;
     struct batch batch;
     uint32_t length = (uint32_t)range->size - BATCH_PREFIX_BYTES;
     struct wire_in in = wire_in_of(data, BATCH_HEADER_BYTES);
@@ -102,24 +103,31 @@ static void restore_header(struct patch *patch, const struct log_damage *range,
     }
     int64_t highest = range->next_offset - 1 - batch.last_offset_delta;
     batch.base_offset = highest == range->first_offset ? highest : stored_offset;
-    if (batch.base_offset < range->first_offset || batch.base_offset > highest ||
-        epochs_at(epochs, batch.base_offset) < 0) {
+    if (batch.base_offset < range->first_offset || batch.base_offset > highest) {
+        return;
+    }
+    /* An incomplete cache may lack an epoch that begins with this batch. */
+    int32_t cached = epochs_at(epochs, batch.base_offset);
+    bool may_begin_epoch = entry->unindexed && batch.partition_leader_epoch > cached &&
+                           batch.partition_leader_epoch <= epochs_at(epochs, range->next_offset);
+    if (!may_begin_epoch && cached < 0) {
         return;
     }
     batch_set_base_offset(data, batch.base_offset);
-    batch_set_leader_epoch(data, epochs_at(epochs, batch.base_offset));
+    batch_set_leader_epoch(data, may_begin_epoch ? batch.partition_leader_epoch : cached);
     add_batch(patch, data, &batch);
 }
 
-static void add_restored_batch(struct patch *patch, const struct log_damage *range,
+static void add_restored_batch(struct patch *patch, const struct damage_entry *entry,
                                const struct epochs *epochs, struct env_fs *fs,
                                struct env_file *file)
 {
+    const struct log_damage *range = &entry->range;
     size_t got = 0;
     uint8_t *data = mem_alloc((size_t)range->size);
     if (env_fs_read(fs, file, data, (size_t)range->size, range->position, &got, NULL) == ERR_NONE &&
         got == (size_t)range->size) {
-        restore_header(patch, range, epochs, data);
+        restore_header(patch, entry, epochs, data);
     }
     mem_free(data);
 }
@@ -144,15 +152,15 @@ enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
     checker.next_offset = range->first_offset;
     /* A batch after a gap may owe that gap to a damaged base offset. */
     for (int64_t expected = range->first_offset;
-         patch->batches.size < LOCAL_PATCH_MAX_BYTES &&
+         !entry->header_only && patch->batches.size < LOCAL_PATCH_MAX_BYTES &&
          segment_checker_next_intact(&checker, &found, text) == ERR_NONE &&
          found.batch.base_offset == expected;
          expected = patch->next_offset) {
         add_batch(patch, found.bytes, &found.batch);
     }
     segment_checker_free(&checker);
-    if (patch->batches.size == 0 && entry->header_only) {
-        add_restored_batch(patch, range, context.epochs, fs, file);
+    if (entry->header_only) {
+        add_restored_batch(patch, entry, context.epochs, fs, file);
     }
     env_file_unref(file);
     if ((int64_t)patch->batches.size == range->size) {

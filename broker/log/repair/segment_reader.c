@@ -12,7 +12,7 @@ static void copy_epochs(struct epochs *copy, const struct epochs *epochs,
         first--;
     }
     for (size_t i = first > 0 ? first - 1 : 0;
-         i < epochs->count && epochs->entries[i].start_offset < segment->end_offset; i++) {
+         i < epochs->count && epochs->entries[i].start_offset <= segment->end_offset; i++) {
         *MEM_PUSH(copy->entries, copy->count, copy->capacity) = epochs->entries[i];
     }
 }

@@ -86,4 +86,8 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
     for (int at = 0; at < run->server_count; at++) {
         s->lost_data[at] = s->lost_data[at] && (lacks[at] || !run->servers[at].ready);
     }
+    /* After a crash, zeroed bytes above the checkpoints look like an incomplete write. */
+    for (int i = 0; i < run->flip_count; i++) {
+        s->lost_data[run->flips[i].server->id - 1] = true;
+    }
 }

@@ -118,9 +118,11 @@ static void verify_compacted_file(void *ctx, const char *path, const uint8_t *da
                 (struct committed_batch){0};
         }
         struct committed_batch *reference = &tracked->batches[batch.base_offset];
-        if (is_placeholder) { /* It has lost the producer's fields. */
-            hash = reference->leader_epoch == batch.partition_leader_epoch ? reference->hash : 0;
+        if (is_placeholder && reference->leader_epoch == batch.partition_leader_epoch &&
+            reference->next_offset != 0) {
+            continue; /* It has lost the producer's fields, and a repair may have shortened it. */
         }
+        hash = is_placeholder ? 0 : hash;
         if (reference->next_offset == 0 || reference->hash == 0) {
             *reference = (struct committed_batch){batch.base_offset, next, hash, range->server->id,
                                                   batch.partition_leader_epoch};

@@ -346,6 +346,26 @@ static void test_flip_above_checkpoints(void **state)
     }
 }
 
+/* After a crash, the leader epoch file is believed above the recovery point only as far as the next
+ * batch confirms it. Here the damaged batch is the first of its segment and of its epoch. */
+static void test_epoch_flip_above_checkpoints(void **state)
+{
+    (void)state;
+    for (int bit = 0; bit < 32; bit++) {
+        struct log_fixture *fx = open_filled_log(20);
+        fx->epoch++;
+        append(fx, 20, 0);
+        append(fx, 20, 0);
+        assert_true(fixture_run(fx, 1000));
+        stop(fx, CRASH);
+        flip(fx, BATCHES, BATCH_PREFIX_BYTES + bit / 8, bit % 8);
+        start(fx, CRASH);
+        log_repair_locally(fx->log, BATCHES * RECORDS, on_repaired, fx);
+        assert_int_equal(await_repair(fx), ERR_NONE);
+        check_restored(fx);
+    }
+}
+
 /* A record's value may be a valid batch with plausible offsets. It must never be served as one. */
 static void test_batch_inside_a_record(void **state)
 {
@@ -459,6 +479,7 @@ int main(void)
         cmocka_unit_test(test_crash_during_skip),
         cmocka_unit_test(test_truncation_into_damage),
         cmocka_unit_test(test_flip_above_checkpoints),
+        cmocka_unit_test(test_epoch_flip_above_checkpoints),
         cmocka_unit_test(test_batch_inside_a_record),
         cmocka_unit_test(test_damaged_abort_marker),
         cmocka_unit_test(test_repair_from_less_compacted_replica),
