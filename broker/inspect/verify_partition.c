@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "broker/inspect/verify_internal.h"
-#include "broker/log/cleaner/removal.h"
+#include "broker/log/cleaner/removal_state.h"
 #include "broker/log/format/derived_check.h"
 #include "broker/log/format/segment_checker.h"
 #include "broker/quorum/quorum.h"
