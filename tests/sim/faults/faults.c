@@ -276,6 +276,10 @@ void faults_begin(struct simulation *run)
     } else if (run->server_count == 1) {
         run->fault_kinds &= (1U << FAULT_PARTITION) - 1;
     }
+    if (run->restoring && random_chance(run, 75)) {
+        /* A restore needs a healthy cluster, which these faults make rare. */
+        run->fault_kinds &= ~(1U << FAULT_FLIP | 1U << FAULT_FULL);
+    }
     if (run->blackouts) {
         run->fault_kinds = 1U << FAULT_BLACKOUT;
         run->fault_gap_ms = 1000 + random_below(run, 2000);

@@ -54,7 +54,7 @@ static void on_reassigned(struct call *call, const struct client_result *result)
 
 static bool may_lose(const struct simulation *run)
 {
-    return run->fault_kinds & (1U << FAULT_WIPE | 1U << FAULT_FLIP);
+    return run->restoring || (run->fault_kinds & (1U << FAULT_WIPE | 1U << FAULT_FLIP));
 }
 
 /* Shuffles the broker IDs into `ids` and returns how many to use as replicas. */
