@@ -41,7 +41,7 @@ static const struct option_row {
      .help = "print .log, .index, .timeindex, .txnindex, .snapshot and metadata .checkpoint files, "
              "as kafka-dump-log does"},
     {"verify", "DIR...", STORE(verify),
-     .help = "check every file in the log directories of a stopped node, without changing any"},
+     .help = "check the files in the log directories of a stopped node, without changing any"},
     {"--files", "FILE,...", OPT_FILES, .for_dump = true,
      .help = "when dumping, name the files as kafka-dump-log requires"},
     {"--deep-iteration", NULL, STORE(dump.deep_iteration), .for_dump = true,

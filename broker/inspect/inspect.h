@@ -38,7 +38,7 @@ struct dump_log_options {
 enum inspect_status inspect_dump_file(struct env_fs *fs, const char *path,
                                       const struct dump_log_options *options);
 
-/* Checks every file in the log directories of a stopped node, and prints each finding with its
+/* Checks the files in the log directories of a stopped node, and prints each finding with its
  * remedy. A directory is locked while it is checked. */
 enum inspect_status inspect_verify_dirs(struct env *env, struct env_fs *fs, char *const *paths,
                                         int count);
