@@ -37,16 +37,19 @@ void segment_checker_free(struct segment_checker *checker)
 }
 
 /* Reads exactly `size` bytes, without disturbing the scanner's buffer. */
-static bool read_at(const struct segment_checker *c, int64_t position, void *out, size_t size)
+static bool read_at(struct segment_checker *c, int64_t position, void *out, size_t size)
 {
     size_t got = 0;
-    return position + (int64_t)size <= c->scan.size &&
-           env_fs_read(c->scan.fs, c->scan.file, out, size, position, &got, NULL) == ERR_NONE &&
-           got == size;
+    if (position + (int64_t)size > c->scan.size) {
+        return false;
+    }
+    enum err e = env_fs_read(c->scan.fs, c->scan.file, out, size, position, &got, NULL);
+    c->read_failed = c->read_failed || e != ERR_NONE;
+    return e == ERR_NONE && got == size;
 }
 
 /* Returns true if a batch header is at `position`, and its batch lies within the file. */
-static bool peek_header(const struct segment_checker *c, int64_t position, struct batch *out)
+static bool peek_header(struct segment_checker *c, int64_t position, struct batch *out)
 {
     const struct batch_scanner *scan = &c->scan;
     uint8_t copy[BATCH_HEADER_BYTES];
@@ -60,14 +63,14 @@ static bool peek_header(const struct segment_checker *c, int64_t position, struc
            position + (int64_t)out->size <= scan->size;
 }
 
-bool segment_checker_peek(const struct segment_checker *checker, struct batch *out)
+bool segment_checker_peek(struct segment_checker *checker, struct batch *out)
 {
     return peek_header(checker, checker->scan.at, out);
 }
 
 /* Computes the stored CRC XOR the actual CRC of a batch of `size` bytes, which is 0 for a match.
  * Returns false if the bytes cannot be read. */
-static bool crc_difference(const struct segment_checker *c, int64_t position, int64_t size,
+static bool crc_difference(struct segment_checker *c, int64_t position, int64_t size,
                            uint32_t *difference)
 {
     uint8_t *block = mem_alloc(CRC_BLOCK_BYTES);
@@ -85,13 +88,13 @@ static bool crc_difference(const struct segment_checker *c, int64_t position, in
     return readable;
 }
 
-static bool crc_matches(const struct segment_checker *c, int64_t position, int64_t size)
+static bool crc_matches(struct segment_checker *c, int64_t position, int64_t size)
 {
     uint32_t difference = 0;
     return crc_difference(c, position, size, &difference) && difference == 0;
 }
 
-static int64_t lowest_offset(const struct segment_checker *c)
+static int64_t lowest_offset(struct segment_checker *c)
 {
     return c->next_offset >= 0 ? c->next_offset : c->context.base_offset;
 }
@@ -144,7 +147,7 @@ static enum err check_offsets(struct segment_checker *c, const struct scanned_ba
 }
 
 /* Returns the leader epoch that the cache has for the batch, or -1. */
-static int32_t cached_epoch(const struct segment_checker *c, const struct batch *batch)
+static int32_t cached_epoch(struct segment_checker *c, const struct batch *batch)
 {
     bool known = c->context.epochs != NULL && batch->base_offset < c->context.epochs_end_offset;
     return known ? epochs_at(c->context.epochs, batch->base_offset) : -1;
@@ -152,8 +155,7 @@ static int32_t cached_epoch(const struct segment_checker *c, const struct batch 
 
 /* The cache has no entry for an epoch that a lower one followed, as can happen in a log that Kafka
  * wrote. Two neighbours that contradict the cache in the same way are therefore intact. */
-static bool confirms_epoch(const struct segment_checker *c, const struct batch *neighbour,
-                           int32_t epoch)
+static bool confirms_epoch(struct segment_checker *c, const struct batch *neighbour, int32_t epoch)
 {
     return neighbour->size > 0 && neighbour->partition_leader_epoch == epoch &&
            cached_epoch(c, neighbour) != epoch;
@@ -161,7 +163,7 @@ static bool confirms_epoch(const struct segment_checker *c, const struct batch *
 
 /* Judges a leader epoch by the rule that epochs do not decrease. `next` has size 0 if there is no
  * such batch. Either of two batches may be the wrong one, so a third batch decides. */
-static bool epoch_is_in_order(const struct segment_checker *c, const struct scanned_batch *found,
+static bool epoch_is_in_order(struct segment_checker *c, const struct scanned_batch *found,
                               const struct batch *next)
 {
     int32_t epoch = found->batch.partition_leader_epoch;
@@ -179,7 +181,7 @@ static bool epoch_is_in_order(const struct segment_checker *c, const struct scan
                      c->previous.partition_leader_epoch > next->partition_leader_epoch;
 }
 
-static bool epoch_is_plausible(const struct segment_checker *c, const struct scanned_batch *found)
+static bool epoch_is_plausible(struct segment_checker *c, const struct scanned_batch *found)
 {
     const struct epochs *epochs = c->context.epochs;
     int32_t epoch = found->batch.partition_leader_epoch;
@@ -218,6 +220,7 @@ static enum err read_batch(struct segment_checker *c, struct scanned_batch *foun
         return ERR_CORRUPT;
     }
     e = e == ERR_NONE ? batch_scanner_next(&c->scan, true, found, text) : e;
+    c->read_failed = c->read_failed || e == ERR_IO;
     return c->scan.found_legacy ? ERR_UNSUPPORTED : e;
 }
 
@@ -297,7 +300,7 @@ static int64_t find_batch_size(struct segment_checker *c, bool *crc_is_valid)
 
 /* Returns true if a batch header at `position` is followed by another, or by the end of the file.
  * A batch that is embedded in a record is followed by the rest of that record. */
-static bool begins_chain(const struct segment_checker *c, int64_t position)
+static bool begins_chain(struct segment_checker *c, int64_t position)
 {
     struct batch batch;
     if (!peek_header(c, position, &batch)) {
@@ -307,7 +310,7 @@ static bool begins_chain(const struct segment_checker *c, int64_t position)
     return end == c->scan.size || peek_header(c, end, &batch);
 }
 
-static bool is_candidate(const struct segment_checker *c, int64_t position, const uint8_t *header)
+static bool is_candidate(struct segment_checker *c, int64_t position, const uint8_t *header)
 {
     struct batch batch;
     return header[MAGIC_AT] == 2 &&
@@ -339,9 +342,9 @@ static void search_for_end(struct segment_checker *c, int64_t from)
     ASSERT(ended);
 }
 
-/* Returns the position, within a damaged batch of `size` bytes, of the one bit that explains the
+/* Returns the index, within a damaged batch of `size` bytes, of the one bit that explains the
  * CRC. Returns 0 if the bit is outside the checksummed bytes, and -1 if there is none. */
-static int64_t find_flipped_byte(const struct segment_checker *c, int64_t size)
+static int64_t find_flipped_bit(struct segment_checker *c, int64_t size)
 {
     static const uint32_t reflected_polynomial = 0x82f63b78;
     uint32_t difference = 0;
@@ -355,7 +358,7 @@ static int64_t find_flipped_byte(const struct segment_checker *c, int64_t size)
     uint32_t effect = reflected_polynomial;
     for (int64_t bit = 8 * size - 1; bit >= 8 * (int64_t)BATCH_CRC_START; bit--) {
         if (effect == difference) {
-            return bit / 8;
+            return bit;
         }
         effect = (effect >> 1) ^ ((effect & 1) != 0 ? reflected_polynomial : 0);
     }
@@ -369,7 +372,7 @@ static void find_end_of_damage(struct segment_checker *c)
     int64_t size = find_batch_size(c, &crc_is_valid);
     int64_t at = c->damage.position + size;
     bool is_boundary = size > 0 && (crc_is_valid || at == c->scan.size || begins_chain(c, at) ||
-                                    find_flipped_byte(c, size) >= 0);
+                                    find_flipped_bit(c, size) >= 0);
     if (is_boundary && try_end(c, at)) {
         c->damage.single_batch = true;
         c->damage.header_only = crc_is_valid;
@@ -405,14 +408,16 @@ enum err segment_checker_next(struct segment_checker *c, struct scanned_batch *f
 bool segment_checker_found_bit_flip(struct segment_checker *c)
 {
     uint8_t field[sizeof(int32_t)];
-    int64_t flipped = c->damage.single_batch ? find_flipped_byte(c, c->damage.size) : -1;
+    int64_t flipped = c->damage.single_batch ? find_flipped_bit(c, c->damage.size) : -1;
     if (flipped < 0 || c->damage.position + c->damage.size < c->scan.size) {
         return flipped >= 0;
     }
-    if ((flipped >= LAST_OFFSET_DELTA_AT &&
-         flipped < LAST_OFFSET_DELTA_AT + (int64_t)sizeof field) ||
-        !read_at(c, c->damage.position + LAST_OFFSET_DELTA_AT, field, sizeof field)) {
+    if (!read_at(c, c->damage.position + LAST_OFFSET_DELTA_AT, field, sizeof field)) {
         return false;
+    }
+    int64_t index = flipped / 8 - LAST_OFFSET_DELTA_AT;
+    if (index >= 0 && index < (int64_t)sizeof field) {
+        field[index] ^= (uint8_t)(1U << (flipped % 8));
     }
     struct wire_in in = wire_in_of(field, sizeof field);
     int64_t next_offset = c->damage.first_offset + wire_get_i32(&in) + 1;

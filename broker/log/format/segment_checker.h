@@ -47,6 +47,7 @@ struct segment_checker {
      * iteration sets it after segment_checker_init. */
     int64_t next_offset;
     struct damaged_range damage; /* set when segment_checker_next returns ERR_CORRUPT */
+    bool read_failed; /* Some read has failed, so the damage may look worse than it is. */
     /* The remaining fields are private. */
     struct batch previous; /* size is 0 if there is none */
     int64_t suspect_end;   /* The last invalid batch casts doubt on the bytes up to here. */
@@ -77,6 +78,6 @@ enum err segment_checker_next_intact(struct segment_checker *checker, struct sca
  * intact batch follows, also sets damage.next_offset from the header, or returns false. */
 bool segment_checker_found_bit_flip(struct segment_checker *checker);
 /* Parses the next header without checking its batch. Returns false if it is invalid or missing. */
-bool segment_checker_peek(const struct segment_checker *checker, struct batch *out);
+bool segment_checker_peek(struct segment_checker *checker, struct batch *out);
 
 #endif

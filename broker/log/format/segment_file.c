@@ -69,6 +69,11 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
             e = ERR_NONE;
         }
     }
+    if (e == ERR_CORRUPT && checker.read_failed && !options->context.read_errors_are_damage) {
+        /* The caller would take the damage for an incomplete write, and truncate. */
+        err_wrap(text, "a read failed while the damage was examined");
+        e = ERR_IO;
+    }
     segment_checker_free(&checker);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
