@@ -27,6 +27,7 @@ struct load {
     size_t manifest_count;
     /* Results, which are moved into the log when the job has finished. */
     struct log_open_result opened;
+    int64_t restored_headers; /* batches of the metadata log whose header was corrected */
     struct segment_summary *segments;
     size_t segment_count;
     size_t segment_capacity;

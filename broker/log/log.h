@@ -399,6 +399,8 @@ void log_truncate_fully(struct log *log, int64_t offset);
 /* Advances the log start offset to `offset`, which must not exceed the end offset, and deletes the
  * segments that lie entirely below it. */
 void log_advance_start(struct log *log, int64_t offset);
+/* Closes the active segment unless it is empty, so that a later log_advance_start can delete it. */
+void log_roll(struct log *log);
 /* Applies retention.ms and retention.bytes below `high_watermark`, rolls the active segment after
  * segment.ms and expires idle producers. The owner calls this periodically. */
 void log_apply_retention(struct log *log, int64_t high_watermark);

@@ -113,6 +113,11 @@ static void load_finished(struct task *task)
     log->entry->clean =
         load->clean && load->opened.truncated_bytes == 0 && load->opened.recovered_bytes == 0;
     log_report_rebuilt_files(log, &load->rebuilt);
+    if (load->restored_headers > 0) {
+        log_report(log, LOGGER_WARN,
+                   "restored the damaged headers of %" PRId64 " batches of %s; check the disk",
+                   load->restored_headers, log->name);
+    }
     if (load->opened.truncated_bytes > 0) {
         log_report(log, LOGGER_WARN,
                    "recovered %s: truncated %" PRId64

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "broker/log/load.h"
+#include "broker/log/metadata_headers.h"
 #include "common/base/assert.h"
 
 enum { REWRITE_CHUNK_BYTES = 1 << 20 };
@@ -73,7 +74,13 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     const struct recovery_scan *scan = ctx;
     struct load *load = scan->load;
     struct damaged_range *damage = &checker->damage;
+    /* The log start offset may have passed unsynced records. Damage below it therefore proves no
+     * loss at the end of the file, and must not cost the batches that follow it. */
     bool was_synced = damage->first_offset < checkpointed_end(load);
+    if (damage->first_offset < load->start_offset) {
+        was_synced =
+            damage->next_offset != INT64_MAX || checkpointed_end(load) > load->start_offset;
+    }
     if (!load->keeps_damage || (!was_synced && !segment_checker_found_bit_flip(checker))) {
         return false;
     }
@@ -250,6 +257,10 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE, &file, &load->task.text);
     if (e == ERR_NONE) {
         e = env_fs_size(fs, file, &size, &load->task.text);
+    }
+    if (e == ERR_NONE && check && load->is_metadata_log) {
+        e = metadata_headers_restore(fs, file, base, size, &load->restored_headers,
+                                     &load->task.text);
     }
     bool rebuild_index = check || is_marked(load, base);
     if (e == ERR_NONE && !rebuild_index) {

@@ -217,6 +217,17 @@ static void roll_by_age(struct log *log)
     }
 }
 
+void log_roll(struct log *log)
+{
+    ASSERT(log->state == LOG_OPEN);
+    const struct segment *active = log_active_segment(log);
+    if (!log->failed && !log_is_truncating(log) && !log_is_paused(log) && active != NULL &&
+        active->size > 0) {
+        write_queue_roll(log, active->end_offset);
+        write_queue_schedule(log);
+    }
+}
+
 void log_apply_retention(struct log *log, int64_t high_watermark)
 {
     ASSERT(log->state == LOG_OPEN);
