@@ -10,30 +10,24 @@
 
 #include "broker/quorum/quorum_internal.h"
 
-void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
+bool quorum_follows(const struct quorum *quorum, int32_t id)
 {
-    if (log_durable_end(quorum->log) != log_assigned_end(quorum->log)) {
-        /* A Fetch acknowledges the whole local log, so send it only after the pending fsync
-         * completes. */
-        return;
-    }
-    struct fetch_request_partition partition;
-    wire_struct_defaults(&wire_struct_fetch_request_partition, &partition);
-    partition.current_leader_epoch = quorum->election.epoch;
-    partition.fetch_offset = quorum_log_end(quorum, &partition.last_fetched_epoch);
-    partition.log_start_offset = log_start(quorum->log);
-    partition.replica_directory_id = quorum->config.directory_id;
-    partition.high_watermark = quorum->high_watermark;
+    return quorum->role == QUORUM_FOLLOWER && quorum->election.leader_id == id;
+}
+
+void quorum_send_fetch_request(struct quorum *quorum, struct quorum_peer *peer, int32_t replica_id,
+                               struct fetch_request_partition *partition)
+{
+    partition->current_leader_epoch = quorum->election.epoch;
+    partition->replica_directory_id = quorum->config.directory_id;
+    partition->high_watermark = quorum->high_watermark;
     struct fetch_request_topic topic = {.topic = wire_str(QUORUM_TOPIC),
                                         .topic_id = quorum_topic_id(),
-                                        .partitions = {.items = &partition, .count = 1}};
+                                        .partitions = {.items = partition, .count = 1}};
     struct fetch_request request;
     wire_defaults(&wire_fetch_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
-    /* A node that started with an empty disk may have forgotten its earlier votes, so the leader
-     * must not count it toward the high watermark. It fetches with replica ID -1 until it is
-     * allowed to vote again. */
-    request.replica_state.replica_id = quorum->voting_enabled ? quorum->config.node_id : -1;
+    request.replica_state.replica_id = replica_id;
     /* Limit the long poll to half the fetch timeout, so that an idle leader responds before this
      * follower considers it dead. */
     int32_t wait_ms = quorum->config.fetch_timeout_ms / 2;
@@ -44,6 +38,24 @@ void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
     /* Dynamic voters must send their directory ID, which requires version 17 (KIP-853). */
     bool needs_directory_id = quorum_kraft_version(quorum) > 0;
     quorum_send(quorum, peer, WIRE_FETCH, needs_directory_id ? 17 : 15, 18, &request);
+}
+
+void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer)
+{
+    if (log_durable_end(quorum->log) != log_assigned_end(quorum->log)) {
+        /* A Fetch acknowledges the whole local log, so send it only after the pending fsync
+         * completes. */
+        return;
+    }
+    struct fetch_request_partition partition;
+    wire_struct_defaults(&wire_struct_fetch_request_partition, &partition);
+    partition.fetch_offset = quorum_log_end(quorum, &partition.last_fetched_epoch);
+    partition.log_start_offset = log_start(quorum->log);
+    /* A node that started with an empty disk may have forgotten its earlier votes, so the leader
+     * must not count it toward the high watermark. It fetches with replica ID -1 until it is
+     * allowed to vote again. */
+    quorum_send_fetch_request(quorum, peer, quorum->voting_enabled ? quorum->config.node_id : -1,
+                              &partition);
 }
 
 /* Returns the truncation offset for a diverging epoch (Kafka's truncateToEndOffset). */
@@ -149,7 +161,13 @@ static bool append_fetched(struct quorum *quorum, const struct wire_records *rec
     enum err error = ERR_CORRUPT;
     err_set(&text, "a batch has an invalid length or leader epoch");
     if (batch_epochs_are_valid(quorum, buf)) {
-        error = log_append_as_follower(quorum->log, buf, 0, buf->size, &next, &text);
+        /* The log would accept a gap between offsets, which here can only be a flipped bit. */
+        int64_t end = before;
+        size_t size = quorum_intact_prefix(buf->data, buf->size, before, &end);
+        err_set(&text, "the batch at offset %" PRId64 " is damaged", before);
+        if (size > 0) {
+            error = log_append_as_follower(quorum->log, buf, 0, size, &next, &text);
+        }
     }
     buf_unref(buf);
     /* Even if one batch was invalid, the batches before it were appended and take effect. */
@@ -164,7 +182,7 @@ static bool append_fetched(struct quorum *quorum, const struct wire_records *rec
     return error == ERR_NONE;
 }
 
-static bool all_epochs_known(const struct quorum *quorum)
+bool quorum_all_epochs_known(const struct quorum *quorum)
 {
     FOR_EACH_VOTER(quorum, i) {
         const struct quorum_peer *peer = &quorum->peers[i];
@@ -181,8 +199,8 @@ void quorum_follower_update_watermark(struct quorum *quorum)
         return;
     }
     int64_t durable = log_durable_end(quorum->log);
-    if (!quorum->voting_enabled && durable >= quorum->follower.leader_watermark &&
-        all_epochs_known(quorum)) {
+    if (!quorum->voting_enabled && !quorum->state_file.unreadable &&
+        durable >= quorum->follower.leader_watermark && quorum_all_epochs_known(quorum)) {
         quorum_enable_voting(quorum, "this node has replicated all committed records");
     }
     int64_t end =
@@ -236,8 +254,7 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
  * that leader discovery does not flood the peer. */
 static void back_off_non_leader(struct quorum *quorum, struct quorum_peer *peer)
 {
-    bool follows = quorum->role == QUORUM_FOLLOWER && quorum->election.leader_id == peer->voter.id;
-    if (!follows && peer->retry_at_ms > 0) {
+    if (!quorum_follows(quorum, peer->voter.id) && peer->retry_at_ms > 0) {
         int64_t pause_ms = quorum->config.election_timeout_ms / 10;
         int64_t min_ms = quorum->config.retry_backoff_ms;
         peer->retry_at_ms = env_now_ms(quorum->env) + (pause_ms > min_ms ? pause_ms : min_ms);
@@ -273,8 +290,9 @@ void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer, c
         quorum, partition->error_code, partition->current_leader.leader_id,
         partition->current_leader.leader_epoch,
         QUORUM_FIND_ENDPOINT(fetch->node_endpoints, partition->current_leader.leader_id, &at));
-    if (!handled && partition->error_code == 0 && quorum->role == QUORUM_FOLLOWER &&
-        quorum->election.leader_id == peer->voter.id) {
+    if (peer->repair) {
+        quorum_on_repair_response(quorum, peer, partition);
+    } else if (!handled && partition->error_code == 0 && quorum_follows(quorum, peer->voter.id)) {
         apply_fetch_response(quorum, peer, partition);
     }
     quorum_follower_update_watermark(quorum);
@@ -298,8 +316,10 @@ void quorum_probe_voter_epochs(struct quorum *quorum)
 
 void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error)
 {
-    bool leader_refused = error == ERR_REFUSED && quorum->role == QUORUM_FOLLOWER &&
-                          quorum->election.leader_id == peer->voter.id;
+    bool leader_refused = error == ERR_REFUSED && quorum_follows(quorum, peer->voter.id);
+    if (quorum->role != QUORUM_FOLLOWER && peer->api_key == WIRE_FETCH_SNAPSHOT) {
+        quorum_download_cancel(quorum); /* Another peer may have a snapshot too. */
+    }
     if (leader_refused && quorum_can_be_candidate(quorum) &&
         !quorum->follower.tried_fast_election) {
         logger_info(env_logger(quorum->env),
@@ -323,6 +343,8 @@ void quorum_check_follower(const struct quorum *quorum)
         ASSERT(leader_id >= 0 && leader_id != quorum->config.node_id);
     } else {
         ASSERT(!quorum->follower.leader_alive && !quorum->follower.leader_resigned);
-        ASSERT(quorum->follower.leader_watermark == -1 && !quorum->download.active);
+        ASSERT(quorum->follower.leader_watermark == -1);
+        ASSERT(!quorum->download.active || quorum->role == QUORUM_UNATTACHED ||
+               quorum->role == QUORUM_VOTED);
     }
 }

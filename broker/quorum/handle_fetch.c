@@ -8,7 +8,10 @@
  *
  * Failure modes: a different epoch returns FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH, and a
  * non-leader returns NOT_LEADER_OR_FOLLOWER, each with the current leader. A diverged replica gets
- * a DivergingEpoch. Losing leadership completes all delayed fetches. */
+ * a DivergingEpoch. Losing leadership completes all delayed fetches. A fetch of damaged records
+ * waits for the snapshot that replaces them.
+ *
+ * A request that repairs damage (repair_fetch.c) is served in any role, and never waits. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
@@ -63,12 +66,27 @@ static bool is_still_leader(const struct quorum_pending *pending)
            pending->quorum->election.epoch == pending->epoch;
 }
 
+/* Returns true if the replica's last record is not in the local log. Outputs where they differ. */
+static bool diverges(const struct quorum_pending *pending, int32_t *epoch, int64_t *end_offset)
+{
+    quorum_end_of_epoch(pending->quorum, pending->last_fetched_epoch, epoch, end_offset);
+    return *epoch != pending->last_fetched_epoch || *end_offset < pending->fetch_offset;
+}
+
 static void complete_read(struct quorum_pending *pending)
 {
     struct log_read *read = &pending->read;
     pending->reading = false;
     int16_t error = KAFKA_NONE;
-    if (!is_still_leader(pending)) {
+    int32_t epoch = -1;
+    int64_t end_offset = -1;
+    /* Only a node that does not lead can have truncated its log during the read. */
+    bool current =
+        pending->repair ? !diverges(pending, &epoch, &end_offset) : is_still_leader(pending);
+    if (current) {
+        quorum_check_read(pending->quorum, read);
+    }
+    if (!current) {
         error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     } else if (read->error == ERR_OUT_OF_RANGE) {
         error = KAFKA_OFFSET_OUT_OF_RANGE;
@@ -115,11 +133,18 @@ static void try_complete(struct quorum_pending *pending)
     if (pending->reading) {
         return;
     }
-    if (!is_still_leader(pending)) {
+    bool damaged = quorum_damage_at(quorum, pending->fetch_offset) != NULL;
+    const struct quorum_cached_batch *cached =
+        damaged ? quorum_find_cached_batch(quorum, pending->fetch_offset) : NULL;
+    if (!pending->repair && !is_still_leader(pending)) {
         respond(pending, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    } else if (pending->fetch_offset < log_end(quorum->log)) {
+    } else if (cached != NULL) {
+        pending->records = buf_ref(cached->buf);
+        respond(pending, KAFKA_NONE);
+    } else if (pending->fetch_offset < log_end(quorum->log) && !damaged) {
         begin_read(pending);
-    } else if (pending->known_high_watermark < quorum_leader_watermark(quorum) ||
+    } else if (pending->repair ||
+               (!damaged && pending->known_high_watermark < quorum_leader_watermark(quorum)) ||
                pending->deadline_ms <= env_now_ms(quorum->env)) {
         respond(pending, KAFKA_NONE);
     }
@@ -184,10 +209,21 @@ int16_t quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch)
     return is_leader ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
-static int16_t validate_fetch(const struct quorum *quorum,
+int16_t quorum_validate_source(const struct quorum_pending *pending)
+{
+    const struct quorum *quorum = pending->quorum;
+    if (!pending->repair) {
+        return quorum_validate_leader_epoch(quorum, pending->epoch);
+    }
+    int16_t error = quorum_validate_leader_epoch(quorum, quorum->election.epoch);
+    return error == KAFKA_NOT_LEADER_OR_FOLLOWER && quorum->role != QUORUM_LEADER ? KAFKA_NONE
+                                                                                  : error;
+}
+
+static int16_t validate_fetch(const struct quorum_pending *pending,
                               const struct fetch_request_partition *requested)
 {
-    int16_t error = quorum_validate_leader_epoch(quorum, requested->current_leader_epoch);
+    int16_t error = quorum_validate_source(pending);
     bool valid = requested->fetch_offset >= 0 && requested->last_fetched_epoch >= 0;
     return valid || error == KAFKA_BROKER_NOT_AVAILABLE ? error : KAFKA_INVALID_REQUEST;
 }
@@ -215,19 +251,51 @@ static bool needs_snapshot(const struct quorum *quorum,
     return true;
 }
 
-/* Returns true, and sets DivergingEpoch in the response, if the replica's last record is not in the
- * leader's log. */
-static bool diverges(const struct quorum *quorum, const struct fetch_request_partition *requested,
-                     struct fetch_response_partition *partition)
+/* Advances the high watermark to the end of another node's lost snapshot, if the local log has the
+ * same record there. Without a leader, this node could otherwise not write such a snapshot. */
+static void learn_committed(struct quorum *quorum, int64_t end_offset, int32_t epoch)
 {
-    int32_t epoch = -1;
-    int64_t end = -1;
-    quorum_end_of_epoch(quorum, requested->last_fetched_epoch, &epoch, &end);
-    if (epoch == requested->last_fetched_epoch && end >= requested->fetch_offset) {
+    if (quorum->role != QUORUM_LEADER && epoch > 0 && end_offset > quorum->high_watermark &&
+        end_offset > log_start(quorum->log) && end_offset <= log_durable_end(quorum->log) &&
+        quorum_epoch_before(quorum, end_offset) == epoch) {
+        quorum->high_watermark = end_offset;
+        log_set_high_watermark(quorum->log, end_offset);
+        quorum_wake_listener(quorum);
+    }
+}
+
+/* Returns true if a damaged node asks for a snapshot that reaches its LogStartOffset field. Sets
+ * the snapshot ID in the response, or has a snapshot written for the node's next request. */
+static bool asks_for_snapshot(struct quorum_pending *pending,
+                              const struct fetch_request_partition *requested)
+{
+    struct quorum *quorum = pending->quorum;
+    if (!pending->repair || requested->fetch_offset != 0 || requested->log_start_offset <= 0) {
         return false;
     }
-    partition->diverging_epoch.epoch = epoch;
-    partition->diverging_epoch.end_offset = end;
+    learn_committed(quorum, requested->log_start_offset, requested->last_fetched_epoch);
+    const struct quorum_snapshot *newest = quorum_snapshot_newest_intact(quorum);
+    if (newest != NULL && newest->id.end_offset >= requested->log_start_offset) {
+        partition_of(pending)->snapshot_id.end_offset = newest->id.end_offset;
+        partition_of(pending)->snapshot_id.epoch = newest->id.epoch;
+    } else if (quorum->listener.next_offset >= requested->log_start_offset &&
+               !quorum->generator.writing) {
+        quorum->generator.needed_by_peer = true;
+        quorum_wake_listener(quorum);
+    }
+    return true;
+}
+
+/* Returns true, and sets DivergingEpoch in the response, if the replica's log has diverged. */
+static bool report_divergence(struct quorum_pending *pending)
+{
+    int32_t epoch = -1;
+    int64_t end_offset = -1;
+    if (!diverges(pending, &epoch, &end_offset)) {
+        return false;
+    }
+    partition_of(pending)->diverging_epoch.epoch = epoch;
+    partition_of(pending)->diverging_epoch.end_offset = end_offset;
     return true;
 }
 
@@ -253,26 +321,28 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     init_response(pending);
     const struct fetch_request_partition *requested = request->topics.items[0].partitions.items;
     pending->epoch = requested->current_leader_epoch;
+    int32_t replica_id =
+        pending->call->version >= 15 ? request->replica_state.replica_id : request->replica_id;
+    pending->repair = replica_id == QUORUM_REPAIR_REPLICA_ID;
     pending->fetch_offset = requested->fetch_offset;
+    pending->last_fetched_epoch = requested->last_fetched_epoch;
     pending->known_high_watermark = requested->high_watermark;
     pending->max_bytes = clamp_bytes(request->max_bytes);
     pending->deadline_ms =
         env_now_ms(quorum->env) + (request->max_wait_ms < 0 ? 0 : request->max_wait_ms);
-    int16_t error = validate_fetch(quorum, requested);
-    if (error != KAFKA_NONE || needs_snapshot(quorum, requested, partition_of(pending)) ||
-        diverges(quorum, requested, partition_of(pending))) {
+    int16_t error = validate_fetch(pending, requested);
+    if (error != KAFKA_NONE || asks_for_snapshot(pending, requested) ||
+        needs_snapshot(quorum, requested, partition_of(pending)) || report_divergence(pending)) {
         respond(pending, error);
         return;
     }
-    int32_t replica_id =
-        pending->call->version >= 15 ? request->replica_state.replica_id : request->replica_id;
     list_push(&quorum->requests.delayed_fetches, &pending->node);
     struct quorum_peer *peer =
         quorum_find_voter_by_key(quorum, replica_id, &requested->replica_directory_id);
-    if (peer == NULL) {
+    if (peer == NULL && !pending->repair) {
         quorum_on_observer_fetch(quorum, replica_id, requested->fetch_offset,
                                  &requested->replica_directory_id);
-    } else if (replica_id != quorum->config.node_id) {
+    } else if (peer != NULL && replica_id != quorum->config.node_id) {
         quorum_on_voter_fetch(quorum, peer, requested->fetch_offset,
                               &requested->replica_directory_id);
     }

@@ -1,4 +1,8 @@
-/* Handles FetchSnapshot (KIP-630): the leader returns one byte range of a snapshot file. */
+/* Handles FetchSnapshot (KIP-630): the leader returns one byte range of a snapshot file. Any node
+ * does so for a request that repairs damage.
+ *
+ * The whole file is checked before its first range is sent. A replica that receives a damaged range
+ * all the same starts again, which repeats the check. */
 
 #include "broker/quorum/snapshot.h"
 
@@ -6,6 +10,7 @@ struct read_job {
     struct quorum_task task;
     struct quorum_pending *pending; /* NULL if the request was cancelled */
     struct snapshot_path path;
+    struct quorum_snapshot snapshot;
     int64_t at;
     size_t size;
     struct buf *buf;
@@ -17,6 +22,10 @@ static enum err serve_run(struct quorum_task *task, struct env_fs *fs)
     struct env_file *file = NULL;
     size_t got = 0;
     enum err e = env_fs_open(fs, job->path.path, ENV_OPEN_READ, &file, &task->text);
+    if (e == ERR_NONE && job->at == 0) {
+        e = snapshot_check(fs, file, job->snapshot.size_bytes, &task->text);
+        err_wrap(&task->text, "%s", job->path.path);
+    }
     if (e == ERR_NONE) {
         job->buf = buf_new(job->size);
         e = env_fs_read(fs, file, job->buf->data, job->size, job->at, &got, &task->text);
@@ -56,11 +65,15 @@ static void serve_finished(struct quorum_task *task)
     struct read_job *job = CONTAINER_OF(task, struct read_job, task);
     struct quorum_pending *pending = job->pending;
     struct quorum *quorum = task->quorum;
+    bool damaged = task->error == ERR_CORRUPT || task->error == ERR_NOT_FOUND;
+    if (damaged) {
+        quorum_on_snapshot_damaged(quorum, job->snapshot.serial, task->text.text);
+    }
     if (pending == NULL) {
         return;
     }
     pending->task = NULL;
-    if (quorum->role != QUORUM_LEADER || quorum->election.epoch != pending->epoch) {
+    if (quorum_validate_source(pending) != KAFKA_NONE) {
         respond(pending, KAFKA_NOT_LEADER_OR_FOLLOWER);
         return;
     }
@@ -68,8 +81,7 @@ static void serve_finished(struct quorum_task *task)
         logger_warn(env_logger(quorum->env),
                     "quorum: cannot read a snapshot for a FetchSnapshot request: %s",
                     task->text.text);
-        respond(pending, task->error == ERR_NOT_FOUND ? KAFKA_SNAPSHOT_NOT_FOUND
-                                                      : KAFKA_KAFKA_STORAGE_ERROR);
+        respond(pending, damaged ? KAFKA_SNAPSHOT_NOT_FOUND : KAFKA_KAFKA_STORAGE_ERROR);
         return;
     }
     struct fetch_snapshot_response_partition *partition = partition_of(pending);
@@ -120,6 +132,7 @@ static void begin_read(struct quorum_pending *pending, const struct quorum_snaps
     ASSERT(size > 0);
     snapshot_path(pending->quorum, snapshot->id, false, &job->path);
     job->pending = pending;
+    job->snapshot = *snapshot;
     job->at = at;
     job->size = (size_t)(size < limit ? size : limit);
     job->task.run = serve_run;
@@ -154,9 +167,16 @@ void quorum_handle_fetch_snapshot(struct quorum *quorum, struct quorum_pending *
     struct quorum_snapshot_id id = {requested->snapshot_id.end_offset,
                                     requested->snapshot_id.epoch};
     pending->epoch = requested->current_leader_epoch;
-    int16_t error = quorum_validate_leader_epoch(quorum, requested->current_leader_epoch);
+    pending->repair = request->replica_id == QUORUM_REPAIR_REPLICA_ID;
+    int16_t error = quorum_validate_source(pending);
+    struct quorum_peer *peer =
+        quorum_find_voter_by_key(quorum, request->replica_id, &requested->replica_directory_id);
+    if (error == KAFKA_NONE && peer != NULL && request->replica_id != quorum->config.node_id) {
+        /* The voter also counts as alive while it waits for a damaged snapshot to be replaced. */
+        quorum_mark_voter_alive(quorum, peer);
+    }
     struct quorum_snapshot *snapshot = quorum_snapshot_find(quorum, id);
-    if (error == KAFKA_NONE && snapshot == NULL) {
+    if (error == KAFKA_NONE && (snapshot == NULL || snapshot->damaged)) {
         error = KAFKA_SNAPSHOT_NOT_FOUND;
     } else if (error == KAFKA_NONE &&
                (requested->position < 0 || requested->position >= snapshot->size_bytes)) {
@@ -165,11 +185,6 @@ void quorum_handle_fetch_snapshot(struct quorum *quorum, struct quorum_pending *
     if (error != KAFKA_NONE) {
         respond(pending, error);
         return;
-    }
-    struct quorum_peer *peer =
-        quorum_find_voter_by_key(quorum, request->replica_id, &requested->replica_directory_id);
-    if (peer != NULL && request->replica_id != quorum->config.node_id) {
-        quorum_mark_voter_alive(quorum, peer);
     }
     struct fetch_snapshot_response_partition *partition = partition_of(pending);
     partition->snapshot_id.end_offset = id.end_offset;

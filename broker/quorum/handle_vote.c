@@ -62,7 +62,8 @@ static int16_t validate_sender(const struct quorum *quorum, int32_t id, int32_t 
 static void detect_new_cluster(struct quorum *quorum, int32_t id, int64_t end_offset)
 {
     struct quorum_peer *peer = quorum_find_voter(quorum, id);
-    if (quorum->voting_enabled || peer == NULL || quorum->election.leader_id >= 0) {
+    if (quorum->voting_enabled || quorum->state_file.unreadable || peer == NULL ||
+        quorum->election.leader_id >= 0) {
         return;
     }
     peer->has_empty_log = end_offset == 0;
@@ -98,6 +99,9 @@ static bool may_grant(const struct quorum *quorum, const struct vote_request_par
     }
     int32_t last_epoch = 0;
     int64_t end = quorum_log_end(quorum, &last_epoch);
+    if (last_epoch < quorum->repair.last_epoch_bound) {
+        last_epoch = quorum->repair.last_epoch_bound;
+    }
     bool up_to_date = candidate->last_offset_epoch > last_epoch ||
                       (candidate->last_offset_epoch == last_epoch && candidate->last_offset >= end);
     /* A node that could not grant the real vote also rejects the pre-vote. Otherwise the candidate

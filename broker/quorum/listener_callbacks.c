@@ -30,6 +30,19 @@ void quorum_clear_batch_cache(struct quorum *quorum)
     }
 }
 
+const struct quorum_cached_batch *quorum_find_cached_batch(const struct quorum *quorum,
+                                                           int64_t offset)
+{
+    LIST_FOREACH(node, &quorum->listener.cache) {
+        const struct quorum_cached_batch *cached =
+            CONTAINER_OF(node, struct quorum_cached_batch, node);
+        if (cached->base_offset == offset) {
+            return cached;
+        }
+    }
+    return NULL;
+}
+
 static void complete_read(struct quorum *quorum)
 {
     struct log_read *read = &quorum->listener.read;
@@ -40,6 +53,14 @@ static void complete_read(struct quorum *quorum)
         buf_unref(read->bytes);
         read->bytes = NULL;
         quorum_wake_listener(quorum);
+        return;
+    }
+    quorum_check_read(quorum, read);
+    if (read->error == ERR_BUSY ||
+        (read->error != ERR_NONE && quorum_damage_at(quorum, read->offset) != NULL)) {
+        /* The log reports the damage, unless it has been repaired meanwhile. */
+        quorum->listener.retry_at_ms = env_now_ms(quorum->env) + quorum->config.retry_backoff_ms;
+        quorum_poll(quorum);
         return;
     }
     if (read->error != ERR_NONE || read->bytes == NULL || read->next_offset <= read->offset) {
@@ -133,7 +154,11 @@ static bool notify_committed(struct quorum *quorum)
     }
     struct quorum_cached_batch *cached = next_cached_batch(quorum);
     if (cached == NULL) {
-        read_more(quorum);
+        int64_t offset = quorum->listener.next_offset;
+        if (offset >= log_start(quorum->log) && quorum_damage_at(quorum, offset) == NULL &&
+            quorum->listener.retry_at_ms == 0) {
+            read_more(quorum);
+        }
         return false;
     }
     struct buf *buf = cached->buf;
@@ -236,6 +261,9 @@ static void notify_next(struct env_post *post)
             notify_opened(quorum) || notify_deactivated(quorum) || notify_leader_changed(quorum) ||
             (quorum->load.active ? quorum_deliver_snapshot(quorum) : notify_committed(quorum)) ||
             notify_activated(quorum) || notify_snapshot_due(quorum);
+    }
+    if (notified && quorum->repair.has_gap) {
+        quorum_poll(quorum); /* The delivered records may have closed the gap. */
     }
     if (notified) {
         quorum_wake_listener(quorum);

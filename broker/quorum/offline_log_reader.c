@@ -81,7 +81,9 @@ enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *v
         inspection.in_snapshot = true;
         error = log_inspect_file(fs, path, 0, visit_batch, &inspection, text);
         inspection.in_snapshot = false;
-        if (error == ERR_CORRUPT) {
+        if (error == ERR_CORRUPT && inspection.snapshot_end == 0) {
+            error = ERR_NONE; /* The bootstrap snapshot covers no records. */
+        } else if (error == ERR_CORRUPT) {
             err_wrap(text, "%s", path);
         }
     }

@@ -15,6 +15,7 @@ void quorum_send(struct quorum *quorum, struct quorum_peer *peer, int16_t api_ke
     ASSERT(quorum_may_send(quorum, peer) && quorum->config.peers.send != NULL);
     peer->token = ++quorum->last_token;
     peer->api_key = api_key;
+    peer->repair = false;
     struct quorum_outbound_request send = {
         .token = peer->token,
         .to = peer->voter.id,

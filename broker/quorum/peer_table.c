@@ -74,6 +74,9 @@ bool quorum_can_be_candidate(const struct quorum *quorum)
 {
     const struct quorum_history *history = &quorum->history;
     size_t count = history->voters_count;
+    if (quorum->repair.has_gap) {
+        return false; /* The node could not serve the records, and they may change the voters. */
+    }
     if (quorum_self_is_voter(quorum)) {
         return true;
     }

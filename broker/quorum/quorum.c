@@ -39,8 +39,10 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
 
 /* The metadata log's callbacks. The disk-full callback is deliberately unset, which makes writes
  * wait for free space instead of failing. */
-static const struct log_events metadata_log_events = {
-    .written = log_written, .durable = log_durable, .failed = on_log_failed};
+static const struct log_events metadata_log_events = {.written = log_written,
+                                                      .durable = log_durable,
+                                                      .failed = on_log_failed,
+                                                      .damaged = quorum_on_log_damaged};
 
 static void log_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
@@ -118,7 +120,11 @@ struct quorum *quorum_open(struct env *env, struct log_dir *dir, const struct qu
     if (quorum->config.fetch_snapshot_bytes <= 0) {
         quorum->config.fetch_snapshot_bytes = QUORUM_FETCH_BYTES;
     }
+    if (quorum->config.recheck_interval_ms <= 0) {
+        quorum->config.recheck_interval_ms = 30000;
+    }
     list_init(&quorum->tasks);
+    quorum->repair.last_epoch_bound = -1;
     quorum->generator.requested_offset = -1;
     quorum->generator.last_snapshot_ms = env_now_ms(env);
     quorum_requests_init(quorum);
@@ -150,7 +156,7 @@ static void close_posted(struct env_post *post)
 void quorum_try_finish_close(struct quorum *quorum)
 {
     ASSERT(quorum->closing);
-    if (quorum->log_opening || quorum->listener.reading || quorum->scanning ||
+    if (quorum->log_opening || quorum->listener.reading || quorum->scan.reading ||
         quorum->state_file.io != STATE_FILE_IDLE || quorum_requests_busy(quorum) ||
         !list_empty(&quorum->tasks) || quorum->close_begun) {
         return;
@@ -188,6 +194,7 @@ void quorum_close(struct quorum *quorum, void (*done)(void *ctx), void *ctx)
     quorum_reject_pending_votes(quorum);
     env_timer_cancel(quorum->env, &quorum->timer);
     env_timer_cancel(quorum->env, &quorum->snapshots.retention_timer);
+    env_timer_cancel(quorum->env, &quorum->recheck.timer);
     env_post_cancel(quorum->env, &quorum->listener.notify);
     quorum_clear_batch_cache(quorum);
     quorum_load_cancel(quorum);
@@ -206,6 +213,7 @@ void quorum_free(struct quorum *quorum)
     }
     env_timer_cancel(quorum->env, &quorum->timer);
     env_timer_cancel(quorum->env, &quorum->snapshots.retention_timer);
+    env_timer_cancel(quorum->env, &quorum->recheck.timer);
     env_timer_cancel(quorum->env, &quorum->state_file.retry);
     env_post_cancel(quorum->env, &quorum->listener.notify);
     quorum_clear_batch_cache(quorum);

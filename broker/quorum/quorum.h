@@ -24,6 +24,10 @@
  * the voter has acknowledged. After a restart, and until it hears from a leader, a voter therefore
  * becomes a candidate only with the pre-votes of all voters, for up to restart_wait_ms.
  *
+ * Damage: a node replaces damaged files with a new snapshot of the server's state. It copies
+ * records that the server has not received from another node, and is no candidate meanwhile
+ * (damage.c).
+ *
  * Snapshots: the server periodically supplies its state, which a worker writes to a file. The log
  * prefix is then deleted by age or size. A replica that needs deleted records fetches a snapshot
  * instead. A snapshot contains only committed records, so it can replace a log that is behind it.
@@ -147,6 +151,8 @@ struct quorum_config {
     int64_t segment_ms;           /* metadata.log.segment.ms; 0 = 7 days */
     int32_t fetch_bytes;          /* controller.quorum.fetch.max.bytes; 0 = 1 MiB */
     int32_t fetch_snapshot_bytes; /* controller.quorum.fetch.snapshot.max.bytes; 0 = 1 MiB */
+    /* the pause between two passes that reread the snapshots and quorum-state; 0 = 30 seconds */
+    int32_t recheck_interval_ms;
 };
 
 /* The states of Kafka's QuorumState. An observer is normally unattached or a follower. */

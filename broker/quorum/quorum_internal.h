@@ -3,10 +3,12 @@
  * role_transitions.c makes all role transitions and state_machine.c drives the current role, which
  * candidate.c, leader.c and follower.c implement. request_dispatch.c routes inbound requests to
  * handle_*.c, outbound_requests.c sends requests, and listener_callbacks.c notifies the server.
- * state_types.h defines the state of each part. */
+ * damage.c describes how damaged files are repaired. state_types.h defines the state of each part.
+ */
 #ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
 #define BROKER_QUORUM_QUORUM_INTERNAL_H
 
+#include "broker/log/damage.h"
 #include "broker/quorum/state_types.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -35,8 +37,8 @@ struct quorum {
      * yet */
     struct quorum_election election;
     struct quorum_state_file state_file;
-    /* False while a node that started with an empty disk is not yet allowed to vote. See "Wiped
-     * disks" in quorum.h. */
+    /* False while a node that started with an empty disk or an unreadable quorum-state file is not
+     * yet allowed to vote. See "Wiped disks" in quorum.h. */
     bool voting_enabled;
     int64_t high_watermark; /* -1 if unknown */
     int64_t deadline_ms;    /* when the current role times out; INT64_MAX for never */
@@ -50,8 +52,7 @@ struct quorum {
     uint64_t last_token;
     struct quorum_history history;
     struct quorum_voter_set static_voters;
-    struct log_read scan; /* the log read that rebuilds the voter set history at startup */
-    bool scanning;
+    struct quorum_scan scan;
 
     struct quorum_requests requests;
     struct quorum_listener listener;
@@ -60,6 +61,8 @@ struct quorum {
     struct quorum_generator generator;
     struct quorum_load load;
     struct quorum_download download;
+    struct quorum_repair repair;
+    struct quorum_recheck recheck;
     struct list tasks; /* the snapshot file operations in progress (struct quorum_task) */
     struct env_queue *queues[ENV_WORKERS];
 };
@@ -94,6 +97,8 @@ bool quorum_maybe_transition(struct quorum *quorum, int32_t epoch, int32_t leade
 /* Adjusts the current role to a new voter set. */
 void quorum_on_voters_changed(struct quorum *quorum, bool was_voter);
 void quorum_enable_voting(struct quorum *quorum, const char *why);
+/* Enables voting after an unreadable quorum-state file, if that has become safe. */
+void quorum_recover_lost_vote(struct quorum *quorum);
 int64_t quorum_random_ms(struct quorum *quorum, int64_t at_least, int64_t below);
 
 /* Sends the requests that are due, checks the invariants and re-arms the timer. */
@@ -128,11 +133,18 @@ void quorum_poll_delayed_fetches(struct quorum *quorum);
 void quorum_fail_delayed_fetches(struct quorum *quorum);
 /* Returns a Kafka error code unless this node can serve requests as the leader of `epoch`. */
 int16_t quorum_validate_leader_epoch(const struct quorum *quorum, int32_t epoch);
+/* Likewise for a Fetch or FetchSnapshot request. One that repairs damage needs no leader. */
+int16_t quorum_validate_source(const struct quorum_pending *pending);
 /* Returns the high watermark, or -1 unless this node is the leader and has committed a record in
  * its epoch. */
 int64_t quorum_leader_watermark(const struct quorum *quorum);
 
 void quorum_send_fetch(struct quorum *quorum, struct quorum_peer *peer);
+/* Sends a Fetch for `partition`, of which the caller sets only the offsets and the last epoch. */
+void quorum_send_fetch_request(struct quorum *quorum, struct quorum_peer *peer, int32_t replica_id,
+                               struct fetch_request_partition *partition);
+bool quorum_follows(const struct quorum *quorum, int32_t id);
+bool quorum_all_epochs_known(const struct quorum *quorum);
 void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer,
                               const void *response);
 void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enum err error);
@@ -248,15 +260,21 @@ void quorum_schedule_retention(struct quorum *quorum);
 /* These lookups return NULL if there is no such snapshot on disk. */
 const struct quorum_snapshot *quorum_snapshot_newest(const struct quorum *quorum);
 const struct quorum_snapshot *quorum_snapshot_oldest(const struct quorum *quorum);
+const struct quorum_snapshot *quorum_snapshot_newest_intact(const struct quorum *quorum);
 struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
                                              struct quorum_snapshot_id id);
 void quorum_snapshot_add(struct quorum *quorum, const struct quorum_snapshot *snapshot);
-/* Registers a downloaded snapshot. If it is ahead of the log, it replaces the log. */
+/* Returns true if the snapshot is ahead of the log, or ends with one of the log's records. */
+bool quorum_snapshot_fits_log(const struct quorum *quorum, struct quorum_snapshot_id id);
+/* Registers a downloaded snapshot. If it is ahead of the log, it replaces the log. If this node has
+ * a gap, it replaces the records that it covers. */
 void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot *snapshot,
                              const struct buf *head);
 /* Returns the log end offset, including queued writes, and the last record's epoch (0 if none). */
 int64_t quorum_log_end(const struct quorum *quorum, int32_t *last_epoch);
 int32_t quorum_last_epoch(const struct quorum *quorum);
+/* Returns the epoch of the record before `offset`, which must be within the log, or 0 if none. */
+int32_t quorum_epoch_before(const struct quorum *quorum, int64_t offset);
 /* Finds the largest epoch up to `epoch`, and its end offset (KafkaRaftLog.endOffsetForEpoch). */
 void quorum_end_of_epoch(const struct quorum *quorum, int32_t epoch, int32_t *found_epoch,
                          int64_t *end_offset);
@@ -274,18 +292,57 @@ bool quorum_deliver_snapshot(struct quorum *quorum); /* returns true if it deliv
 void quorum_handle_fetch_snapshot(struct quorum *quorum, struct quorum_pending *pending);
 void quorum_cancel_fetch_snapshot(struct quorum_pending *pending);
 
+/* Starts to download the snapshot that the leader has offered, if it is valid. */
 void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t epoch);
+void quorum_download_from(struct quorum *quorum, int32_t source_id, struct quorum_snapshot_id id);
 void quorum_download_cancel(struct quorum *quorum);
 void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer);
 void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer *peer,
                                        const void *response);
 
+/* Reacts to a gap that has appeared or closed. Call it when the damage may have changed. */
+void quorum_update_gap(struct quorum *quorum);
+/* Determines the gap and what is known about the last record, once the files are loaded. */
+void quorum_damage_on_loaded(struct quorum *quorum);
+void quorum_on_log_damaged(void *ctx, struct log *log);
+/* Does nothing if the snapshot has been deleted or rewritten. `cause` names the file. */
+void quorum_on_snapshot_damaged(struct quorum *quorum, uint64_t serial, const char *cause);
+/* Returns true if a snapshot that ends at end_offset makes some damaged data unnecessary. */
+bool quorum_covers_damage(const struct quorum *quorum, int64_t end_offset);
+/* Returns the damaged range of the log that contains `offset`, or NULL. */
+const struct log_damage *quorum_damage_at(const struct quorum *quorum, int64_t offset);
+/* Returns the size of the leading batches that are intact and have consecutive offsets from
+ * `offset` on. Outputs the offset after them. */
+size_t quorum_intact_prefix(const uint8_t *data, size_t size, int64_t offset, int64_t *next_offset);
+/* Shortens a completed read to its intact batches. If there are none, has the log check the
+ * segment and sets read->error to ERR_BUSY. */
+void quorum_check_read(struct quorum *quorum, struct log_read *read);
+/* Logs what this node is waiting for and the remedy, if damage keeps it from working. */
+void quorum_report_damage(struct quorum *quorum);
+/* The log_repair_done callback for a gap. */
+void quorum_on_gap_written(void *ctx, enum err error, const struct err_text *text);
+
+/* Returns true while a follower must not fetch, because it might report too low an epoch for its
+ * damaged last batch. The leader would then have it truncate records that it has acknowledged. */
+bool quorum_last_epoch_is_in_repair(const struct quorum *quorum);
+/* Asks the peer for the first gap. Returns false if there is none, or if no request is due. */
+bool quorum_send_repair_fetch(struct quorum *quorum, struct quorum_peer *peer);
+void quorum_on_repair_response(struct quorum *quorum, struct quorum_peer *peer,
+                               const struct fetch_response_partition *partition);
+
+void quorum_recheck_start(struct quorum *quorum);
+
 void quorum_listener_init(struct quorum *quorum);
 void quorum_wake_listener(struct quorum *quorum);
 void quorum_clear_batch_cache(struct quorum *quorum);
+/* Returns the undelivered batch that this leader appended at `offset`, or NULL. */
+const struct quorum_cached_batch *quorum_find_cached_batch(const struct quorum *quorum,
+                                                           int64_t offset);
 
 void quorum_state_file_open(struct quorum *quorum);
 void quorum_state_file_write(struct quorum *quorum); /* starts persisting quorum->election */
+/* Rereads the file, and rewrites it if it has changed. Does nothing during a write. */
+void quorum_state_file_recheck(struct quorum *quorum);
 void quorum_state_file_close(struct quorum *quorum);
 
 /* Adds one control record to the batch, and resets `value`. */

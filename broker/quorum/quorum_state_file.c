@@ -1,23 +1,86 @@
 /* Reads and atomically replaces quorum-state, Kafka's JSON election state file (KIP-595).
  *
  * The file's data_version equals kraft.version. Version 0 lists the static voters; version 1 adds
- * the directory ID of the candidate that received the vote. */
+ * the directory ID of the candidate that received the vote.
+ *
+ * Kafka's fields have no checksum, so a flipped bit could change the epoch or the vote unnoticed.
+ * The file therefore also holds two checksummed copies of the state, in a field that Kafka ignores.
+ * Kafka's fields are read only from a file without that field.
+ *
+ * Failure modes: a file that differs from the known state is written again. If startup cannot
+ * recover the state, the node does not vote until it knows an epoch in which it cannot have voted
+ * (quorum_recover_lost_vote). The file stays unchanged until then, for the next startup to find. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <jansson.h>
 
 #include "broker/quorum/quorum_internal.h"
+#include "common/base/crc32c.h"
 
-static void format_state(const struct quorum *quorum, const struct quorum_election *state,
-                         struct bytes *out)
+static const char copies_field[] = "barnabasCopies";
+static const char copy_prefix[] = "state/";
+
+/* Appends "state/EPOCH/LEADER/VOTED/DIRECTORY/CRC". The CRC-32C covers the text before it. */
+static void format_copy(const struct quorum_election *state, struct bytes *out)
+{
+    char directory[UUID_TEXT_BYTES];
+    size_t start = out->size;
+    bytes_printf(out, "%s%" PRId32 "/%" PRId32 "/%" PRId32 "/%s/", copy_prefix, state->epoch,
+                 state->leader_id, state->voted_id,
+                 uuid_format(&state->voted_directory_id, directory));
+    bytes_printf(out, "%08" PRIx32, crc32c(out->data + start, out->size - start));
+}
+
+/* Parses the copy at the start of `data`. Returns false unless it is intact. */
+static bool parse_copy(const uint8_t *data, size_t size, struct quorum_election *state)
+{
+    char text[96] = "";
+    memcpy(text, data, size < sizeof text ? size : sizeof text - 1);
+    if (strncmp(text, copy_prefix, strlen(copy_prefix)) != 0) {
+        return false;
+    }
+    char *at = text + strlen(copy_prefix);
+    int32_t *numbers[] = {&state->epoch, &state->leader_id, &state->voted_id};
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        *numbers[i] = (int32_t)strtol(at, &at, 10);
+        if (*at++ != '/') {
+            return false;
+        }
+    }
+    char directory[UUID_TEXT_BYTES];
+    snprintf(directory, sizeof directory, "%.22s", at);
+    if (state->epoch < 0 || !uuid_parse(directory, &state->voted_directory_id)) {
+        return false;
+    }
+    struct bytes expected = {0};
+    format_copy(state, &expected);
+    bool intact = expected.size <= size && memcmp(expected.data, data, expected.size) == 0;
+    bytes_free(&expected);
+    return intact;
+}
+
+/* Searches the raw bytes, because damage elsewhere may have made the JSON invalid. */
+static bool find_intact_copy(const struct bytes *content, struct quorum_election *state)
+{
+    for (size_t at = 0; at < content->size; at++) {
+        if (parse_copy(content->data + at, content->size - at, state)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void format_kafka_fields(const struct quorum *quorum, const struct quorum_election *state,
+                                struct bytes *out)
 {
     if (quorum_kraft_version(quorum) > 0) {
         char directory[UUID_TEXT_BYTES];
         bytes_printf(out,
                      "{\"leaderId\":%" PRId32 ",\"leaderEpoch\":%" PRId32 ",\"votedId\":%" PRId32
-                     ",\"votedDirectoryId\":\"%s\",\"data_version\":1}",
+                     ",\"votedDirectoryId\":\"%s\",\"data_version\":1",
                      state->leader_id, state->epoch, state->voted_id,
                      uuid_format(&state->voted_directory_id, directory));
         return;
@@ -31,7 +94,19 @@ static void format_state(const struct quorum *quorum, const struct quorum_electi
         bytes_printf(out, "%s{\"voterId\":%" PRId32 "}", listed++ == 0 ? "" : ",",
                      quorum->peers[i].voter.id);
     }
-    bytes_printf(out, "],\"data_version\":0}");
+    bytes_printf(out, "],\"data_version\":0");
+}
+
+static void format_state(const struct quorum *quorum, const struct quorum_election *state,
+                         struct bytes *out)
+{
+    out->size = 0;
+    format_kafka_fields(quorum, state, out);
+    bytes_printf(out, ",\"%s\":[\"", copies_field);
+    format_copy(state, out);
+    bytes_printf(out, "\",\"");
+    format_copy(state, out);
+    bytes_printf(out, "\"]}");
 }
 
 /* Reads the JSON field `name` into `out`, or stores `fallback` if it is absent. Returns false if
@@ -59,18 +134,25 @@ static bool get_directory(const json_t *object, struct uuid *out)
     return value == NULL || (json_is_string(value) && uuid_parse(json_string_value(value), out));
 }
 
-static enum err parse_state(const char *json, size_t size, struct quorum_election *state,
+static enum err parse_state(const struct bytes *content, struct quorum_election *state,
                             struct err_text *text)
 {
+    if (find_intact_copy(content, state)) {
+        return ERR_NONE;
+    }
     json_error_t why;
-    json_t *root = json_loadb(json, size, JSON_REJECT_DUPLICATES, &why);
+    json_t *root =
+        json_loadb((const char *)content->data, content->size, JSON_REJECT_DUPLICATES, &why);
     if (root == NULL) {
         err_set(text, "invalid JSON: %s (line %d)", why.text, why.line);
         return ERR_CORRUPT;
     }
     int32_t version = -1;
     enum err error = ERR_NONE;
-    if (!json_is_object(root) || !get_int(root, "data_version", true, -1, &version)) {
+    if (json_object_get(root, copies_field) != NULL) {
+        err_set(text, "neither copy of the state matches its checksum");
+        error = ERR_CORRUPT;
+    } else if (!json_is_object(root) || !get_int(root, "data_version", true, -1, &version)) {
         err_set(text, "data_version is missing or not a number");
         error = ERR_CORRUPT;
     } else if (version < 0 || version > 1) {
@@ -90,12 +172,33 @@ static enum err parse_state(const char *json, size_t size, struct quorum_electio
     return error;
 }
 
+/* Writes file->content again, unless the file has exactly that content. */
+static enum err check_file(struct quorum_state_file *file, struct env_fs *fs)
+{
+    struct env_file *handle = NULL;
+    uint8_t *found = mem_alloc(file->content.size + 1);
+    size_t size = 0;
+    enum err error = env_fs_open(fs, file->path, ENV_OPEN_DIRECT, &handle, NULL);
+    if (error == ERR_NONE) {
+        error = env_fs_read(fs, handle, found, file->content.size + 1, 0, &size, NULL);
+    }
+    file->rewritten = error != ERR_NONE || size != file->content.size ||
+                      memcmp(found, file->content.data, size) != 0;
+    env_file_unref(handle);
+    mem_free(found);
+    return file->rewritten
+               ? env_fs_replace(fs, file->path, file->content.data, file->content.size, &file->text)
+               : ERR_NONE;
+}
+
 static void run_job(struct env_job *job, struct env_fs *fs)
 {
     struct quorum_state_file *file = CONTAINER_OF(job, struct quorum_state_file, job);
     if (file->io == STATE_FILE_READING) {
         file->error =
             env_fs_read_file(fs, file->path, QUORUM_STATE_BYTES_MAX, &file->content, &file->text);
+    } else if (file->io == STATE_FILE_CHECKING) {
+        file->error = check_file(file, fs);
     } else {
         file->error =
             env_fs_replace(fs, file->path, file->content.data, file->content.size, &file->text);
@@ -105,24 +208,32 @@ static void run_job(struct env_job *job, struct env_fs *fs)
 static void on_read_done(struct quorum *quorum)
 {
     struct quorum_state_file *file = &quorum->state_file;
-    struct quorum_election found = {.leader_id = -1, .voted_id = -1};
+    struct quorum_election found;
     if (file->error == ERR_NONE) {
-        file->error =
-            parse_state((const char *)file->content.data, file->content.size, &found, &file->text);
+        file->error = parse_state(&file->content, &found, &file->text);
         err_wrap(&file->text, "%s", file->path);
-    } else if (file->error == ERR_NOT_FOUND) {
-        file->error = ERR_NONE; /* a new or wiped node has no state file */
     }
-    if (file->error != ERR_NONE) {
+    file->existed = file->error == ERR_NONE;
+    file->unreadable = file->error == ERR_CORRUPT || file->error == ERR_TOO_LARGE;
+    if (file->unreadable) {
+        logger_error(env_logger(quorum->env), "quorum: the election state is lost: %s",
+                     file->text.text);
+    } else if (!file->existed && file->error != ERR_NOT_FOUND) {
         quorum_fail(quorum, file->error, &file->text);
         return;
     }
+    file->content.size = 0;
+    if (file->existed) {
+        format_state(quorum, &found, &file->content);
+    } else {
+        found = (struct quorum_election){.leader_id = -1, .voted_id = -1};
+    }
     ASSERT(found.epoch >= 0 && !file->loaded);
-    file->existed = file->content.size > 0;
     file->durable = found;
     quorum->election = found;
     file->loaded = true;
     quorum_on_state_loaded(quorum);
+    quorum_state_file_recheck(quorum);
 }
 
 static void submit_job(struct quorum *quorum, enum state_file_io io)
@@ -141,9 +252,33 @@ static void begin_write(struct quorum *quorum)
     file->dirty = false;
     file->writing = quorum->election;
     file->writing_sequence = file->latest_sequence;
-    file->content.size = 0;
     format_state(quorum, &file->writing, &file->content);
     submit_job(quorum, STATE_FILE_WRITING);
+}
+
+void quorum_state_file_recheck(struct quorum *quorum)
+{
+    struct quorum_state_file *file = &quorum->state_file;
+    if (file->io == STATE_FILE_IDLE && file->content.size > 0 && !file->disk_full &&
+        !quorum->failed) {
+        submit_job(quorum, STATE_FILE_CHECKING);
+    }
+}
+
+static void on_check_done(struct quorum *quorum)
+{
+    struct quorum_state_file *file = &quorum->state_file;
+    if (file->error != ERR_NONE) {
+        logger_warn(env_logger(quorum->env),
+                    "quorum: cannot repair quorum-state; retrying later: %s", file->text.text);
+    } else if (file->rewritten) {
+        logger_warn(env_logger(quorum->env),
+                    "quorum: %s was damaged or written by another program, and has been rewritten",
+                    file->path);
+    }
+    if (file->dirty) {
+        begin_write(quorum);
+    }
 }
 
 static void on_job_done(struct env_job *job)
@@ -151,14 +286,18 @@ static void on_job_done(struct env_job *job)
     struct quorum_state_file *file = CONTAINER_OF(job, struct quorum_state_file, job);
     struct quorum *quorum = CONTAINER_OF(file, struct quorum, state_file);
     ASSERT(file->io != STATE_FILE_IDLE);
-    bool was_read = file->io == STATE_FILE_READING;
+    enum state_file_io io = file->io;
     file->io = STATE_FILE_IDLE;
     if (quorum->closing) {
         quorum_try_finish_close(quorum);
         return;
     }
-    if (was_read) {
+    if (io == STATE_FILE_READING) {
         on_read_done(quorum);
+        return;
+    }
+    if (io == STATE_FILE_CHECKING) {
+        on_check_done(quorum);
         return;
     }
     if (file->error == ERR_NO_SPACE) {
@@ -214,8 +353,8 @@ void quorum_state_file_write(struct quorum *quorum)
     struct quorum_state_file *file = &quorum->state_file;
     file->latest_sequence++;
     if (!quorum->voting_enabled) {
-        /* This node started with an empty disk and may not vote yet. Do not create the quorum-state
-         * file, because after a restart its presence would allow the node to vote. */
+        /* This node has lost its earlier votes and may not vote yet. Do not write the file,
+         * because after a restart a valid file would allow the node to vote. */
         file->durable = quorum->election;
         file->durable_sequence = file->latest_sequence;
         return;
@@ -240,5 +379,5 @@ void quorum_state_file_close(struct quorum *quorum)
 void quorum_check_state_file(const struct quorum_state_file *file)
 {
     ASSERT(file->loaded && file->durable_sequence <= file->latest_sequence);
-    ASSERT(!file->dirty || file->io == STATE_FILE_WRITING);
+    ASSERT(!file->dirty || file->io != STATE_FILE_IDLE);
 }

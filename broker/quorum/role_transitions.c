@@ -286,7 +286,7 @@ void quorum_become_sole_leader(struct quorum *quorum)
 
 static void enter_initial_role(struct quorum *quorum)
 {
-    if (!quorum_has_remote_voters(quorum)) {
+    if (!quorum_has_remote_voters(quorum) && !quorum->repair.has_gap) {
         quorum_become_sole_leader(quorum);
         return;
     }
@@ -298,7 +298,7 @@ static void enter_initial_role(struct quorum *quorum)
     } else {
         quorum_become_unattached(quorum, quorum->election.epoch);
     }
-    if (!quorum->voting_enabled) {
+    if (!quorum->voting_enabled && !quorum->state_file.unreadable) {
         logger_info(env_logger(quorum->env),
                     "quorum: node %" PRId32
                     " has no quorum-state file, so any earlier votes are unknown. It will not vote "
@@ -327,6 +327,13 @@ void quorum_on_state_loaded(struct quorum *quorum)
         quorum_begin_restart_wait(quorum);
     }
     int32_t log_epoch = quorum_last_epoch(quorum);
+    if (quorum->state_file.unreadable) {
+        /* The voter set may be outdated, so every controller assumes that it has voted. A sole
+         * voter may have led one more epoch than its log shows. */
+        bool sole = !quorum_has_remote_voters(quorum);
+        quorum->voting_enabled = !quorum->config.is_controller && !sole;
+        log_epoch += sole && log_epoch < INT32_MAX ? 1 : 0;
+    }
     if (log_epoch > quorum->election.epoch) {
         quorum->election =
             (struct quorum_election){.epoch = log_epoch, .leader_id = -1, .voted_id = -1};
@@ -341,11 +348,14 @@ void quorum_on_state_loaded(struct quorum *quorum)
                 ", epoch %" PRId32,
                 quorum->config.node_id, log_start(quorum->log), log_end(quorum->log),
                 quorum->election.epoch);
-    ASSERT(quorum->listener.next_offset == 0 &&
-           (quorum->load.active || log_start(quorum->log) == 0));
+    ASSERT(quorum->listener.next_offset == 0);
     quorum->listener.state = LISTENER_OPEN_DUE;
     quorum_wake_listener(quorum);
-    enter_initial_role(quorum);
+    quorum_recheck_start(quorum);
+    quorum_damage_on_loaded(quorum);
+    if (!quorum->failed) {
+        enter_initial_role(quorum);
+    }
 }
 
 void quorum_on_state_persisted(struct quorum *quorum)
@@ -417,4 +427,22 @@ void quorum_enable_voting(struct quorum *quorum, const char *why)
                 quorum->config.node_id, why);
     quorum->voting_enabled = true;
     quorum_state_file_write(quorum);
+}
+
+/* A candidate persists its epoch before it requests votes. Once every other voter has reported its
+ * epoch, this node's forgotten vote therefore cannot be for a later epoch than the current one. The
+ * node gives up its vote in that epoch by recording it for itself. Unlike a wiped node, it still
+ * has its log, and needs no leader to catch up with. */
+void quorum_recover_lost_vote(struct quorum *quorum)
+{
+    if (quorum->voting_enabled || !quorum->state_file.unreadable || quorum->repair.has_gap ||
+        !quorum_all_epochs_known(quorum)) {
+        return;
+    }
+    quorum->election.voted_id = quorum->config.node_id;
+    quorum->election.voted_directory_id = quorum->config.directory_id;
+    quorum_enable_voting(quorum, "every other voter has reported its epoch");
+    if (quorum->role == QUORUM_UNATTACHED) {
+        quorum_become_unattached(quorum, quorum->election.epoch);
+    }
 }

@@ -1,4 +1,5 @@
-/* Downloads a snapshot when the leader has deleted records that this follower needs (KIP-630).
+/* Downloads a snapshot when the leader has deleted records that this follower needs (KIP-630), or
+ * to repair damage (repair_fetch.c).
  *
  * Happy path: a Fetch response contains a snapshot ID. The follower requests chunks in order and
  * writes them to a ".part" file. It then validates and renames the file, restarts its log at the
@@ -11,7 +12,7 @@
 
 #include "broker/quorum/snapshot.h"
 
-enum { DROPPED_RETRY_MS = 1000 };
+enum { DROPPED_RETRY_MS = 1000, NOT_FOUND_RETRY_MS = 200 };
 
 struct chunk_job {
     struct quorum_task task;
@@ -144,7 +145,7 @@ void quorum_download_cancel(struct quorum *quorum)
 
 void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t epoch)
 {
-    ASSERT(quorum->role == QUORUM_FOLLOWER && !quorum->download.active);
+    ASSERT(quorum->role == QUORUM_FOLLOWER);
     if (end_offset <= 0 || epoch < 0 || epoch > quorum->election.epoch ||
         end_offset <= quorum_committed_end(quorum)) {
         logger_error(env_logger(quorum->env),
@@ -153,15 +154,22 @@ void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t ep
                      quorum->election.leader_id, end_offset, epoch, quorum_committed_end(quorum));
         return;
     }
+    quorum_download_from(quorum, quorum->election.leader_id,
+                         (struct quorum_snapshot_id){end_offset, epoch});
+}
+
+void quorum_download_from(struct quorum *quorum, int32_t source_id, struct quorum_snapshot_id id)
+{
+    ASSERT(!quorum->download.active);
     if (env_now_ms(quorum->env) < quorum->download.not_before_ms) {
         return;
     }
     logger_info(env_logger(quorum->env),
                 "quorum: node %" PRId32 " fetches snapshot %" PRId64 "-%" PRId32
                 " from node %" PRId32,
-                quorum->config.node_id, end_offset, epoch, quorum->election.leader_id);
-    quorum->download =
-        (struct quorum_download){.active = true, .id = {end_offset, epoch}, .size_bytes = -1};
+                quorum->config.node_id, id.end_offset, id.epoch, source_id);
+    quorum->download = (struct quorum_download){
+        .active = true, .source_id = source_id, .id = id, .size_bytes = -1};
 }
 
 void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer)
@@ -183,6 +191,9 @@ void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer)
     wire_defaults(&wire_fetch_snapshot_request, &request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.replica_id = quorum->voting_enabled ? quorum->config.node_id : -1;
+    if (quorum->role != QUORUM_FOLLOWER) {
+        request.replica_id = QUORUM_REPAIR_REPLICA_ID;
+    }
     request.max_bytes = quorum->config.fetch_snapshot_bytes;
     request.topics.items = &topic;
     request.topics.count = 1;
@@ -205,7 +216,7 @@ static void accept_chunk(struct quorum *quorum,
         logger_error(env_logger(quorum->env),
                      "quorum: node %" PRId32
                      " returned a snapshot range that was not requested; restarting the download",
-                     quorum->election.leader_id);
+                     download->source_id);
         quorum_download_cancel(quorum);
         return;
     }
@@ -229,19 +240,23 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
     const struct fetch_snapshot_response_partition *partition =
         fetched->topics.items[0].partitions.items;
     struct quorum_endpoint leader;
-    if (quorum_handle_leader_info(
-            quorum, partition->error_code, partition->current_leader.leader_id,
-            partition->current_leader.leader_epoch,
-            QUORUM_FIND_ENDPOINT(fetched->node_endpoints, partition->current_leader.leader_id,
-                                 &leader)) ||
-        quorum->role != QUORUM_FOLLOWER || quorum->election.leader_id != peer->voter.id ||
-        !quorum->download.active || quorum->download.task != NULL) {
+    bool handled = quorum_handle_leader_info(
+        quorum, partition->error_code, partition->current_leader.leader_id,
+        partition->current_leader.leader_epoch,
+        QUORUM_FIND_ENDPOINT(fetched->node_endpoints, partition->current_leader.leader_id,
+                             &leader));
+    bool follows = quorum_follows(quorum, peer->voter.id);
+    /* A snapshot holds only committed records, so a source that does not lead may be outdated. */
+    if ((handled && follows) || !quorum->download.active ||
+        quorum->download.source_id != peer->voter.id || quorum->download.task != NULL) {
         return;
     }
     if (partition->error_code == KAFKA_NONE || partition->error_code == KAFKA_SNAPSHOT_NOT_FOUND) {
-        quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
-        quorum->follower.leader_alive = true;
         peer->retry_at_ms = 0;
+        if (follows) {
+            quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
+            quorum->follower.leader_alive = true;
+        }
     }
     if (partition->error_code != KAFKA_NONE) {
         logger_warn(env_logger(quorum->env),
@@ -249,6 +264,8 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
                     " returned %s for FetchSnapshot; restarting the download",
                     peer->voter.id, kafka_error_name(partition->error_code));
         quorum_download_cancel(quorum);
+        /* The source may need time to replace a damaged snapshot. */
+        quorum->download.not_before_ms = env_now_ms(quorum->env) + NOT_FOUND_RETRY_MS;
         return;
     }
     accept_chunk(quorum, partition);

@@ -107,9 +107,13 @@ static enum err validate_batches(const struct buf *buf, int64_t at, size_t *whol
             err_set(text, "CRC mismatch");
             e = ERR_CORRUPT;
         }
+        if (e == ERR_NONE && (batch.base_offset < 0 || batch.base_offset > INT32_MAX)) {
+            err_set(text, "the base offset is %" PRId64, batch.base_offset);
+            e = ERR_CORRUPT;
+        }
         if (e != ERR_NONE) {
             err_wrap(text, "invalid snapshot batch at byte %" PRId64, at + (int64_t)*whole);
-            return e;
+            return ERR_CORRUPT; /* also for an unknown magic byte, which the CRC does not cover */
         }
         *last = batch;
         *last_at = *whole;
@@ -147,11 +151,8 @@ static enum err first_batch_size(const struct buf *buf, int64_t left, size_t *si
         err_set(text, "invalid batch size of %" PRIu32 " bytes", batch.size);
         e = ERR_CORRUPT;
     }
-    if (e == ERR_TRUNCATED) {
-        e = ERR_CORRUPT;
-    }
-    *size = batch.size;
-    return e;
+    *size = e == ERR_NONE ? batch.size : 0;
+    return e == ERR_NONE ? ERR_NONE : ERR_CORRUPT;
 }
 
 enum err snapshot_read(struct env_fs *fs, struct env_file *file, int64_t size_bytes, int64_t at,

@@ -40,6 +40,12 @@ static void load_finished(struct quorum_task *task)
     if (quorum->closing || quorum->failed) {
         return;
     }
+    if (task->error == ERR_CORRUPT || task->error == ERR_NOT_FOUND) {
+        uint64_t serial = load->snapshot.serial;
+        quorum_load_cancel(quorum);
+        quorum_on_snapshot_damaged(quorum, serial, task->text.text);
+        return;
+    }
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot read a metadata snapshot");
         quorum_fail(quorum, task->error, &task->text);

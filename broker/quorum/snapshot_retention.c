@@ -7,7 +7,8 @@
  *
  * Failure modes: after a power loss the newest snapshot can be ahead of the log, which is then
  * restarted at the snapshot's end offset. The log start offset is checkpointed lazily, so startup
- * may have to advance it again. If no snapshot covers the deleted log prefix, the node fails. */
+ * may have to advance it again. If no intact snapshot covers the deleted log prefix, the node has a
+ * gap (damage.c). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,6 +28,16 @@ const struct quorum_snapshot *quorum_snapshot_oldest(const struct quorum *quorum
     return quorum->snapshots.count == 0 ? NULL : &quorum->snapshots.items[0];
 }
 
+const struct quorum_snapshot *quorum_snapshot_newest_intact(const struct quorum *quorum)
+{
+    for (size_t i = quorum->snapshots.count; i > 0; i--) {
+        if (!quorum->snapshots.items[i - 1].damaged) {
+            return &quorum->snapshots.items[i - 1];
+        }
+    }
+    return NULL;
+}
+
 struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
                                              struct quorum_snapshot_id id)
 {
@@ -39,20 +50,20 @@ struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
     return NULL;
 }
 
-/* Adds a snapshot to the list of snapshots on disk, which is sorted by end offset. Does nothing if
- * it is already listed. */
+/* Adds a snapshot to the list of snapshots on disk, which is sorted by end offset. It replaces a
+ * snapshot with the same ID, as its file has. */
 static void insert_snapshot(struct quorum *quorum, const struct quorum_snapshot *snapshot)
 {
-    if (quorum_snapshot_find(quorum, snapshot->id) != NULL) {
-        return;
+    struct quorum_snapshots *list = &quorum->snapshots;
+    struct quorum_snapshot *slot = quorum_snapshot_find(quorum, snapshot->id);
+    if (slot == NULL) {
+        slot = MEM_PUSH(list->items, list->count, list->capacity);
+        for (; slot > list->items && slot[-1].id.end_offset > snapshot->id.end_offset; slot--) {
+            *slot = slot[-1];
+        }
     }
-    (void)MEM_PUSH(quorum->snapshots.items, quorum->snapshots.count, quorum->snapshots.capacity);
-    size_t at = quorum->snapshots.count - 1;
-    for (; at > 0 && quorum->snapshots.items[at - 1].id.end_offset > snapshot->id.end_offset;
-         at--) {
-        quorum->snapshots.items[at] = quorum->snapshots.items[at - 1];
-    }
-    quorum->snapshots.items[at] = *snapshot;
+    *slot = *snapshot;
+    slot->serial = ++list->last_serial;
 }
 
 /* Returns the epoch of the snapshot that ends at the log start offset, or 0 if there is none. */
@@ -73,15 +84,16 @@ int32_t quorum_last_epoch(const struct quorum *quorum)
     return epoch >= 0 ? epoch : epoch_below_start(quorum);
 }
 
+int32_t quorum_epoch_before(const struct quorum *quorum, int64_t offset)
+{
+    int32_t epoch = offset > log_start(quorum->log) ? log_epoch_at(quorum->log, offset - 1) : -1;
+    return epoch < 0 ? epoch_below_start(quorum) : epoch;
+}
+
 int64_t quorum_log_end(const struct quorum *quorum, int32_t *last_epoch)
 {
     int64_t end = log_assigned_end(quorum->log);
-    if (end == log_start(quorum->log)) {
-        *last_epoch = epoch_below_start(quorum);
-        return end;
-    }
-    int32_t epoch = log_epoch_at(quorum->log, end - 1);
-    *last_epoch = epoch < 0 ? 0 : epoch;
+    *last_epoch = quorum_epoch_before(quorum, end);
     return end;
 }
 
@@ -185,10 +197,9 @@ static bool exceeds_retention_bytes(const struct quorum *quorum)
     return quorum->config.retention_bytes >= 0 && bytes > quorum->config.retention_bytes;
 }
 
-/* Deletes the oldest snapshot and advances the log start offset to the end of the next one. */
-static void expire_oldest(struct quorum *quorum)
+/* Advances the log start offset to the end of a snapshot, and deletes the older snapshots. */
+static void start_log_at(struct quorum *quorum, struct quorum_snapshot_id next)
 {
-    struct quorum_snapshot_id next = quorum->snapshots.items[1].id;
     ASSERT(next.end_offset <= log_end(quorum->log));
     logger_info(env_logger(quorum->env),
                 "quorum: the metadata log of node %" PRId32 " now starts at offset %" PRId64
@@ -196,7 +207,22 @@ static void expire_oldest(struct quorum *quorum)
                 quorum->config.node_id, next.end_offset);
     log_advance_start(quorum->log, next.end_offset);
     quorum_history_trim(&quorum->history, next.end_offset);
-    remove_oldest(quorum, 1);
+    remove_oldest(quorum, (size_t)(quorum_snapshot_find(quorum, next) - quorum->snapshots.items));
+}
+
+/* Deletes the damaged data that a new snapshot covers. A segment is deleted only as a whole, so one
+ * that extends beyond the snapshot is closed, and a later snapshot covers its rest. */
+static void drop_covered_data(struct quorum *quorum, struct quorum_snapshot_id id)
+{
+    const struct log_damage *damage = log_damage_from(quorum->log, 0);
+    if (damage != NULL && damage->first_offset < id.end_offset) {
+        log_roll(quorum->log);
+        quorum->repair.trim_offset = log_assigned_end(quorum->log);
+    }
+    if (quorum->repair.trim_offset <= id.end_offset) {
+        quorum->repair.trim_offset = 0;
+    }
+    start_log_at(quorum, id);
 }
 
 static void apply_retention(struct quorum *quorum)
@@ -204,7 +230,8 @@ static void apply_retention(struct quorum *quorum)
     if (quorum->failed || quorum->closing || quorum->load.active) {
         return;
     }
-    while (quorum->snapshots.count > 1 &&
+    while (quorum->snapshots.count > 1 && !quorum->snapshots.items[1].damaged &&
+           quorum->snapshots.items[1].id.end_offset <= quorum->listener.next_offset &&
            (exceeds_retention_ms(quorum, &quorum->snapshots.items[0]) ||
             exceeds_retention_bytes(quorum))) {
         int64_t pinned_until_ms = quorum->snapshots.items[0].pinned_until_ms;
@@ -212,7 +239,7 @@ static void apply_retention(struct quorum *quorum)
             env_timer_set(quorum->env, &quorum->snapshots.retention_timer, pinned_until_ms);
             return;
         }
-        expire_oldest(quorum);
+        start_log_at(quorum, quorum->snapshots.items[1].id);
     }
 }
 
@@ -244,8 +271,29 @@ static bool ahead_of_log(const struct quorum *quorum, struct quorum_snapshot_id 
     if (log_start(quorum->log) == id.end_offset && end == id.end_offset) {
         return false; /* the log already starts at this snapshot */
     }
+    const struct log_damage *damage = quorum_damage_at(quorum, id.end_offset);
+    if (damage != NULL && damage->next_offset == end) {
+        return false; /* The epochs of the records after the snapshot are unknown. */
+    }
     int32_t last = log_last_epoch(quorum->log);
     return id.epoch > last || (id.epoch == last && id.end_offset > end);
+}
+
+bool quorum_snapshot_fits_log(const struct quorum *quorum, struct quorum_snapshot_id id)
+{
+    int64_t start = log_start(quorum->log);
+    return id.end_offset == start || ahead_of_log(quorum, id) ||
+           (id.end_offset > start && id.end_offset <= log_end(quorum->log) &&
+            quorum_epoch_before(quorum, id.end_offset) == id.epoch);
+}
+
+/* Forgets the records that were read for the server, because a snapshot replaces them. */
+static void discard_undelivered(struct quorum *quorum)
+{
+    quorum->listener.read_is_stale = quorum->listener.reading;
+    buf_unref(quorum->listener.chunk);
+    quorum->listener.chunk = NULL;
+    quorum_clear_batch_cache(quorum);
 }
 
 /* Discards the whole log and restarts it at the snapshot's end offset. */
@@ -258,26 +306,27 @@ static void truncate_to_snapshot(struct quorum *quorum, struct quorum_snapshot_i
                 "-%" PRId32 " ends",
                 quorum->config.node_id, id.end_offset, id.end_offset, id.epoch);
     log_truncate_fully(quorum->log, id.end_offset);
-    quorum->listener.read_is_stale = quorum->listener.reading;
-    buf_unref(quorum->listener.chunk);
-    quorum->listener.chunk = NULL;
-    quorum_clear_batch_cache(quorum);
+    quorum_history_clear(&quorum->history);
 }
 
 void quorum_snapshot_add(struct quorum *quorum, const struct quorum_snapshot *snapshot)
 {
     insert_snapshot(quorum, snapshot);
+    if (snapshot->id.end_offset >= log_start(quorum->log) &&
+        quorum_covers_damage(quorum, snapshot->id.end_offset)) {
+        drop_covered_data(quorum, snapshot->id);
+        quorum_poll_delayed_fetches(quorum);
+    }
     /* Delete the snapshots that end below the log start offset. This can include the new one, if
      * the offset advanced while it was being written. */
     remove_oldest(quorum, count_snapshots_below(quorum, log_start(quorum->log)));
     apply_retention(quorum);
 }
 
-/* Replaces the voter history with the contents of a snapshot's header batch. */
+/* Adds to the voter history the contents of a snapshot's header batch. */
 static bool load_snapshot_voters(struct quorum *quorum, int64_t end_offset, const struct buf *head)
 {
     struct err_text text = {{0}};
-    quorum_history_clear(&quorum->history);
     enum err error = quorum_history_read(quorum, head->data, head->size, end_offset - 1, &text);
     if (error != ERR_NONE) {
         err_wrap(&text, "cannot use the snapshot that ends at offset %" PRId64, end_offset);
@@ -291,11 +340,17 @@ void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot
                              const struct buf *head)
 {
     insert_snapshot(quorum, snapshot);
-    if (!ahead_of_log(quorum, snapshot->id) ||
-        quorum->listener.next_offset >= snapshot->id.end_offset) {
+    bool ahead = ahead_of_log(quorum, snapshot->id);
+    bool repairs = quorum->repair.has_gap && quorum_snapshot_fits_log(quorum, snapshot->id);
+    if ((!ahead && !repairs) || quorum->listener.next_offset >= snapshot->id.end_offset) {
         return;
     }
-    truncate_to_snapshot(quorum, snapshot->id);
+    if (ahead) {
+        truncate_to_snapshot(quorum, snapshot->id);
+    } else {
+        drop_covered_data(quorum, snapshot->id);
+    }
+    discard_undelivered(quorum);
     if (!load_snapshot_voters(quorum, snapshot->id.end_offset, head)) {
         return;
     }
@@ -304,7 +359,7 @@ void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot
     if (quorum->high_watermark < snapshot->id.end_offset) {
         quorum->high_watermark = snapshot->id.end_offset;
     }
-    quorum_load_begin(quorum, snapshot);
+    quorum_load_begin(quorum, quorum_snapshot_find(quorum, snapshot->id));
 }
 
 struct open_job {
@@ -317,8 +372,10 @@ struct open_job {
     size_t part_count;
     size_t part_capacity;
     bool bootstrap;   /* a bootstrap snapshot (end offset 0) exists */
-    struct buf *head; /* header batch of the newest snapshot, or NULL */
+    struct buf *head; /* the newest header batch that is readable, or NULL */
     int64_t head_end;
+    struct err_text damage;           /* describes the newest damaged snapshot */
+    struct err_text bootstrap_damage; /* empty unless the bootstrap snapshot is unreadable */
 };
 
 static void on_name(void *ctx, const char *name, bool is_dir)
@@ -338,6 +395,34 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     }
 }
 
+/* Reads a snapshot's header. With `whole`, also checks the rest of the file. */
+static enum err open_snapshot(struct open_job *job, struct env_fs *fs,
+                              struct quorum_snapshot *snapshot, bool whole)
+{
+    struct snapshot_path path;
+    struct env_file *file = NULL;
+    struct err_text *text = &job->task.text;
+    snapshot_path(job->task.quorum, snapshot->id, false, &path);
+    bool first = job->head == NULL;
+    enum err e = snapshot_read_header(fs, path.path, snapshot, first ? &job->head : NULL, text);
+    if (e == ERR_NONE && first) {
+        job->head_end = snapshot->id.end_offset;
+    }
+    if (e == ERR_NONE && whole) {
+        e = env_fs_open(fs, path.path, ENV_OPEN_READ, &file, text);
+    }
+    if (file != NULL) {
+        e = snapshot_check(fs, file, snapshot->size_bytes, text);
+        err_wrap(text, "%s", path.path);
+        env_file_unref(file);
+    }
+    snapshot->damaged = e == ERR_CORRUPT;
+    if (snapshot->damaged && job->damage.text[0] == '\0') {
+        job->damage = *text;
+    }
+    return snapshot->damaged ? ERR_NONE : e;
+}
+
 static enum err open_run(struct quorum_task *task, struct env_fs *fs)
 {
     struct open_job *job = CONTAINER_OF(task, struct open_job, task);
@@ -347,23 +432,22 @@ static enum err open_run(struct quorum_task *task, struct env_fs *fs)
         snprintf(path.path, sizeof path.path, "%.1000s/%.90s", job->dir.path, job->parts[i]);
         e = env_fs_unlink(fs, path.path, &task->text);
     }
-    for (size_t i = 0; e == ERR_NONE && i < job->count; i++) {
-        struct snapshot_path path;
-        snapshot_path(task->quorum, job->found[i].id, false, &path);
-        bool newer = job->head == NULL || job->found[i].id.end_offset > job->head_end;
-        struct buf *head = NULL;
-        e = snapshot_read_header(fs, path.path, &job->found[i], newer ? &head : NULL, &task->text);
-        if (head != NULL) {
-            buf_unref(job->head);
-            job->head = head;
-            job->head_end = job->found[i].id.end_offset;
-        }
+    /* The names are sorted, so this begins with the newest snapshot. The first intact one is
+     * checked before the node can lead, because loading it begins only afterwards. */
+    bool found_intact = false;
+    for (size_t i = job->count; e == ERR_NONE && i > 0; i--) {
+        e = open_snapshot(job, fs, &job->found[i - 1], !found_intact);
+        found_intact = found_intact || !job->found[i - 1].damaged;
     }
     if (e == ERR_NONE && job->bootstrap && job->head == NULL) {
         struct snapshot_path path;
         struct quorum_snapshot snapshot = {0};
         snapshot_path(task->quorum, snapshot.id, false, &path);
         e = snapshot_read_header(fs, path.path, &snapshot, &job->head, &task->text);
+        if (e == ERR_CORRUPT) {
+            job->bootstrap_damage = task->text;
+            e = ERR_NONE;
+        }
     }
     return e;
 }
@@ -379,34 +463,21 @@ static void open_release(struct quorum_task *task)
     buf_unref(job->head);
 }
 
-/* Aligns the log with the snapshots at startup. Fails the quorum and returns false if no snapshot
- * covers the records below the log start offset. */
-static bool reconcile_log(struct quorum *quorum)
+/* Aligns the log with the snapshots at startup. */
+static void reconcile_log(struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
     int64_t start = log_start(quorum->log);
     if (newest != NULL && ahead_of_log(quorum, newest->id)) {
         truncate_to_snapshot(quorum, newest->id);
         remove_oldest(quorum, quorum->snapshots.count - 1);
-        return true;
+        return;
     }
     remove_oldest(quorum, count_snapshots_below(quorum, start));
     const struct quorum_snapshot *oldest = quorum_snapshot_oldest(quorum);
-    if (start == 0 || (oldest != NULL && oldest->id.end_offset == start)) {
-        return true;
+    if (start > 0 && oldest != NULL && oldest->id.end_offset <= log_end(quorum->log)) {
+        log_advance_start(quorum->log, oldest->id.end_offset);
     }
-    if (oldest == NULL || oldest->id.end_offset > log_end(quorum->log)) {
-        struct err_text text = {{0}};
-        err_set(&text,
-                "the metadata log in %s begins at offset %" PRId64
-                ", but no snapshot covers the earlier records; empty the directory so that this "
-                "node fetches the metadata from the leader",
-                log_dir_path(quorum->dir), start);
-        quorum_fail(quorum, ERR_CORRUPT, &text);
-        return false;
-    }
-    log_advance_start(quorum->log, oldest->id.end_offset);
-    return true;
 }
 
 static void open_finished(struct quorum_task *task)
@@ -424,18 +495,34 @@ static void open_finished(struct quorum_task *task)
     for (size_t i = 0; i < job->count; i++) {
         insert_snapshot(quorum, &job->found[i]);
     }
-    if (!reconcile_log(quorum)) {
+    reconcile_log(quorum);
+    if (job->damage.text[0] != '\0') {
+        logger_error(env_logger(quorum->env), "quorum: a metadata snapshot is damaged: %s",
+                     job->damage.text);
+    }
+    /* The first leader copies the initial voters into the log. */
+    if (job->bootstrap_damage.text[0] != '\0' && log_end(quorum->log) == 0) {
+        err_wrap(&job->bootstrap_damage, "the initial voters are unknown; empty the directory and "
+                                         "run `barnabasd format` again");
+        quorum_fail(quorum, ERR_CORRUPT, &job->bootstrap_damage);
         return;
     }
-    const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
-    if (newest != NULL) {
-        quorum_load_begin(quorum, newest);
+    const struct quorum_snapshot *intact = quorum_snapshot_newest_intact(quorum);
+    if (intact != NULL) {
+        struct quorum_snapshot_id id = intact->id;
+        quorum_load_begin(quorum, intact);
+        /* Recovery may have missed an epoch that begins in a damaged range. A leader would then
+         * accept a diverged follower, so the range must go before this node can lead. */
+        if (quorum_covers_damage(quorum, id.end_offset) && quorum_snapshot_fits_log(quorum, id)) {
+            drop_covered_data(quorum, id);
+        }
     }
-    if (job->head != NULL && !load_snapshot_voters(quorum, job->head_end, job->head)) {
+    bool head_is_current = job->head != NULL && job->head_end >= log_start(quorum->log);
+    if (head_is_current && !load_snapshot_voters(quorum, job->head_end, job->head)) {
         return;
     }
     quorum_schedule_retention(quorum);
-    quorum_recover_voters(quorum, job->head_end);
+    quorum_recover_voters(quorum, job->head_end, INT64_MAX, quorum_state_file_open);
 }
 
 void quorum_snapshots_open(struct quorum *quorum)

@@ -2,7 +2,7 @@
  *
  * Happy path: after enough bytes or time, the server supplies its state. A job writes it to a
  * ".part" file, fsyncs it and renames it. Shutdown also writes a snapshot if the next startup would
- * otherwise replay many records.
+ * otherwise replay many records. Damage makes a snapshot due at once (damage.c).
  *
  * Failure modes: the server declines during a metadata transaction and is called again after the
  * next batch. A full disk is logged once and retried after a minute. Other I/O errors are fatal,
@@ -90,6 +90,7 @@ static void write_finished(struct quorum_task *task)
         }
         quorum->generator.disk_full = true;
         quorum->generator.new_bytes += job->new_bytes;
+        quorum->generator.requested_offset = -1;
         quorum->generator.retry_at_ms = env_now_ms(quorum->env) + FULL_RETRY_MS;
         return;
     }
@@ -116,26 +117,43 @@ static void write_release(struct quorum_task *task)
 static bool may_write(const struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
-    return quorum->config.snapshot_bytes > 0 && !quorum->generator.writing &&
-           !quorum->load.active &&
+    /* The voter history is not known below the newest snapshot, even if that is damaged, nor in
+     * a range that is being repaired. */
+    return !quorum->generator.writing && !quorum->load.active && !quorum->repair.writing &&
            quorum->generator.requested_offset != quorum->listener.next_offset &&
            env_now_ms(quorum->env) >= quorum->generator.retry_at_ms &&
-           quorum->listener.next_offset > (newest == NULL ? 0 : newest->id.end_offset);
+           quorum->listener.next_offset >= (newest == NULL ? 1 : newest->id.end_offset);
+}
+
+/* Returns true if snapshots are enabled, and the newest one lacks some delivered records. */
+static bool has_new_records(const struct quorum *quorum)
+{
+    const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
+    return quorum->config.snapshot_bytes > 0 &&
+           (newest == NULL || quorum->listener.next_offset > newest->id.end_offset);
+}
+
+static bool repairs_damage(const struct quorum *quorum)
+{
+    return quorum->generator.needed_by_peer ||
+           quorum_covers_damage(quorum, quorum->listener.next_offset);
 }
 
 bool quorum_snapshot_due(const struct quorum *quorum)
 {
     int64_t interval_ms = quorum->config.snapshot_interval_ms;
-    return may_write(quorum) &&
-           (quorum->generator.new_bytes >= quorum->config.snapshot_bytes ||
-            (interval_ms > 0 &&
-             env_now_ms(quorum->env) - quorum->generator.last_snapshot_ms >= interval_ms));
+    bool scheduled = quorum->generator.new_bytes >= quorum->config.snapshot_bytes ||
+                     (interval_ms > 0 &&
+                      env_now_ms(quorum->env) - quorum->generator.last_snapshot_ms >= interval_ms);
+    return may_write(quorum) && ((scheduled && has_new_records(quorum)) || repairs_damage(quorum));
 }
 
 void quorum_snapshot_on_close(struct quorum *quorum)
 {
-    if (!quorum->failed && may_write(quorum) &&
-        quorum->generator.new_bytes >= quorum->config.snapshot_bytes / SHUTDOWN_THRESHOLD_DIVISOR) {
+    bool shortens_startup =
+        has_new_records(quorum) &&
+        quorum->generator.new_bytes >= quorum->config.snapshot_bytes / SHUTDOWN_THRESHOLD_DIVISOR;
+    if (!quorum->failed && may_write(quorum) && (shortens_startup || repairs_damage(quorum))) {
         quorum->events->snapshot_due(quorum->ctx);
     }
 }
@@ -147,7 +165,11 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     struct write_job *job = quorum_task_new(quorum, sizeof *job);
     job->content.source = *source;
     job->snapshot.id.end_offset = quorum->listener.next_offset;
-    job->snapshot.id.epoch = log_epoch_at(quorum->log, quorum->listener.next_offset - 1);
+    /* After a crash, the log may no longer know the epoch at the end of the newest snapshot. */
+    const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
+    bool rewrites = newest != NULL && newest->id.end_offset == quorum->listener.next_offset;
+    job->snapshot.id.epoch =
+        rewrites ? newest->id.epoch : log_epoch_at(quorum->log, quorum->listener.next_offset - 1);
     job->snapshot.timestamp_ms = source->timestamp_ms;
     ASSERT(job->snapshot.id.epoch >= 0);
     job->content.epoch = job->snapshot.id.epoch;
@@ -168,6 +190,7 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     job->task.finished = write_finished;
     job->task.release = write_release;
     quorum->generator.writing = true;
+    quorum->generator.needed_by_peer = false;
     quorum->generator.new_bytes = 0;
     quorum->generator.last_snapshot_ms = env_now_ms(quorum->env);
     quorum_task_submit(&job->task, ENV_WORKER_BULK);

@@ -93,9 +93,22 @@ static void discover_leader(struct quorum *quorum)
     for (int32_t i = 0; i < count; i++) {
         struct quorum_peer *peer = &quorum->peers[indexes[(first + i) % count]];
         if (quorum_may_send(quorum, peer)) {
-            quorum_send_fetch(quorum, peer);
+            if (!quorum_send_repair_fetch(quorum, peer)) {
+                quorum_send_fetch(quorum, peer);
+            }
             return;
         }
+    }
+}
+
+/* Continues a download that a node without a leader has started to repair damage. */
+static void continue_download(struct quorum *quorum)
+{
+    struct quorum_peer *source = quorum_find_peer(quorum, quorum->download.source_id);
+    if (source == NULL) {
+        quorum_download_cancel(quorum);
+    } else if (quorum_may_send(quorum, source)) {
+        quorum_send_fetch_snapshot(quorum, source);
     }
 }
 
@@ -105,7 +118,12 @@ static void poll_role(struct quorum *quorum)
     switch (quorum->role) {
     case QUORUM_UNATTACHED:
     case QUORUM_VOTED:
-        discover_leader(quorum);
+        if (quorum->download.active) {
+            continue_download(quorum);
+        }
+        if (!quorum->download.active) {
+            discover_leader(quorum);
+        }
         break;
     case QUORUM_PROSPECTIVE:
         quorum_count_votes(quorum);
@@ -135,7 +153,8 @@ static void poll_role(struct quorum *quorum)
             }
             if (quorum->download.active) {
                 quorum_send_fetch_snapshot(quorum, leader);
-            } else {
+            } else if (!quorum_send_repair_fetch(quorum, leader) &&
+                       !quorum_last_epoch_is_in_repair(quorum)) {
                 quorum_send_fetch(quorum, leader);
             }
         }
@@ -155,6 +174,9 @@ static int64_t next_due_ms(const struct quorum *quorum)
     int64_t due_ms = quorum->deadline_ms;
     if (quorum->leader.change.api_key != 0 && quorum->leader.change.deadline_ms < due_ms) {
         due_ms = quorum->leader.change.deadline_ms;
+    }
+    if (quorum->listener.retry_at_ms != 0 && quorum->listener.retry_at_ms < due_ms) {
+        due_ms = quorum->listener.retry_at_ms;
     }
     FOR_EACH_PEER(quorum, i) {
         int64_t retry_ms = quorum->peers[i].retry_at_ms;
@@ -177,6 +199,11 @@ static void timer_fired(struct env_timer *timer)
     if (quorum->failed || quorum->closing) {
         return;
     }
+    if (quorum->listener.retry_at_ms != 0 &&
+        env_now_ms(quorum->env) >= quorum->listener.retry_at_ms) {
+        quorum->listener.retry_at_ms = 0;
+        quorum_wake_listener(quorum);
+    }
     quorum_poll_delayed_fetches(quorum);
     if (env_now_ms(quorum->env) >= quorum->deadline_ms) {
         deadline_passed(quorum);
@@ -189,7 +216,11 @@ void quorum_poll(struct quorum *quorum)
     if (quorum->failed || quorum->closing || quorum->role == QUORUM_OPENING) {
         return;
     }
-    poll_role(quorum);
+    quorum_update_gap(quorum);
+    if (!quorum->failed) {
+        quorum_recover_lost_vote(quorum);
+        poll_role(quorum);
+    }
     if (quorum->failed) {
         return;
     }

@@ -17,7 +17,11 @@ enum {
     /* Voters and bootstrap servers, plus spare slots for a non-voting leader or a joining voter. */
     QUORUM_PEERS_MAX = 2 * QUORUM_VOTERS_MAX + 8,
     /* Bootstrap servers get the IDs -2, -3 and so on, as in KafkaRaftClient. */
-    QUORUM_BOOTSTRAP_ID = -2
+    QUORUM_BOOTSTRAP_ID = -2,
+    /* The replica ID of a Fetch or FetchSnapshot request that repairs damage. It is Kafka's
+     * DEBUGGING_CONSUMER_ID. Any Barnabas node serves such a request; of Kafka's, only the
+     * leader. */
+    QUORUM_REPAIR_REPLICA_ID = -2
 };
 
 /* A snapshot file operation. Each kind of job embeds this as its first member. */
@@ -45,6 +49,9 @@ struct quorum_snapshot {
     /* Retention does not delete the snapshot before this time, because a replica is downloading
      * it. */
     int64_t pinned_until_ms;
+    /* The file is kept until a later snapshot replaces it, but is neither loaded nor served. */
+    bool damaged;
+    uint64_t serial; /* distinguishes a rewritten snapshot from the earlier file with its ID */
 };
 
 /* The progress of reading a snapshot from disk and passing it to the server in chunks. */
@@ -57,9 +64,10 @@ struct quorum_load {
     struct buf *chunk;        /* a chunk that was read but not yet passed to the server */
 };
 
-/* Progress of downloading a snapshot from the leader. */
+/* Progress of downloading a snapshot. */
 struct quorum_download {
     bool active;
+    int32_t source_id; /* the leader, or any peer if this node repairs damage without a leader */
     struct quorum_snapshot_id id;
     int64_t size_bytes; /* the snapshot's total size; -1 until the first FetchSnapshot response */
     int64_t position;   /* bytes received so far */
@@ -96,6 +104,14 @@ struct quorum_history {
     struct quorum_version_entry *versions;
     size_t versions_count;
     size_t versions_capacity;
+};
+
+/* The log scan that adds voter records to the history (voter_recovery.c). */
+struct quorum_scan {
+    bool reading;
+    struct log_read read;
+    int64_t end_offset;
+    void (*done)(struct quorum *quorum);
 };
 
 /* The leader's pending AddRaftVoter or RemoveRaftVoter operation. At most one exists at a time. */
@@ -163,6 +179,7 @@ struct quorum_peer {
     uint64_t token;
     int16_t api_key;
     bool pre_vote;
+    bool repair; /* the Fetch in flight was sent by repair_fetch.c */
     int64_t retry_at_ms;
 };
 
@@ -177,7 +194,9 @@ struct quorum_pending {
     uint64_t state_sequence;
     /* The remaining fields are used by Fetch and FetchSnapshot. */
     int32_t epoch;
+    bool repair; /* the request has QUORUM_REPAIR_REPLICA_ID */
     int64_t fetch_offset;
+    int32_t last_fetched_epoch;
     /* the high watermark that the replica sent in its Fetch request; INT64_MAX before Fetch version
      * 18 */
     int64_t known_high_watermark;
@@ -243,7 +262,7 @@ struct quorum_follower {
     int64_t voter_update_at_ms;
 };
 
-enum state_file_io { STATE_FILE_IDLE, STATE_FILE_READING, STATE_FILE_WRITING };
+enum state_file_io { STATE_FILE_IDLE, STATE_FILE_READING, STATE_FILE_WRITING, STATE_FILE_CHECKING };
 
 /* The I/O state of the quorum-state file. One write runs at a time. Each update gets a sequence
  * number, so that a Vote response can wait until the update that records the vote has been
@@ -251,9 +270,10 @@ enum state_file_io { STATE_FILE_IDLE, STATE_FILE_READING, STATE_FILE_WRITING };
 struct quorum_state_file {
     enum state_file_io io;
     bool loaded;
-    bool existed;   /* the file was present at startup */
-    bool dirty;     /* the election state changed during the current write */
-    bool disk_full; /* the last write failed for lack of space */
+    bool existed;    /* startup recovered the state from the file */
+    bool unreadable; /* the file was present at startup, but too damaged for that */
+    bool dirty;      /* the election state changed during the current write */
+    bool disk_full;  /* the last write failed for lack of space */
     uint64_t latest_sequence;
     uint64_t writing_sequence;
     uint64_t durable_sequence;
@@ -264,7 +284,8 @@ struct quorum_state_file {
     /* The worker thread uses the fields below while `io` is not idle. */
     struct env_job job;
     char path[1024];
-    struct bytes content;
+    struct bytes content; /* what the file should contain; empty if that is unknown */
+    bool rewritten;       /* the last check found other content */
     enum err error;
     struct err_text text;
 };
@@ -292,8 +313,9 @@ struct quorum_listener {
     struct list cache;
     struct log_read read;
     bool reading;
-    bool read_is_stale; /* a snapshot replaced the log during the read */
-    struct buf *chunk;  /* batches read but not yet delivered */
+    bool read_is_stale;  /* a snapshot replaced the log during the read */
+    int64_t retry_at_ms; /* when to repeat a read that found damage; otherwise 0 */
+    struct buf *chunk;   /* batches read but not yet delivered */
     int64_t chunk_end_offset;
 };
 
@@ -302,6 +324,7 @@ struct quorum_snapshots {
     struct quorum_snapshot *items;
     size_t count;
     size_t capacity;
+    uint64_t last_serial;
     struct env_timer retention_timer;
 };
 
@@ -314,6 +337,39 @@ struct quorum_generator {
     int64_t new_bytes; /* the number of committed log bytes since the last snapshot */
     int64_t last_snapshot_ms;
     int64_t retry_at_ms;
+    bool needed_by_peer; /* a damaged node has asked for a newer snapshot */
+};
+
+/* The offsets [first_offset, next_offset), which the server has not received and which this node
+ * cannot read. */
+struct quorum_gap {
+    int64_t first_offset;
+    int64_t next_offset;
+    bool below_log_start; /* no intact snapshot covers them; otherwise the log is damaged there */
+};
+
+/* The repair of damaged files (damage.c). */
+struct quorum_repair {
+    bool has_gap;
+    struct quorum_gap gap; /* the first gap */
+    bool writing;          /* the log is repairing the gap, or its voter records are being read */
+    bool tried_locally;    /* the log has tried to repair this gap from its own bytes */
+    bool leader_responded; /* a leader has responded to a request for this gap */
+    uint32_t attempts;     /* requests for this gap */
+    int64_t retry_at_ms;   /* when a follower may send the next one */
+    /* If the last record was unreadable at startup, an upper bound for its epoch; otherwise -1. */
+    int32_t last_epoch_bound;
+    /* The log start offset advances to the first snapshot that reaches this offset, which deletes a
+     * damaged segment. 0 if there is none. */
+    int64_t trim_offset;
+};
+
+/* The progress of rereading the snapshots and quorum-state (recheck.c). */
+struct quorum_recheck {
+    struct env_timer timer;
+    uint64_t serial;     /* the snapshot that is being read, or the last one that was */
+    int64_t at;          /* bytes of it that are checked; 0 between snapshots */
+    int64_t next_offset; /* the base offset that the next batch must have */
 };
 
 #endif

@@ -67,23 +67,37 @@ void quorum_history_trim(struct quorum_history *history, int64_t start_offset)
     }
 }
 
+/* A repaired batch adds its entries out of order. If a malformed snapshot has two entries for one
+ * offset, the later one wins. */
 void quorum_history_add(struct quorum_history *history, int64_t offset,
                         const struct quorum_voter_set *set)
 {
-    ASSERT(history->voters_count == 0 ||
-           history->voters[history->voters_count - 1]->offset < offset);
-    struct quorum_voters_entry *entry = mem_zalloc(sizeof *entry);
-    entry->offset = offset;
-    entry->set = *set;
-    *MEM_PUSH(history->voters, history->voters_count, history->voters_capacity) = entry;
+    size_t at = history->voters_count;
+    while (at > 0 && history->voters[at - 1]->offset >= offset) {
+        at--;
+    }
+    if (at == history->voters_count || history->voters[at]->offset != offset) {
+        (void)MEM_PUSH(history->voters, history->voters_count, history->voters_capacity);
+        memmove(history->voters + at + 1, history->voters + at,
+                (history->voters_count - 1 - at) * sizeof *history->voters);
+        history->voters[at] = mem_zalloc(sizeof **history->voters);
+    }
+    history->voters[at]->offset = offset;
+    history->voters[at]->set = *set;
 }
 
 void quorum_history_add_version(struct quorum_history *history, int64_t offset, int16_t version)
 {
-    ASSERT(history->versions_count == 0 ||
-           history->versions[history->versions_count - 1].offset < offset);
-    *MEM_PUSH(history->versions, history->versions_count, history->versions_capacity) =
-        (struct quorum_version_entry){offset, version};
+    size_t at = history->versions_count;
+    while (at > 0 && history->versions[at - 1].offset >= offset) {
+        at--;
+    }
+    if (at == history->versions_count || history->versions[at].offset != offset) {
+        (void)MEM_PUSH(history->versions, history->versions_count, history->versions_capacity);
+        memmove(history->versions + at + 1, history->versions + at,
+                (history->versions_count - 1 - at) * sizeof *history->versions);
+    }
+    history->versions[at] = (struct quorum_version_entry){offset, version};
 }
 
 const struct quorum_voters_entry *quorum_history_at(const struct quorum_history *history,
@@ -129,7 +143,6 @@ static enum err read_version(struct quorum *quorum, struct wire_bytes value, int
     int16_t level = 0;
     enum err error = quorum_parse_version(value, &level, text);
     if (error == ERR_NONE) {
-        truncate_versions(&quorum->history, offset);
         quorum_history_add_version(&quorum->history, offset, level);
     }
     return error;
@@ -141,8 +154,6 @@ static enum err read_voters(struct quorum *quorum, struct wire_bytes value, int6
     struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     enum err error = quorum_parse_voters(quorum->config.listener, value, set, text);
     if (error == ERR_NONE) {
-        /* If a malformed snapshot has two voter sets for one offset, the later one wins. */
-        truncate_voters(&quorum->history, offset);
         quorum_history_add(&quorum->history, offset, set);
     }
     mem_free(set);

@@ -1,25 +1,26 @@
 /* Rebuilds the voter history at startup by scanning the log after the newest snapshot. Uncommitted
- * records take effect too. */
+ * records take effect too. A damaged range is skipped, and scanned once it has been repaired. */
 #include "broker/quorum/quorum_internal.h"
 
 enum { SCAN_BYTES = 1 << 20 };
 
 static void scan_from(struct quorum *quorum, int64_t from_offset);
 
-static void scan_end(struct quorum *quorum)
-{
-    quorum_history_apply(quorum);
-    quorum_state_file_open(quorum);
-}
-
 static void process_chunk(struct quorum *quorum)
 {
-    struct log_read *read = &quorum->scan;
+    struct log_read *read = &quorum->scan.read;
     struct buf *buf = read->bytes;
     read->bytes = NULL;
-    quorum->scanning = false;
+    quorum->scan.reading = false;
     if (quorum->closing || quorum->failed) {
         buf_unref(buf);
+        return;
+    }
+    const struct log_damage *damage = quorum_damage_at(quorum, read->offset);
+    bool removed = read->offset < log_start(quorum->log) || read->offset >= log_end(quorum->log);
+    if (removed || (read->error != ERR_NONE && damage != NULL)) {
+        buf_unref(buf);
+        scan_from(quorum, removed ? read->offset : damage->next_offset);
         return;
     }
     struct err_text text = read->text;
@@ -53,13 +54,17 @@ static void scan_done(struct log_read *read)
 
 static void scan_from(struct quorum *quorum, int64_t from_offset)
 {
+    struct quorum_scan *scan = &quorum->scan;
+    int64_t start = log_start(quorum->log);
     int64_t end = log_end(quorum->log);
-    ASSERT(!quorum->scanning && from_offset <= end);
-    if (from_offset == end) {
-        scan_end(quorum);
+    from_offset = from_offset > start ? from_offset : start;
+    ASSERT(!scan->reading);
+    if (from_offset >= end || from_offset >= scan->end_offset) {
+        quorum_history_apply(quorum);
+        scan->done(quorum);
         return;
     }
-    quorum->scan = (struct log_read){
+    scan->read = (struct log_read){
         .offset = from_offset,
         .limit_offset = end,
         .max_bytes = SCAN_BYTES,
@@ -68,14 +73,16 @@ static void scan_from(struct quorum *quorum, int64_t from_offset)
         .done = scan_done,
         .ctx = quorum,
     };
-    quorum->scanning = true;
-    if (log_read(quorum->log, &quorum->scan)) {
+    scan->reading = true;
+    if (log_read(quorum->log, &scan->read)) {
         process_chunk(quorum);
     }
 }
 
-void quorum_recover_voters(struct quorum *quorum, int64_t from_offset)
+void quorum_recover_voters(struct quorum *quorum, int64_t from_offset, int64_t end_offset,
+                           void (*done)(struct quorum *quorum))
 {
-    int64_t start = log_start(quorum->log);
-    scan_from(quorum, from_offset > start ? from_offset : start);
+    quorum->scan.end_offset = end_offset;
+    quorum->scan.done = done;
+    scan_from(quorum, from_offset);
 }

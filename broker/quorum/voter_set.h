@@ -65,8 +65,10 @@ enum err quorum_history_read(struct quorum *quorum, const uint8_t *data, size_t 
 void quorum_history_apply(struct quorum *quorum);
 void quorum_history_truncate(struct quorum *quorum, int64_t end_offset);
 
-/* Rebuilds the voter history from the log at startup, then loads quorum-state. */
-void quorum_recover_voters(struct quorum *quorum, int64_t from_offset);
+/* Adds the log's voter records in [from_offset, end_offset) to the history and applies it. Then
+ * calls `done`, possibly before it returns, unless the quorum has failed or is closing. */
+void quorum_recover_voters(struct quorum *quorum, int64_t from_offset, int64_t end_offset,
+                           void (*done)(struct quorum *quorum));
 
 /* These loops iterate over indexes into quorum->peers. */
 #define FOR_EACH_VOTER(quorum, i)                                                                  \

@@ -66,8 +66,17 @@ bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *reco
                   records->path, cause.text);
         return false;
     }
+    if (error != ERR_NONE && superseded) {
+        logger_warn(env_logger(broker->env),
+                    "cannot read %s: %s. Only a new cluster needs this file, so you may delete it",
+                    records->path, cause.text);
+        return true;
+    }
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", records->path, cause.text);
+        node_fail(broker, BROKER_EXIT_REFUSED,
+                  "cannot read %s: %s. Delete this file if the cluster already exists; otherwise "
+                  "empty the directory and format it again",
+                  records->path, cause.text);
         return false;
     }
     broker->bootstrap = image_clone(records->image);

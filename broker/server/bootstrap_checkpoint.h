@@ -23,8 +23,8 @@ void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records
  * bootstrap records, or to the defaults if there are none. Stops the node and returns false if the
  * records are unreadable or unsupported.
  *
- * Pass superseded=true if the metadata log already has feature levels. Unsupported bootstrap
- * records are then ignored. */
+ * Pass superseded=true if the metadata log already has feature levels. Unreadable or unsupported
+ * bootstrap records are then ignored. */
 bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
                      bool superseded);
 

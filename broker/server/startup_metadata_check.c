@@ -6,10 +6,11 @@
  * record type is known, the final feature levels are supported and no topic is tiered -> the start
  * continues.
  *
- * Failure modes: unsupported or unreadable metadata stops the node with exit code 3. The local log
- * may be stale, so unsupported feature levels are accepted if another controller reports newer,
+ * Failure modes: unsupported or inaccessible metadata stops the node with exit code 3. The local
+ * log may be stale, so unsupported feature levels are accepted if another controller reports newer,
  * supported ones, and so are tiered topics if it reports that they are gone. metadata_publisher.c
- * checks again once the node has caught up. */
+ * checks again once the node has caught up. Only the records before any damage are checked here.
+ * The quorum repairs the damage, or reports that it cannot. */
 #include "broker/metadata/record_serde.h"
 #include "broker/quorum/offline.h"
 #include "broker/server/bootstrap_checkpoint.h"
@@ -30,6 +31,7 @@ struct node_preflight {
     struct env_queue *queue;
     enum err error;
     struct err_text text;
+    bool snapshot_damaged;
     struct image *image;         /* A partial image; see is_inspected(). */
     int64_t last_feature_offset; /* The offset of the last FeatureLevelRecord. */
     /* Describes the first unsupported metadata record, or is empty if there is none. */
@@ -82,8 +84,9 @@ static void read_directory(struct env_job *job, struct env_fs *fs)
 {
     struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
     check->error = quorum_inspect(fs, check->dir, inspect_record, check, NULL, &check->text);
-    if (check->error == ERR_TRUNCATED) {
-        check->error = ERR_NONE; /* Log recovery distinguishes a torn write from corruption. */
+    check->snapshot_damaged = check->error == ERR_CORRUPT;
+    if (check->error == ERR_TRUNCATED || check->snapshot_damaged) {
+        check->error = ERR_NONE;
     }
     bootstrap_read(fs, check->dir, &check->bootstrap);
 }
@@ -111,9 +114,9 @@ static bool evaluate(struct node_preflight *check)
         metadata_reject_record(broker, source.text, check->unsupported.text);
         return false;
     }
-    broker->is_restart = image_feature_level(check->image, "metadata.version") > 0;
-    broker->startup_credentials =
-        image_clone(broker->is_restart ? check->image : check->bootstrap.image);
+    bool has_features = image_feature_level(check->image, "metadata.version") > 0;
+    broker->is_restart = has_features || check->snapshot_damaged;
+    broker->startup_credentials = image_clone(has_features ? check->image : check->bootstrap.image);
     return bootstrap_apply(broker, &check->bootstrap, broker->is_restart);
 }
 

@@ -20,6 +20,9 @@ unit_test(test_quorum_wiped_disk
 unit_test(test_quorum_snapshot
   SOURCES test_quorum_snapshot.c ${cluster}
   USES quorum sasl_client client log config simenv env sasl wire base)
+unit_test(test_quorum_damage
+  SOURCES test_quorum_damage.c ${cluster}
+  USES quorum sasl_client client log config simenv env sasl wire base)
 unit_test(test_quorum_voter_changes
   SOURCES test_quorum_voter_changes.c ${cluster}
   USES quorum sasl_client client log config simenv env sasl wire base)

@@ -95,6 +95,7 @@ struct cluster {
     int64_t retention_ms;
     int32_t segment_bytes;
     int32_t snapshot_chunk_bytes; /* maximum bytes per FetchSnapshot response */
+    bool never_skips_snapshots;
     unsigned snapshots_written;
     unsigned snapshots_loaded;
     struct cluster_batch committed[CLUSTER_BATCHES_MAX];

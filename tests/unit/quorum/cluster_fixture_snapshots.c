@@ -30,7 +30,7 @@ void member_on_snapshot_due(void *ctx)
            cluster->committed[count].base_offset < member->expected_offset) {
         count++;
     }
-    if (rng_below(sim_rng(cluster->sim), 8) == 0) {
+    if (rng_below(sim_rng(cluster->sim), 8) == 0 && !cluster->never_skips_snapshots) {
         /* Occasionally skip the snapshot, as the real server does during a metadata transaction. */
         return;
     }

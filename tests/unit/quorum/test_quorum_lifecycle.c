@@ -20,11 +20,13 @@ static void single_voter_leads_and_commits(void **state)
     struct bytes content = {0};
     assert_true(
         sim_disk_get(fixture.node, "/data/meta/__cluster_metadata-0/quorum-state", &content));
-    assert_memory_equal(content.data,
-                        "{\"clusterId\":\"\",\"leaderId\":1,\"leaderEpoch\":1,\"votedId\":1,"
-                        "\"appliedOffset\":0,\"currentVoters\":[{\"voterId\":1}],"
-                        "\"data_version\":0}",
-                        content.size);
+    bytes_append(&content, "", 1);
+    assert_memory_equal(
+        content.data,
+        "{\"clusterId\":\"\",\"leaderId\":1,\"leaderEpoch\":1,\"votedId\":1,"
+        "\"appliedOffset\":0,\"currentVoters\":[{\"voterId\":1}],"
+        "\"data_version\":0,",
+        (size_t)(strstr((char *)content.data, "\"barnabasCopies\"") - (char *)content.data));
     bytes_free(&content);
     sim_node_crash(fixture.node, SIM_KILL);
     fixture_destroy(&fixture);
@@ -177,7 +179,8 @@ static void nothing_acknowledged_is_lost_in_any_crash(void **state)
     print_message("crashed three times at each of %u file operations\n", (unsigned)ops);
 }
 
-static void corrupt_state_file_fails_startup(void **state)
+/* Only a file from a newer release is refused. A sole voter needs no forgotten vote. */
+static void sole_voter_replaces_a_corrupt_state_file(void **state)
 {
     (void)state;
     static struct node_fixture fixture;
@@ -195,9 +198,10 @@ static void corrupt_state_file_fails_startup(void **state)
         sim_disk_put(fixture.node, "/data/meta/__cluster_metadata-0/quorum-state", contents[i],
                      strlen(contents[i]));
         fixture_open(&fixture);
-        assert_false(fixture_until_active(&fixture, 5000));
-        assert_true(fixture.opened && fixture.failed);
-        assert_true(fixture.last_error == ERR_CORRUPT || fixture.last_error == ERR_UNSUPPORTED);
+        bool unsupported = strchr(contents[i], '7') != NULL;
+        assert_int_equal(fixture_until_active(&fixture, 5000), !unsupported);
+        assert_true(fixture.opened && fixture.failed == unsupported);
+        assert_true(!unsupported || fixture.last_error == ERR_UNSUPPORTED);
         fixture_close(&fixture);
     }
     static const char v1[] = "{\"leaderId\":1,\"leaderEpoch\":40,\"votedId\":1,"
@@ -268,7 +272,7 @@ int main(void)
         cmocka_unit_test(resigned_voter_leads_the_next_epoch),
         cmocka_unit_test(epoch_is_recovered_from_the_log),
         cmocka_unit_test(nothing_acknowledged_is_lost_in_any_crash),
-        cmocka_unit_test(corrupt_state_file_fails_startup),
+        cmocka_unit_test(sole_voter_replaces_a_corrupt_state_file),
         cmocka_unit_test(a_failing_disk_ends_leadership),
         cmocka_unit_test(describe_quorum_matches_the_state),
     };

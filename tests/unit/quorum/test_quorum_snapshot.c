@@ -304,36 +304,6 @@ static void download_recovers_from_crashes(void **state)
     assert_true(k > 30);
 }
 
-/* The leader's snapshot is corrupted on disk. The observer rejects it and installs the next one. */
-static void corrupt_download_is_rejected(void **state)
-{
-    (void)state;
-    build_trimmed(12, 1, 90);
-    cluster.load = false;
-    cluster_run(&cluster, NULL, 3000);
-    struct member *leader = cluster_leader(&cluster);
-    struct member *late = &cluster.members[3];
-    struct files files = files_of(leader);
-    char path[128];
-    path_of(path, files.newest);
-    /* The snapshot must be large enough that the corrupted byte is beyond the first 1024 bytes,
-     * which are validated with the header. */
-    assert_true(files.newest_size > 1200);
-    assert_true(sim_disk_flip(leader->node, path, (int64_t)files.newest_size - 100, 1));
-    member_start(late);
-    cluster_run(&cluster, NULL, 5000);
-    assert_int_equal(files_of(late).whole, 0);
-    assert_int_equal(late->expected_offset, 0);
-    for (int i = 0; i < 200; i++) {
-        int64_t offset = -1;
-        assert_true(cluster_append(&cluster, &offset));
-        cluster_run(&cluster, NULL, 20);
-    }
-    assert_true(cluster_run(&cluster, observer_is_caught_up, 20000));
-    assert_true(files_of(late).whole > 0);
-    cluster_destroy(&cluster);
-}
-
 static void full_disk_postpones_the_download(void **state)
 {
     (void)state;
@@ -533,24 +503,6 @@ static void fetch_snapshot_requests_are_validated(void **state)
     cluster_destroy(&cluster);
 }
 
-static void corrupt_snapshot_error_names_the_file(void **state)
-{
-    (void)state;
-    build_trimmed(11, 0, 20);
-    struct member *member = &cluster.members[0];
-    struct files files = files_of(member);
-    member_crash(member, SIM_KILL);
-    char path[128];
-    path_of(path, files.newest);
-    assert_true(sim_disk_flip(member->node, path, (int64_t)files.newest_size / 2, 1));
-    member->may_fail = true;
-    member_start(member);
-    cluster_run(&cluster, NULL, 2000);
-    assert_true(member->failed);
-    assert_non_null(strstr(member->failure, path));
-    cluster_destroy(&cluster);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -564,11 +516,9 @@ int main(void)
         cmocka_unit_test(late_observer_downloads_a_snapshot),
         cmocka_unit_test(download_recovers_from_crashes),
         cmocka_unit_test(wiped_voter_downloads_a_snapshot),
-        cmocka_unit_test(corrupt_download_is_rejected),
         cmocka_unit_test(full_disk_postpones_the_download),
         cmocka_unit_test(download_counts_for_check_quorum),
         cmocka_unit_test(fetch_snapshot_requests_are_validated),
-        cmocka_unit_test(corrupt_snapshot_error_names_the_file),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
