@@ -168,6 +168,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
            (unsigned long long)t->audits, (unsigned long long)t->commits,
            (unsigned long long)t->rebalances, (unsigned long long)t->topics,
            (unsigned long long)t->flips_found);
+    printf(" metadata-damage %llu", (unsigned long long)t->metadata_damage);
     for (int i = 0; i < FAULTS; i++) {
         printf(" %s %llu", fault_name((enum fault)i), (unsigned long long)t->faults[i]);
     }

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/faults/restore.h"
+#include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/workloads/transactions.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
@@ -279,6 +280,7 @@ static void simulation_fini(struct simulation *run)
     checker_free(run->checker);
     voters_end(run);
     faults_restores_free(run);
+    metadata_damage_free(run);
     client_history_free(run->history);
     txn_history_free(run->transactions);
 }
@@ -300,6 +302,7 @@ static bool check_invariants(void *ctx)
     struct simulation *run = ctx;
     checker_step(run->checker);
     voters_step(run);
+    metadata_damage_step(run);
     fencing_checker_step(run);
     faults_disk_watch(run);
     return failed(run);
@@ -386,6 +389,7 @@ static void run_phases(struct simulation *run)
         if (run->restoring) {
             faults_restores_begin(run);
         }
+        metadata_damage_begin(run);
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
         sim_run_until(run->sim, check_invariants, run, 2000 + random_below(run, max_ms), 0);
     }

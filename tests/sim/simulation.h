@@ -211,7 +211,8 @@ struct simulation {
     struct topic_plan topics[TOPICS_MAX];
     int topic_count;
     struct group_view group[GROUP_MEMBERS];
-    bool dynamic;                   /* The quorum has a dynamic voter set (KIP-853). */
+    struct metadata_damage *metadata_damage; /* NULL unless the run damages metadata files. */
+    bool dynamic;                            /* The quorum has a dynamic voter set (KIP-853). */
     struct voters *voters;          /* The voter change workload; NULL for a static quorum. */
     char initial[512];              /* The initial controllers, for formatting storage. */
     unsigned fault_kinds;           /* Bit mask of enabled enum fault values. */

@@ -6,6 +6,7 @@
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/sim/faults/metadata_damage.h"
 #include "tests/support/metadata_inspect.h"
 
 struct checkpoint {
@@ -128,6 +129,8 @@ int64_t image_history_check_snapshot(const struct image_history *history,
     if (newest == NULL || newest->id.end_offset == seen || server->simulation->status.failed) {
         return seen;
     }
+    metadata_damage_hide(server, true);
     check_snapshot(history, server, newest);
+    metadata_damage_hide(server, false);
     return newest->id.end_offset;
 }

@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/sim/faults/metadata_damage.h"
 
 enum { CHECK_INTERVAL_US = 20000 };
 
@@ -151,7 +152,9 @@ static void check_quorum(struct checker *checker, struct server *server)
         }
         cursor->high = delivered;
         tracked->high = delivered > tracked->high ? delivered : tracked->high;
+        metadata_damage_hide(server, true);
         tracked_log_verify(tracked, cursor, server, SERVER_METADATA_DIR, delivered);
+        metadata_damage_hide(server, false);
     }
     if (quorum->download.active && !cursor->fetching) {
         faults_on_snapshot_fetch(checker->u);
@@ -341,6 +344,11 @@ static bool server_converged(struct checker *checker, const struct server *serve
         snprintf(why, size, "server %d has applied metadata up to offset %lld of %lld", server->id,
                  (long long)checker_delivered(checker, server),
                  (long long)checker_committed(checker));
+        return false;
+    }
+    const char *damaged = metadata_damage_remaining(server);
+    if (damaged != NULL) {
+        snprintf(why, size, "server %d has not repaired %s", server->id, damaged);
         return false;
     }
     image_each_topic(server->broker->image, topic_converged, &converged);

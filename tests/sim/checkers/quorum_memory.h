@@ -1,0 +1,17 @@
+/* Checks that damage makes no node forget a vote or a committed record that it has acknowledged. */
+#ifndef TESTS_SIM_CHECKERS_QUORUM_MEMORY_H
+#define TESTS_SIM_CHECKERS_QUORUM_MEMORY_H
+
+#include "tests/sim/simulation.h"
+
+/* What one server has promised, in any of its incarnations. Zero-initialize it. */
+struct quorum_memory {
+    int32_t vote_epoch; /* The epoch of the latest vote, or 0. */
+    int32_t voted_id;
+    int64_t committed_end; /* The server has fsynced the committed records below this offset. */
+};
+
+/* Call after every event. The server's disk must never be wiped. */
+void quorum_memory_check(struct quorum_memory *memory, const struct server *server);
+
+#endif

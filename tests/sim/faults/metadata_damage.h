@@ -1,0 +1,18 @@
+/* Damages metadata logs, metadata snapshots and quorum-state files, and checks their repair. */
+#ifndef TESTS_SIM_FAULTS_METADATA_DAMAGE_H
+#define TESTS_SIM_FAULTS_METADATA_DAMAGE_H
+
+#include "tests/sim/simulation.h"
+
+/* Enables the fault in a third of the runs that have faults. Call after faults_begin(). */
+void metadata_damage_begin(struct simulation *run);
+/* Checks the invariants of checkers/quorum_memory.c. Call after every event. */
+void metadata_damage_step(struct simulation *run);
+void metadata_damage_free(struct simulation *run);
+/* Reverts or restores the server's flipped bits, so that a checker can read the intact files. No
+ * event may run in between. */
+void metadata_damage_hide(const struct server *server, bool hidden);
+/* Returns the path of a file that the server still has to repair, or NULL. */
+const char *metadata_damage_remaining(const struct server *server);
+
+#endif
