@@ -135,6 +135,8 @@ run_damage() {
     record_result $? "log corruption"
     LOG_FLIPS=1 build/release/tests/broker/test_corrupt_startup_files
     record_result $? "checkpoint and metadata corruption"
+    echo "Flipping 200 bits on three nodes under traffic, seed $SIM_FIRST"
+    integration test_random_damage FLIPS=200 SEED="$SIM_FIRST" TRANSACTION_PRODUCER=build/release/tests/integration/transaction_producer
 }
 
 run_upgrade() {
