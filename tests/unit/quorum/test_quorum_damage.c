@@ -214,6 +214,8 @@ static void unconfirmed_copy_is_compared_with_the_damaged_batch(void **state)
         member_crash(other, SIM_KILL);
         member_crash(damaged, SIM_KILL);
         damage_batch(damaged, offset, IN_RECORDS);
+        sim_disk_remove(damaged->node, LOG_DIR "/leader-epoch-checkpoint");
+        sim_disk_remove(damaged->node, LOG_DIR "/leader-epoch-checkpoint.tmp");
         member_start(damaged);
         member_start(old);
         assert_int_equal(cluster_run(&cluster, cluster_has_leader, 15000), !diverged);
