@@ -81,8 +81,7 @@ static enum err locate(struct read_task *t)
     t->next_offset = t->offset;
     while (t->next_offset < t->limit_offset && !ends_before_next(t)) {
         enum err e = segment_reader_next(&t->reader, &found, &t->task.text);
-        if (e == ERR_CORRUPT && t->size == 0 &&
-            (damage->next_offset <= t->offset || damage->next_offset <= damage->first_offset)) {
+        if (e == ERR_CORRUPT && t->size == 0 && damaged_range_is_obsolete(damage, t->offset)) {
             continue;
         }
         if (e != ERR_NONE) {

@@ -51,13 +51,15 @@ struct segment_context load_segment_context(const struct load *load, int64_t bas
         .epochs = &load->saved_epochs,
         /* Above the recovery point, the file may predate a truncation. */
         .epochs_end_offset = load->recovery_point,
-        .checkpointed_offset = next < load->base_count ? 0 : checkpointed_end(load)};
+        .checkpointed_offset = next < load->base_count ? 0 : checkpointed_end(load),
+        .read_errors_are_damage = load->keeps_damage};
 }
 
 /* The check of one segment. */
 struct recovery_scan {
     struct load *load;
     bool rebuilds_epochs; /* If false, only the indexes are missing. */
+    bool read_failed;
 };
 
 static void on_batch(void *ctx, const struct batch *batch)
@@ -71,7 +73,7 @@ static void on_batch(void *ctx, const struct batch *batch)
 /* Returns false if the damage is an incomplete write, or if the owner cannot repair it. */
 static bool on_damage(void *ctx, struct segment_checker *checker, const struct err_text *cause)
 {
-    const struct recovery_scan *scan = ctx;
+    struct recovery_scan *scan = ctx;
     struct load *load = scan->load;
     struct damaged_range *damage = &checker->damage;
     /* The log start offset may have passed unsynced records. Damage below it therefore proves no
@@ -81,7 +83,11 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
         was_synced =
             damage->next_offset != INT64_MAX || checkpointed_end(load) > load->start_offset;
     }
-    if (!load->keeps_damage || (!was_synced && !segment_checker_found_bit_flip(checker))) {
+    bool is_damage = was_synced || damage->unreadable || segment_checker_found_bit_flip(checker);
+    /* If a read has failed, the log's end is unknown and must not be guessed. */
+    scan->read_failed =
+        checker->read_failed && (!is_damage || (damage->next_offset == INT64_MAX && !load->clean));
+    if (!load->keeps_damage || !is_damage || scan->read_failed) {
         return false;
     }
     if (damage->next_offset == INT64_MAX) {
@@ -110,7 +116,7 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
                               bool *intact)
 {
     struct err_text reason = {{0}};
-    struct recovery_scan scan = {load, rebuild_epochs};
+    struct recovery_scan scan = {load, rebuild_epochs, false};
     struct segment_scan_options options = {.context =
                                                load_segment_context(load, summary->base_offset),
                                            .index_interval_bytes = load->index_interval_bytes,
@@ -118,6 +124,7 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
                                            .on_damage = on_damage,
                                            .ctx = &scan};
     enum err e = segment_scan(fs, file, size, &options, summary, &reason);
+    e = scan.read_failed ? ERR_IO : e;
     load->opened.recovered_bytes += summary->size;
     load->task.dir->loads.recovered_bytes += load->counted ? summary->size : 0;
     *intact = e == ERR_NONE;
@@ -269,8 +276,9 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
             loaded = load_summary_from_index(load, fs, file, size, summary);
         }
         rebuild_index = loaded != ERR_NONE;
-        e = loaded == ERR_NOT_FOUND || loaded == ERR_CORRUPT || loaded == ERR_UNSUPPORTED ? ERR_NONE
-                                                                                          : loaded;
+        bool is_damaged = loaded == ERR_NOT_FOUND || loaded == ERR_CORRUPT ||
+                          loaded == ERR_UNSUPPORTED || (loaded == ERR_IO && load->keeps_damage);
+        e = is_damaged ? ERR_NONE : loaded;
     }
     if (e == ERR_NONE && rebuild_index) {
         e = check_segment(load, fs, file, size, summary, check, intact);

@@ -176,6 +176,7 @@ struct flipped_bytes {
     int tracked;          /* The partition, as an index from checker_find_log. */
     int64_t first_offset; /* The damage lies within the offsets [first_offset, next_offset). */
     int64_t next_offset;
+    bool zeroed; /* After a crash, such damage can cost the replica all its later batches. */
     char path[256];
     int64_t at;                     /* The file position of the first damaged byte. */
     int stored[FLIP_CONTEXT_BYTES]; /* That byte and the ones before it, after the damage. */

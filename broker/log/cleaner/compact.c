@@ -96,13 +96,16 @@ static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t bu
     struct segment_context context = {.base_offset = source->base_offset,
                                       .end_offset = source->end_offset,
                                       .epochs = &c->epochs,
-                                      .epochs_end_offset = source->end_offset};
+                                      .epochs_end_offset = source->end_offset,
+                                      .read_errors_are_damage = c->read_errors_are_damage};
     enum err e = ERR_NONE;
     *ended = false;
     segment_checker_init(&checker, fs, c->from, c->position, source->size, &context);
     checker.next_offset = c->position > 0 ? c->next_offset : source->base_offset;
     while (e == ERR_NONE && c->step_bytes < budget_bytes) {
-        e = segment_checker_next_intact(&checker, &found, text);
+        do { /* Damage that holds no record of the log is dropped. */
+            e = segment_checker_next(&checker, &found, text);
+        } while (e == ERR_CORRUPT && damaged_range_is_obsolete(&checker.damage, c->start_offset));
         if (e == ERR_NOT_FOUND) {
             *ended = true;
             break;

@@ -36,7 +36,9 @@ enum compaction_phase {
 struct compaction {
     /* Inputs, copied from the log and its config when the compaction starts. */
     char *path;
+    int64_t start_offset; /* the log start offset */
     int64_t dirty_offset;
+    bool read_errors_are_damage;
     int64_t now_ms; /* Unix time at which the compaction started */
     int64_t delete_retention_ms;
     struct removal_rule rule;

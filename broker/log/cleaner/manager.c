@@ -217,7 +217,9 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     struct compaction *c = mem_zalloc(sizeof *c);
     const uint64_t secret[2] = {env_random(log->env), env_random(log->env)};
     c->path = mem_strdup(log->path);
+    c->start_offset = log->start;
     c->dirty_offset = d->dirty_offset;
+    c->read_errors_are_damage = log->owner.events->damaged != NULL;
     c->map_end = d->dirty_offset;
     c->now_ms = env_wall_ms(log->env);
     c->delete_retention_ms = log->config->delete_retention_ms;

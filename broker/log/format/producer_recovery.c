@@ -6,7 +6,8 @@
 struct replay {
     struct producers *producers;
     int64_t from;
-    int64_t next_offset; /* the end of the last batch that was read */
+    int64_t start_offset; /* Damage below the log start offset is never repaired. */
+    int64_t next_offset;  /* the end of the last batch that was read */
     bool found_gap;
 };
 
@@ -23,14 +24,15 @@ static void replay_batch(struct replay *replay, const struct scanned_batch *foun
     }
 }
 
-static void replay_damage(struct replay *replay, const struct damaged_range *damage)
+static void replay_damage(struct replay *replay, const struct damaged_range *damage,
+                          int64_t end_offset)
 {
     enum { MARKER_BYTES = 78 };
+    int64_t from = replay->from > replay->start_offset ? replay->from : replay->start_offset;
+    from = damage->first_offset > from ? damage->first_offset : from;
     replay->next_offset = damage->next_offset;
-    if (damage->next_offset > replay->from && damage->next_offset > damage->first_offset) {
-        producers_mark_damage(replay->producers,
-                              damage->first_offset > replay->from ? damage->first_offset
-                                                                  : replay->from,
+    if (from < damage->next_offset && from < end_offset) {
+        producers_mark_damage(replay->producers, from,
                               !damage->single_batch || damage->size == MARKER_BYTES);
     }
 }
@@ -44,7 +46,8 @@ static enum err replay_file(struct replay *replay, struct env_fs *fs, struct env
     struct segment_context context = {.base_offset = base,
                                       .end_offset = INT64_MAX,
                                       .checkpointed_offset = end_offset,
-                                      .ignores_epochs = true};
+                                      .ignores_epochs = true,
+                                      .read_errors_are_damage = true};
     struct segment_checker checker;
     struct scanned_batch found;
     enum err e = ERR_NONE;
@@ -54,7 +57,7 @@ static enum err replay_file(struct replay *replay, struct env_fs *fs, struct env
         if (e == ERR_NONE && found.batch.base_offset < end_offset) {
             replay_batch(replay, &found);
         } else if (e == ERR_CORRUPT && checker.damage.first_offset >= 0) {
-            replay_damage(replay, &checker.damage);
+            replay_damage(replay, &checker.damage, end_offset);
             e = ERR_NONE;
         }
     }
@@ -137,11 +140,15 @@ static enum err replay_range(const struct replay_log *log, struct replay *replay
 static enum err replay_from(const struct replay_log *log, struct producers *p, int64_t from,
                             int64_t end)
 {
-    struct replay replay = {.producers = p, .from = from};
+    struct replay replay = {.producers = p, .from = from, .start_offset = log->start_offset};
     enum err e = replay_range(log, &replay, end);
     if (e == ERR_NONE && replay.found_gap && p->open.count > 0 && p->open.first_offsets[0] < from) {
         producers_free(p);
-        e = replay_range(log, &(struct replay){.producers = p, .from = log->start_offset}, end);
+        e = replay_range(log,
+                         &(struct replay){.producers = p,
+                                          .from = log->start_offset,
+                                          .start_offset = log->start_offset},
+                         end);
     }
     return e;
 }

@@ -40,6 +40,14 @@ struct damaged_range {
     bool unreadable;   /* Reading some of the bytes failed. */
 };
 
+/* Returns true if the range holds no offset at or above `start_offset`, so that no reader needs it.
+ */
+static inline bool damaged_range_is_obsolete(const struct damaged_range *range,
+                                             int64_t start_offset)
+{
+    return range->next_offset <= start_offset || range->next_offset <= range->first_offset;
+}
+
 struct segment_checker {
     struct batch_scanner scan; /* scan.at is the position of the next batch */
     struct segment_context context;

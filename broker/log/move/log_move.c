@@ -160,7 +160,8 @@ static bool await_repair(struct log_move *move)
     struct log *log = move->log;
     const struct log_damage *range = log_damage_from(log, move->files.segment.end_offset);
     bool listed = range != NULL && range->segment_base_offset == move->files.segment.base_offset;
-    if (log->owner.events->damaged == NULL || (listed && range->state == LOG_DAMAGE_NO_COPY)) {
+    if (log->owner.events->damaged == NULL ||
+        (listed ? range->state == LOG_DAMAGE_NO_COPY : log_damage_count(log) >= LOG_DAMAGE_MAX)) {
         return false;
     }
     if (!listed) {
@@ -275,7 +276,9 @@ static bool submit_copy(struct log_move *move, int64_t max_bytes)
             files->segment = copy;
             files->segment_bytes = segment->written;
             files->segment_end_offset = segment->end_offset;
+            files->log_start_offset = log->start;
             files->log_end_offset = log->written;
+            files->read_errors_are_damage = log->owner.events->damaged != NULL;
             files->segment_flushed = segment->flushed;
             files->max_bytes = max_bytes;
             submit(move, move_copy_segment, on_segment_copied);

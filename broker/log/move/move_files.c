@@ -12,7 +12,7 @@
 #include "broker/log/format/checked_file.h"
 #include "common/base/mem.h"
 
-enum { COMPANION_LIMIT_BYTES = 1 << 30 };
+enum { COMPANION_LIMIT_BYTES = 1 << 30, ZEROS_MAX_BYTES = 16 << 20 };
 
 /* The files that accompany a segment's .log file. */
 static const char *const companion_suffixes[] = {".snapshot",  ".txnindex", ".txnsum",
@@ -39,6 +39,19 @@ enum err move_create_future(struct move_files *files, struct env_fs *fs, struct 
     return e == ERR_NONE ? env_fs_sync_dir(fs, files->destination_dir, text) : e;
 }
 
+/* Damage that no reader needs is never repaired, but the batches after it must keep their
+ * positions. Returns false if the next job has to continue the range. */
+static bool copy_as_zeros(const struct damaged_range *range, struct segment_copy *segment,
+                          struct bytes *out)
+{
+    size_t size = (size_t)(range->size < ZEROS_MAX_BYTES ? range->size : ZEROS_MAX_BYTES);
+    void *zeros = mem_zalloc(size);
+    bytes_append(out, zeros, size);
+    mem_free(zeros);
+    segment->end_offset = (int64_t)size == range->size ? range->next_offset : segment->end_offset;
+    return (int64_t)size == range->size;
+}
+
 static enum err read_batches(struct move_files *files, struct env_fs *fs, struct bytes *out,
                              struct err_text *text)
 {
@@ -54,17 +67,24 @@ static enum err read_batches(struct move_files *files, struct env_fs *fs, struct
     struct segment_context context = {.base_offset = segment->base_offset,
                                       .end_offset = files->segment_end_offset,
                                       .epochs = &epochs,
-                                      .epochs_end_offset = files->log_end_offset};
+                                      .epochs_end_offset = files->log_end_offset,
+                                      .read_errors_are_damage = files->read_errors_are_damage};
     struct segment_checker checker;
     segment_checker_init(&checker, fs, file, segment->bytes, files->segment_bytes, &context);
     checker.next_offset = segment->end_offset;
     while (e == ERR_NONE && checker.scan.at < files->segment_bytes &&
            (out->size == 0 || (int64_t)out->size < files->max_bytes)) {
         struct scanned_batch found;
-        e = segment_checker_next_intact(&checker, &found, text);
+        e = segment_checker_next(&checker, &found, text);
         if (e == ERR_NONE) {
             bytes_append(out, found.bytes, found.batch.size);
             segment->end_offset = batch_next_offset(&found.batch);
+        } else if (e == ERR_CORRUPT &&
+                   damaged_range_is_obsolete(&checker.damage, files->log_start_offset)) {
+            e = ERR_NONE;
+            if (!copy_as_zeros(&checker.damage, segment, out)) {
+                break;
+            }
         } else {
             err_wrap(text, "cannot read %s/%020lld.log at offset %lld", files->source,
                      (long long)segment->base_offset, (long long)segment->end_offset);

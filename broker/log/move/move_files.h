@@ -32,7 +32,9 @@ struct move_files {
     struct segment_copy segment;
     int64_t segment_bytes; /* the valid size of the source segment */
     int64_t segment_end_offset;
+    int64_t log_start_offset;
     int64_t log_end_offset;
+    bool read_errors_are_damage;
     bool segment_flushed;
     int64_t max_bytes;
     struct bytes epochs; /* the content of leader-epoch-checkpoint */

@@ -130,7 +130,7 @@ static bool overlaps_other_damage(const struct simulation *run, const struct fli
         bool compacted = checker_is_compacted(run->checker, flip->tracked);
         if (other->tracked == flip->tracked &&
             ((other->first_offset < flip->next_offset && flip->first_offset < other->next_offset) ||
-             (compacted && !same_file))) {
+             (compacted && !same_file) || ((other->zeroed || flip->zeroed) && !same_file))) {
             return true;
         }
     }
@@ -156,7 +156,7 @@ static void damage(struct simulation *run, const struct batch_choice *choice)
     struct flipped_bytes flip = choice->flip;
     struct sim_node *node = flip.server->node;
     int64_t at = choose_byte(run, choice);
-    bool zeroes = at >= BATCH_CRC_START && random_chance(run, 25);
+    bool zeroes = at >= BATCH_CRC_START && flip.zeroed;
     int64_t size = zeroes ? 1 + random_below(run, ZEROED_BYTES_MAX) : 1;
     size = at + size <= choice->run_size ? size : choice->run_size - at;
     bool evict = random_chance(run, 80);
@@ -199,6 +199,7 @@ static void flip_some_batches(struct simulation *run)
                                      .start_offset = log_start(replica_log(replica)),
                                      .end_offset = replicated_end(&choice, replica)};
         batch.flip.server = choice.server;
+        batch.flip.zeroed = random_chance(run, 25);
         batch.flip.tracked =
             checker_find_log(run->checker, replica_topic(replica), replica_partition(replica));
         snprintf(path, sizeof path, "%s/%s-%d", server_replica_dir(choice.server, replica),

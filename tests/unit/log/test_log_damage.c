@@ -255,10 +255,31 @@ static void test_unreadable_sector(void **state)
     check_damaged(fx, 10, 11);
     log_damage_set_state(fx->log, 10 * RECORDS, LOG_DAMAGE_NO_COPY);
     assert_int_equal(read_batch(fx, 10 * RECORDS), ERR_IO);
-    repair_all(fx);
     stop(fx, CLEAN_RESTART);
-    start(fx, CLEAN_RESTART);
+    start(fx, CLEAN_RESTART); /* The start rereads the segment, and must not fail the directory. */
+    assert_int_equal(log_damage_count(fx->log), 1);
+    repair_all(fx);
     check_restored(fx);
+}
+
+/* Damage below the log start offset is never repaired, so nothing may wait for its repair. */
+static void test_damage_below_log_start(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    log_advance_start(fx->log, 20 * RECORDS);
+    assert_true(fixture_run(fx, CHECKPOINTS_MS));
+    stop(fx, CRASH);
+    flip(fx, 17, IN_RECORDS, 0);
+    start(fx, CRASH);
+    assert_int_equal(fixture_append(fx, RECORDS, 20, 0), KAFKA_NONE);
+    int64_t bytes = log_bytes(fx->log);
+    fx->config.compacted = true;
+    log_configure(fx->log, &fx->config);
+    roll_and_compact(fx);
+    assert_int_equal(log_damage_count(fx->log), 0);
+    assert_true(log_bytes(fx->log) < bytes - batch_bytes(fx));
+    fixture_free(fx);
 }
 
 /* Several replicas each have a part of the range, and one offers another history. */
@@ -475,6 +496,7 @@ int main(void)
         cmocka_unit_test(test_any_flip_hides_one_batch),
         cmocka_unit_test(test_lost_bytes),
         cmocka_unit_test(test_unreadable_sector),
+        cmocka_unit_test(test_damage_below_log_start),
         cmocka_unit_test(test_repair_in_pieces),
         cmocka_unit_test(test_crash_during_skip),
         cmocka_unit_test(test_truncation_into_damage),
