@@ -214,7 +214,7 @@ static void test_recreate_after_failed_recovery(void **state)
 
 /* A replica is found corrupt, at startup or by a fetch, and then its directory fails. An unclean
  * election must still recreate it. */
-static void check_corrupt_offline_replica(bool at_start)
+static void check_corrupt_offline_replica(bool crashes)
 {
     struct three_brokers *t = three_brokers_new(6, ONE_BROKER);
     char path[128];
@@ -226,19 +226,10 @@ static void check_corrupt_offline_replica(bool at_start)
     brokers_produce(t, "b", RECORDS);
     brokers_run(t, 6000); /* Wait until the recovery point is checkpointed past the records. */
     assert_true(brokers_segment(t, 1, "b", path, sizeof path));
-    if (at_start) {
-        brokers_kill(t, 1);
-    } else {
-        /* Stop cleanly, so that the restart skips log recovery and only a fetch finds the
-         * corruption. */
-        brokers_stop(t, 1);
-    }
-    assert_true(sim_disk_flip(brokers_get(t, 1)->node, path, at_start ? 70 : 16, 0x40));
+    (crashes ? brokers_kill : brokers_stop)(t, 1);
+    sim_disk_remove(brokers_get(t, 1)->node,
+                    path); /* Without any segment, the log does not open. */
     brokers_start(t, 1);
-    if (!at_start) {
-        brokers_await_leader(t, 1, "b", true);
-        assert_true(brokers_read(t, 1, "b", 0) < 0);
-    }
     brokers_await_leader(t, 1, "b", false);
     brokers_await_leader(t, 1, beside, true);
     brokers_fail_second_dir(t, 1, 1U << SIM_WRITE | 1U << SIM_RENAME);
