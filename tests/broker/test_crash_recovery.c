@@ -51,7 +51,9 @@ static void test_power_loss_with_leader_down(void **state)
     int32_t others[2] = {first % 3 + 1, (first + 1) % 3 + 1};
     brokers_start_async(t, others[0]);
     brokers_start(t, others[1]);
-    brokers_run(t, 10000); /* Wait until the old leader is fenced. */
+    /* Wait until the old leader is fenced, and until the new one has stopped waiting for its log.
+     */
+    brokers_run(t, 25000);
     int32_t leader = brokers_partition(t, others[0], "t")->leader;
     assert_true(leader > 0 && leader != first);
     assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS);
