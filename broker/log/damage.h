@@ -27,6 +27,7 @@ struct log_damage {
     int64_t segment_base_offset;
     int64_t position; /* The bytes [position, position + size) of that segment's .log file. */
     int64_t size;
+    bool missing;     /* The segment file is gone, and those bytes are only a placeholder. */
     int64_t found_ms; /* Unix time */
     enum log_damage_state state;
 };
@@ -79,8 +80,8 @@ void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t 
  * Further error: ERR_CORRUPT if it is not possible. */
 void log_repair_locally(struct log *log, int64_t offset, log_repair_done *done, void *ctx);
 /* Gives up the records of the listed range [first_offset, next_offset): replaces it with a batch
- * without records. The damaged bytes are kept in the partition directory, in the file
- * FIRST_OFFSET.skipped. */
+ * without records, and with the abort markers that are known to have been in it. The damaged bytes
+ * are kept in the partition directory, in the file FIRST_OFFSET.skipped. */
 void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,
                      log_repair_done *done, void *ctx);
 

@@ -27,6 +27,7 @@ void load_release(struct task *task)
     damage_findings_free(&load->damage);
     epochs_free(&load->saved_epochs);
     mem_free(load->marked);
+    mem_free(load->indexed);
     mem_free(load->bases);
     mem_free(load->manifest);
     mem_free(load->snapshots);
@@ -54,7 +55,7 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     } else if (segment_name_parse(name, ".snapshot", &offset)) {
         *MEM_PUSH(load->snapshots, load->snapshot_count, load->snapshot_capacity) = offset;
     } else if (segment_name_parse(name, ".index", &offset)) {
-        load->index_count++;
+        *MEM_PUSH(load->indexed, load->index_count, load->indexed_capacity) = offset;
     } else if (segment_name_parse(name, ".timeindex", &offset)) {
         load->time_index_count++;
     } else if (segment_name_parse(name, ".txnindex", &offset)) {

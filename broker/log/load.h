@@ -18,6 +18,7 @@ struct load {
     bool is_metadata_log;
     bool verify; /* check the CRC of every batch in the log */
     bool compacted;
+    int32_t epoch_limit;
     bool keeps_damage; /* The owner repairs damage, so the log opens in spite of it. */
     int32_t index_interval_bytes;
     int64_t recovery_point; /* -1 if unknown */
@@ -47,6 +48,8 @@ struct load {
     int64_t *txn_sums;
     size_t txn_sum_count;
     size_t txn_sum_capacity;
+    int64_t *indexed; /* base offsets of the .index files */
+    size_t indexed_capacity;
     int64_t *marked; /* base offsets of the segments that had damage before the restart */
     size_t marked_count;
     size_t marked_capacity;
@@ -75,6 +78,19 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
                              bool keep_txns);
 /* Returns what is known about the segment that is being loaded, the last of load->segments. */
 struct segment_context load_segment_context(const struct load *load, int64_t base_offset);
+/* Returns the higher of the checkpointed recovery point and high watermark. */
+int64_t load_checkpointed_end(const struct load *load);
+/* Returns true if an offset gap before segment `i` indicates lost records. A gap below the log
+ * start offset is normal. So is a gap that starts below the checkpointed recovery point or high
+ * watermark, if the log was compacted or the two base offsets are at least 2^31 apart. */
+bool load_has_lost_tail(const struct load *load, size_t i);
+/* These add a placeholder segment to load->bases if synced records are missing before the first
+ * segment, or after segment `i`, the last one loaded. An empty segment `i` becomes the placeholder
+ * itself, and has to be loaded again. */
+enum err load_replace_missing_start(struct load *load, struct env_fs *fs);
+enum err load_replace_missing_after(struct load *load, struct env_fs *fs, size_t i);
+/* Removes the indexes that have no segment, so that a later gap is not taken for a lost segment. */
+enum err load_remove_orphaned_indexes(struct load *load, struct env_fs *fs);
 /* Loads the segments, producer state and leader epochs. Leftover files must have been removed. */
 enum err load_segments(struct load *load, struct env_fs *fs);
 

@@ -164,7 +164,8 @@ struct log_config {
     int64_t min_compaction_lag_ms;    /* min.compaction.lag.ms */
     int64_t max_compaction_lag_ms;    /* max.compaction.lag.ms */
     int64_t delete_retention_ms;      /* delete.retention.ms */
-    bool verify;                      /* check every batch on open, even after a clean shutdown */
+    int32_t epoch_limit; /* On open, every leader epoch is below this one. 0 if unknown. */
+    bool verify;         /* check every batch on open, even after a clean shutdown */
 };
 
 /* Returns Kafka's defaults, except that flush_messages is 1. */

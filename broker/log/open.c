@@ -198,6 +198,7 @@ static struct load *load_new(struct log *log)
     struct load *load = task_new(sizeof *load, log->dir, log, &task_ops);
     load->topic_id = log->topic_id;
     load->verify = log->config->verify;
+    load->epoch_limit = log->config->epoch_limit;
     load->keeps_damage = log->owner.events->damaged != NULL;
     load->index_interval_bytes = log->config->index_interval_bytes;
     return load;

@@ -20,7 +20,7 @@
 
 enum { REWRITE_CHUNK_BYTES = 1 << 20 };
 
-static int64_t checkpointed_end(const struct load *load)
+int64_t load_checkpointed_end(const struct load *load)
 {
     return load->recovery_point > load->high_watermark ? load->recovery_point
                                                        : load->high_watermark;
@@ -51,7 +51,9 @@ struct segment_context load_segment_context(const struct load *load, int64_t bas
         .epochs = &load->saved_epochs,
         /* Above the recovery point, the file may predate a truncation. */
         .epochs_end_offset = load->recovery_point,
-        .checkpointed_offset = next < load->base_count ? 0 : checkpointed_end(load),
+        .checkpointed_offset = next < load->base_count ? 0 : load_checkpointed_end(load),
+        .epoch_limit = load->epoch_limit,
+        .lacks_gaps = load->keeps_damage && !load->compacted && next == load->base_count,
         .read_errors_are_damage = load->keeps_damage};
 }
 
@@ -78,10 +80,10 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     struct damaged_range *damage = &checker->damage;
     /* The log start offset may have passed unsynced records. Damage below it therefore proves no
      * loss at the end of the file, and must not cost the batches that follow it. */
-    bool was_synced = damage->first_offset < checkpointed_end(load);
+    bool was_synced = damage->first_offset < load_checkpointed_end(load);
     if (damage->first_offset < load->start_offset) {
         was_synced =
-            damage->next_offset != INT64_MAX || checkpointed_end(load) > load->start_offset;
+            damage->next_offset != INT64_MAX || load_checkpointed_end(load) > load->start_offset;
     }
     bool is_damage = was_synced || damage->unreadable || segment_checker_found_bit_flip(checker);
     /* If a read has failed, the log's end is unknown and must not be guessed. */
@@ -91,7 +93,7 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
         return false;
     }
     if (damage->next_offset == INT64_MAX) {
-        damage->next_offset = checkpointed_end(load);
+        damage->next_offset = load_checkpointed_end(load);
     }
     struct batch next;
     bool next_confirms_file =
@@ -136,13 +138,14 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
         return ERR_UNSUPPORTED;
     }
     if (e == ERR_CORRUPT) {
-        if (summary->end_offset < checkpointed_end(load) ||
+        if (summary->end_offset < load_checkpointed_end(load) ||
             (!rebuild_epochs && !load->keeps_damage)) {
             err_set(&load->task.text,
                     "%s/%020lld.log is corrupt at offset %lld, although the log was synced up to "
                     "offset %lld; nothing was changed: %s",
                     load->task.path, (long long)summary->base_offset,
-                    (long long)summary->end_offset, (long long)checkpointed_end(load), reason.text);
+                    (long long)summary->end_offset, (long long)load_checkpointed_end(load),
+                    reason.text);
             return ERR_CORRUPT;
         }
         return ERR_NONE;
@@ -196,30 +199,27 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
     return e;
 }
 
-/* Returns true if an offset gap before segment `i` indicates lost records. A gap below the log
- * start offset is normal. So is a gap that starts below the checkpointed recovery point or high
- * watermark, if the log was compacted or the two base offsets are at least 2^31 apart. */
-static bool has_lost_tail(const struct load *load, size_t i)
+bool load_has_lost_tail(const struct load *load, size_t i)
 {
     if (i == 0 || load->segment_count == 0 || load->bases[i] <= load->start_offset ||
         load->segments[i - 1].end_offset == load->bases[i]) {
         return false;
     }
     bool gap_expected = load->compacted || load->bases[i] - load->bases[i - 1] > INT32_MAX;
-    return !gap_expected || load->segments[i - 1].end_offset >= checkpointed_end(load);
+    return !gap_expected || load->segments[i - 1].end_offset >= load_checkpointed_end(load);
 }
 
 static enum err check_gap(struct load *load, size_t i)
 {
     int64_t end = load->segments[i - 1].end_offset;
-    if (end >= checkpointed_end(load)) {
+    if (end >= load_checkpointed_end(load)) {
         return ERR_NONE;
     }
     err_set(&load->task.text,
             "%s/%020lld.log ends at offset %lld, although the log was synced up to offset %lld; "
             "nothing was changed",
             load->task.path, (long long)load->bases[i - 1], (long long)end,
-            (long long)checkpointed_end(load));
+            (long long)load_checkpointed_end(load));
     return ERR_CORRUPT;
 }
 
@@ -229,7 +229,7 @@ static enum err check_gap(struct load *load, size_t i)
 static enum err check_overlap(struct load *load, size_t i, bool trusted)
 {
     int64_t end = i > 0 ? load->segments[i - 1].end_offset : load->bases[i];
-    if (end <= load->bases[i] || (!trusted && end >= checkpointed_end(load))) {
+    if (end <= load->bases[i] || (!trusted && end >= load_checkpointed_end(load))) {
         return ERR_NONE;
     }
     err_set(&load->task.text,
@@ -337,60 +337,6 @@ static size_t first_to_check(const struct load *load)
     return i;
 }
 
-/* Returns true if the manifest of the last clean shutdown lists more data between the beginning of
- * segment `i` and the next segment than the files hold. */
-static bool manifest_shows_loss(const struct load *load, size_t i)
-{
-    for (size_t k = 0; load->clean && k + 1 < load->manifest_count; k++) {
-        if (load->manifest[k].base_offset == load->bases[i]) {
-            return load->manifest[k].size > load->segments[i].size ||
-                   load->manifest[k + 1].base_offset < load->bases[i + 1];
-        }
-    }
-    return false;
-}
-
-/* Returns true if records that were synced are missing after segment `i`, the last one loaded. */
-static bool lacks_synced_records(const struct load *load, size_t i)
-{
-    int64_t end = load->segments[i].end_offset;
-    if (end >= checkpointed_end(load)) {
-        return false;
-    }
-    if (i + 1 == load->base_count) {
-        return load->start_offset < checkpointed_end(load);
-    }
-    return has_lost_tail(load, i + 1) ||
-           (end < load->bases[i + 1] && load->bases[i + 1] > load->start_offset &&
-            manifest_shows_loss(load, i));
-}
-
-/* Makes a segment of invalid bytes follow segment `i`, or take its place if it is empty. The
- * missing records are then found as damage, now and after any restart. Their transactions may be
- * missing from the .txnindex files, so the producer state is replayed from here. */
-static enum err add_placeholder(struct load *load, struct env_fs *fs, size_t i)
-{
-    static const uint8_t zeros[BATCH_HEADER_BYTES];
-    int64_t base = load->segments[i].end_offset;
-    char *path = segment_path(load->task.path, base, ".log");
-    enum err e = producers_remove_snapshots_above(fs, load->task.path, base, &load->task.text);
-    e = e == ERR_NONE ? segment_remove_indexes(fs, load->task.path, base, &load->task.text) : e;
-    e = e == ERR_NONE ? file_put(fs, path, zeros, sizeof zeros, true, &load->task.text) : e;
-    mem_free(path);
-    if (base > load->bases[i]) {
-        (void)MEM_PUSH(load->bases, load->base_count, load->base_capacity);
-        memmove(load->bases + i + 2, load->bases + i + 1,
-                (load->base_count - i - 2) * sizeof *load->bases);
-        load->bases[i + 1] = base;
-    } else {
-        index_free(&load->segments[--load->segment_count].index);
-    }
-    while (load->snapshot_count > 0 && load->snapshots[load->snapshot_count - 1] > base) {
-        load->snapshot_count--;
-    }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, load->task.path, &load->task.text) : e;
-}
-
 static enum err load_each(struct load *load, struct env_fs *fs, size_t check_from)
 {
     enum err e = ERR_NONE;
@@ -398,7 +344,7 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
         size_t i = load->segment_count;
         bool intact = true;
         e = check_overlap(load, i, i <= check_from);
-        if (e == ERR_NONE && i > check_from && has_lost_tail(load, i)) {
+        if (e == ERR_NONE && i > check_from && load_has_lost_tail(load, i)) {
             e = check_gap(load, i);
             return e == ERR_NONE ? remove_after(load, fs, i) : e;
         }
@@ -411,11 +357,9 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
         if (e == ERR_NONE && !intact && i + 1 < load->base_count) {
             e = remove_after(load, fs, i + 1);
         }
-        if (e == ERR_NONE && load->keeps_damage && lacks_synced_records(load, i)) {
-            size_t count = load->base_count;
-            e = add_placeholder(load, fs, i);
-            check_from += i < check_from ? load->base_count - count : 0;
-        }
+        size_t count = load->base_count;
+        e = e == ERR_NONE && load->keeps_damage ? load_replace_missing_after(load, fs, i) : e;
+        check_from += i < check_from && load->base_count > count;
     }
     return e;
 }
@@ -464,14 +408,15 @@ static enum err restart_at_log_start(struct load *load, struct env_fs *fs)
  * unless the missing records are below the log start offset. */
 static enum err check_end(struct load *load)
 {
-    bool has_all = load->opened.end_offset >= checkpointed_end(load);
-    if (has_all || load->start_offset >= checkpointed_end(load) || load->opened.created) {
+    bool has_all = load->opened.end_offset >= load_checkpointed_end(load);
+    if (has_all || load->start_offset >= load_checkpointed_end(load) || load->opened.created) {
         return ERR_NONE;
     }
     err_set(&load->task.text,
-            "%s ends at offset %lld, although it was synced up to offset %lld; restore the missing "
-            "segment files, or delete the partition",
-            load->task.path, (long long)load->opened.end_offset, (long long)checkpointed_end(load));
+            "%s ends at offset %lld, although it was synced up to offset %lld; it is copied again "
+            "if another replica leads; otherwise restore the missing segment files",
+            load->task.path, (long long)load->opened.end_offset,
+            (long long)load_checkpointed_end(load));
     return ERR_CORRUPT;
 }
 
@@ -505,6 +450,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         load->clean = false;
     }
     enum err e = load_epochs(load, fs);
+    e = e == ERR_NONE && load->keeps_damage ? load_replace_missing_start(load, fs) : e;
     size_t check_from = first_to_check(load);
     struct bytes as_read = {0};
     epochs_format(&load->epochs, &as_read);
@@ -520,7 +466,8 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         e = load_each(load, fs, check_from);
     }
     if (e == ERR_NONE && !from_manifest) {
-        e = load_active_index(load, fs);
+        e = load_remove_orphaned_indexes(load, fs);
+        e = e == ERR_NONE ? load_active_index(load, fs) : e;
     }
     size_t count = load->segment_count;
     load->opened.end_offset = count == 0 ? 0 : load->segments[count - 1].end_offset;

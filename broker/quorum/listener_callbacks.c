@@ -64,6 +64,12 @@ static void complete_read(struct quorum *quorum)
         return;
     }
     if (read->error != ERR_NONE || read->bytes == NULL || read->next_offset <= read->offset) {
+        if (read->error == ERR_NONE) {
+            err_set(
+                &read->text,
+                "this committed record is no longer in the log. Most voters may have been "
+                "restored from older copies; see \"Backup and restore\" in the operations guide");
+        }
         err_wrap(&read->text, "cannot read the metadata log at offset %" PRId64, read->offset);
         buf_unref(read->bytes);
         read->bytes = NULL;

@@ -114,6 +114,20 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
             : "Bring that broker back; the repair is retried");
 }
 
+/* If no replica has the first segments any more, retention or an operator has deleted them. The log
+ * then starts after them, as Kafka's does. */
+static void start_after_missing_segments(struct replica *replica, const struct log_damage *range)
+{
+    replica_log_line(replica, LOGGER_WARN,
+                     "%s-%d: the segment files with the offsets %lld to %lld are missing, and no "
+                     "replica has them; the log now starts at offset %lld",
+                     replica->topic, replica->key.partition, (long long)range->first_offset,
+                     (long long)range->next_offset - 1, (long long)range->next_offset);
+    log_advance_start(replica->log, range->next_offset);
+    replica_clamp_high_watermark(replica);
+    env_post(replica->manager->env, &replica->advance_post);
+}
+
 /* Ends the attempt on the damage below `end_offset`, and records why it remains. */
 static void give_up(struct repair *repair, int64_t end_offset)
 {
@@ -125,6 +139,12 @@ static void give_up(struct repair *repair, int64_t end_offset)
         repair->unanswered_since_ms = now_ms;
     }
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
+    if (range != NULL && range->missing && state == LOG_DAMAGE_NO_COPY &&
+        range->first_offset <= log_start(replica->log) && range->next_offset <= end_offset &&
+        range->next_offset < log_end(replica->log)) {
+        start_after_missing_segments(replica, range);
+        range = log_damage_from(replica->log, repair->range_start);
+    }
     for (; range != NULL && range->first_offset < end_offset;
          range = log_damage_from(replica->log, range->next_offset)) {
         if (repair->unanswered && range->state == LOG_DAMAGE_REPAIRING &&
@@ -234,14 +254,16 @@ static void on_response(struct replica_call *call, const struct replica_call_res
         log_repair(repair->replica->log, repair->offset, part->records.data,
                    (size_t)part->records.size, on_repaired, repair);
         return;
-    } else if (part->error_code == KAFKA_CORRUPT_MESSAGE) {
-        note_reason(repair, true, "its copy is damaged too");
+    } else if (part->error_code == KAFKA_CORRUPT_MESSAGE ||
+               part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
+        note_reason(repair, true,
+                    part->error_code == KAFKA_CORRUPT_MESSAGE
+                        ? "its copy is damaged too"
+                        : "its log does not contain the offset");
         if (part->damage_end_offset > repair->offset &&
             part->damage_end_offset < repair->resume_at) {
             repair->resume_at = part->damage_end_offset;
         }
-    } else if (part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
-        note_reason(repair, true, "its log does not contain the offset");
     } else {
         note_reason(repair, false,
                     part->error_code != KAFKA_NONE ? kafka_error_name(part->error_code)

@@ -110,6 +110,7 @@ struct replica {
     /* Partition state from the metadata image. */
     int32_t leader_id;
     int32_t leader_epoch;
+    int32_t initial_epoch; /* The leader epoch when the replica was created, before its role. */
     int32_t partition_epoch;
     int32_t replica_count;
     const int32_t *replica_ids;

@@ -379,6 +379,8 @@ void replica_open_log(struct replica *replica)
     replica->stray_reason = NULL;
     struct log_config config = replica->settings->log;
     config.verify = replica->verify_log;
+    int32_t epoch = replica->leader_epoch >= 0 ? replica->leader_epoch : replica->initial_epoch;
+    config.epoch_limit = epoch < INT32_MAX ? epoch + 1 : 0;
     replica->log =
         log_open(replica->dir, replica->topic, replica->key.partition, &replica->key.topic_id,
                  &config, ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &log_callbacks, on_opened, replica);
@@ -403,6 +405,7 @@ static void open_replica(struct replica_manager *manager, const struct image_top
     struct replica_key key = {topic->id, partition->partition};
     struct replica *replica = replica_new(manager, topic->name, &key, cache);
     replica->state = REPLICA_OPENING;
+    replica->initial_epoch = partition->leader_epoch;
     (void)dir_assignment_apply(replica, partition, index);
     replica_assign_dir(replica, partition, false);
     replica_apply_role(replica, partition);

@@ -283,7 +283,7 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
     request->frame = frame;
     /* The API decides when the request starts, and therefore when the rest is decoded. */
     request->header.api_key =
-        frame->size >= sizeof(int16_t) ? (int16_t)(frame->data[0] << 8 | frame->data[1]) : -1;
+        (int16_t)(frame->size >= sizeof(int16_t) ? frame->data[0] << 8 | frame->data[1] : -1);
     request->conn = conn;
     list_init(&request->node);
     return request;

@@ -4,6 +4,7 @@
  * Failure modes: errors are reported per partition. A marker with an outdated producer epoch or
  * coordinator epoch is rejected, because it could end a later transaction of the producer. */
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/log/txn_marker.h"
 #include "common/base/assert.h"
 
 struct marker_writes {
@@ -72,28 +73,18 @@ static int16_t check_epochs(const struct log *log,
                                                                  : KAFKA_NONE;
 }
 
-/* The key is an int16 version and type, and the value an int16 version and the coordinator epoch.
- */
 static struct buf *build_marker(const struct write_txn_markers_request_marker *marker,
                                 int64_t now_ms)
 {
-    uint8_t key[4] = {0, 0, 0, marker->transaction_result ? CONTROL_COMMIT : CONTROL_ABORT};
-    uint8_t value[6] = {0};
-    wire_store_be(value + 2, (uint32_t)marker->coordinator_epoch, 4);
-    ASSERT(marker->producer_id >= 0 && marker->producer_epoch >= 0);
-    struct batch_builder builder;
-    batch_builder_init(&builder);
-    builder.flags = BATCH_TRANSACTIONAL | BATCH_CONTROL;
-    builder.producer_id = marker->producer_id;
-    builder.producer_epoch = marker->producer_epoch;
-    batch_builder_add(&builder, now_ms, (struct wire_bytes){key, sizeof key},
-                      (struct wire_bytes){value, sizeof value}, NULL, 0);
     struct bytes bytes = {0};
-    enum err error = batch_build(&builder, &bytes, NULL);
-    ASSERT(error == ERR_NONE);
+    txn_marker_build(&(struct txn_marker){.producer_id = marker->producer_id,
+                                          .producer_epoch = marker->producer_epoch,
+                                          .coordinator_epoch = marker->coordinator_epoch,
+                                          .commits = marker->transaction_result,
+                                          .timestamp_ms = now_ms},
+                     &bytes);
     struct buf *buf = buf_copy(bytes.data, bytes.size);
     bytes_free(&bytes);
-    batch_builder_free(&builder);
     return buf;
 }
 

@@ -113,6 +113,11 @@ static bool gap_is_plausible(struct segment_checker *c, const struct scanned_bat
     struct batch third;
     int64_t second_position = found->position + (int64_t)found->batch.size;
     if (!peek_header(c, second_position, &second)) {
+        uint64_t changed_bits = (uint64_t)(found->batch.base_offset ^ c->next_offset);
+        if (c->context.lacks_gaps && c->next_offset >= c->context.checkpointed_offset &&
+            found->batch.records_count > 0 && (changed_bits & (changed_bits - 1)) == 0) {
+            return false;
+        }
         return c->next_offset < 0 || c->next_offset >= c->context.checkpointed_offset ||
                batch_next_offset(&found->batch) <= c->context.checkpointed_offset;
     }
@@ -196,6 +201,10 @@ static bool epoch_is_plausible(struct segment_checker *c, const struct scanned_b
     }
     if (confirms_epoch(c, &next, epoch)) {
         return true;
+    }
+    if (c->context.epoch_limit > 0 && epoch >= c->context.epoch_limit &&
+        (epochs == NULL || epoch != epochs_at(epochs, found->batch.base_offset))) {
+        return false;
     }
     /* A cache that is right about the next batch is right about the earlier ones (KIP-101). */
     if (epochs != NULL && next.size > 0 &&

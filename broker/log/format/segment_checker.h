@@ -22,6 +22,9 @@ struct segment_context {
     /* The log once ended at this offset, so the file's last batch cannot get past it by a gap. 0 if
      * no such offset is known. */
     int64_t checkpointed_offset;
+    /* These two judge a batch that no neighbour confirms, such as the last one after a crash. */
+    int32_t epoch_limit; /* Leader epochs are below this one. 0 if that is unknown. */
+    bool lacks_gaps;     /* The log is not compacted, so one wrong bit explains a gap better. */
     bool ignores_epochs;
     bool read_errors_are_damage; /* Report bytes that return ERR_IO as a damaged range. */
 };

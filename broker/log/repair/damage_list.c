@@ -19,14 +19,16 @@ void damage_findings_add(struct damage_findings *findings, int64_t segment_base_
         findings->cause = mem_alloc(sizeof *findings->cause);
         *findings->cause = *cause;
     }
-    *MEM_PUSH(findings->entries, findings->count, findings->capacity) =
-        (struct damage_entry){.range = {.first_offset = range->first_offset,
-                                        .next_offset = range->next_offset,
-                                        .segment_base_offset = segment_base_offset,
-                                        .position = range->position,
-                                        .size = range->size},
-                              .header_only = range->header_only,
-                              .unreadable = range->unreadable};
+    *MEM_PUSH(findings->entries, findings->count, findings->capacity) = (struct damage_entry){
+        .range = {.first_offset = range->first_offset,
+                  .next_offset = range->next_offset,
+                  .segment_base_offset = segment_base_offset,
+                  .position = range->position,
+                  .size = range->size,
+                  .missing = range->position == 0 && range->size == BATCH_HEADER_BYTES &&
+                             !range->single_batch},
+        .header_only = range->header_only,
+        .unreadable = range->unreadable};
 }
 
 void damage_findings_free(struct damage_findings *findings)
@@ -236,6 +238,13 @@ static void splice_entries(struct damage_list *list, size_t index, size_t remove
 static void describe_range(const struct log *log, const struct log_damage *range,
                            struct err_text *text)
 {
+    if (range->missing) {
+        err_set(text,
+                "the segment files of %s with the offsets %" PRId64 " to %" PRId64
+                " are missing or incomplete",
+                log->path, range->first_offset, range->next_offset - 1);
+        return;
+    }
     err_set(text,
             "%s/%020" PRId64 ".log is corrupt at offset %" PRId64 ": %" PRId64
             " bytes at position %" PRId64 " should hold the offsets up to %" PRId64,
@@ -276,8 +285,9 @@ enum err damage_list_report(struct log *log, const struct damage_findings *findi
             continue;
         }
         describe_range(log, &findings->entries[i].range, &description);
-        err_set(text, "%s%s%s", description.text, i == 0 ? "; " : "",
-                i == 0 ? findings->cause->text : "");
+        bool has_cause = i == 0 && !findings->entries[i].range.missing;
+        err_set(text, "%s%s%s", description.text, has_cause ? "; " : "",
+                has_cause ? findings->cause->text : "");
         if (log->owner.events->damaged == NULL) {
             log_fail(log, ERR_CORRUPT, text);
             return ERR_CORRUPT;

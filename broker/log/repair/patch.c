@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "broker/log/txn_marker.h"
 #include "common/base/assert.h"
 
 enum { LOCAL_PATCH_MAX_BYTES = 16 << 20, MAGIC_AT = 16 };
@@ -200,6 +201,46 @@ void patch_add_empty_batches(struct patch *patch, const struct epochs *epochs)
     }
 }
 
+/* The marker's original epochs are lost, so it gets the producer's current ones. */
+static void add_abort_marker(struct patch *patch, const struct epochs *epochs,
+                             const struct producers *producers, const struct txn *txn)
+{
+    const struct producer *producer = NULL;
+    struct txn_marker marker = {.producer_id = txn->producer_id, .timestamp_ms = -1};
+    struct bytes bytes = {0};
+    struct batch batch;
+    HASH_FIND(hh, producers->by_id, &txn->producer_id, sizeof txn->producer_id, producer);
+    if (producer != NULL && producer->epoch >= 0) {
+        marker.producer_epoch = producer->epoch;
+        marker.coordinator_epoch = producer->coordinator_epoch;
+    }
+    txn_marker_build(&marker, &bytes);
+    batch_set_base_offset(bytes.data, txn->last_offset);
+    batch_set_leader_epoch(bytes.data, epochs_at(epochs, txn->last_offset));
+    enum err parsed = batch_parse(bytes.data, bytes.size, &batch, NULL);
+    ASSERT(parsed == ERR_NONE);
+    add_batch(patch, bytes.data, &batch);
+    bytes_free(&bytes);
+}
+
+void patch_for_skip(struct patch *patch, const struct log_damage *range,
+                    const struct epochs *epochs, const struct producers *producers)
+{
+    *patch =
+        (struct patch){.first_offset = range->first_offset, .batches_end = range->first_offset};
+    for (size_t i = 0; i < producers->aborted.count; i++) {
+        const struct txn *txn = &producers->aborted.items[i];
+        if (txn->last_offset >= patch->batches_end && txn->last_offset < range->next_offset &&
+            txn->producer_id >= 0) {
+            patch->next_offset = txn->last_offset;
+            patch_add_empty_batches(patch, epochs);
+            add_abort_marker(patch, epochs, producers, txn);
+        }
+    }
+    patch->next_offset = range->next_offset;
+    patch_add_empty_batches(patch, epochs);
+}
+
 static void add_rest(struct placement *placement, const struct damage_entry *entry,
                      int64_t first_offset, int64_t next_offset, int64_t position, int64_t size)
 {
@@ -207,6 +248,7 @@ static void add_rest(struct placement *placement, const struct damage_entry *ent
     *rest = *entry;
     rest->header_only = false;
     rest->partly_repaired = true;
+    rest->range.missing = entry->range.missing && position == 0;
     rest->range.first_offset = first_offset;
     rest->range.next_offset = next_offset;
     rest->range.position = position;

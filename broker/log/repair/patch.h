@@ -27,6 +27,12 @@ enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
  * leader epoch begins, and one at the patch's last offset. */
 void patch_add_empty_batches(struct patch *patch, const struct epochs *epochs);
 
+/* Fills an empty patch for a range that an operator skips. It has no records, but it has the abort
+ * markers that `producers` lists in the range. A consumer would otherwise take the producer's later
+ * transactions for aborted too. */
+void patch_for_skip(struct patch *patch, const struct log_damage *range,
+                    const struct epochs *epochs, const struct producers *producers);
+
 /* Where a patch goes, and what remains of the damaged range on either side of it. */
 struct placement {
     bool in_place; /* No other bytes of the file move. Otherwise the file is rewritten. */

@@ -273,7 +273,8 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
                 segment->base_offset, log->name);
         return ERR_TOO_LARGE;
     }
-    t->reindexes = !t->placement.in_place || (t->entry.unindexed && t->placement.rest_count == 0);
+    t->reindexes = !t->placement.in_place || t->source == SOURCE_SKIP ||
+                   (t->entry.unindexed && t->placement.rest_count == 0);
     bool may_revive =
         t->source == SOURCE_REPLICA &&
         (log->config->compacted || log->entry->first_dirty_offset >= 0) &&
@@ -460,7 +461,5 @@ void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,
         t->task.error = ERR_NOT_FOUND;
         return;
     }
-    t->patch = (struct patch){
-        .first_offset = first_offset, .batches_end = first_offset, .next_offset = next_offset};
-    patch_add_empty_batches(&t->patch, &log->epochs);
+    patch_for_skip(&t->patch, &entry->range, &log->epochs, &log->producers);
 }

@@ -56,7 +56,7 @@ response fetch_response versions 4-18 flexible 12- key 1
         first_offset int64 4-
       preferred_read_replica int32 11- default -1
       records records 0- null 0-
-      damage_end_offset int64 12- tag 10000 12- default -1 ignorable  # with CORRUPT_MESSAGE, for a repair
+      damage_end_offset int64 12- tag 10000 12- default -1 ignorable  # where a repair can continue after an error
       clean_offset int64 12- tag 10010 12- ignorable
       removed_offset int64 12- tag 10011 12- ignorable
       lowest_clean_offset int64 12- tag 10012 12- ignorable

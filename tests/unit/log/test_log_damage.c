@@ -217,8 +217,8 @@ static void test_lost_bytes(void **state)
     static const struct {
         int first, end;
         bool cut;
-    } cases[] = {{1, 6, false}, {4, 8, false}, {8, 11, false}, {20, 24, false},
-                 {5, 8, true},  {8, 16, true}, {19, 24, true}, {16, 24, true}};
+    } cases[] = {{1, 6, false}, {4, 8, false},  {8, 11, false}, {20, 24, false}, {5, 8, true},
+                 {8, 16, true}, {19, 24, true}, {0, 8, true},   {16, 24, true}};
     for (size_t i = 0; i < RESTARTS * (sizeof cases / sizeof *cases); i++) {
         enum restart how = (enum restart)(i % RESTARTS);
         int first = cases[i / RESTARTS].first;
@@ -367,6 +367,66 @@ static void test_flip_above_checkpoints(void **state)
     }
 }
 
+/* Nothing follows the last batch, so only the partition's leader epoch and the absence of
+ * compaction show that its header is wrong. */
+static void test_header_flip_in_last_batch(void **state)
+{
+    (void)state;
+    static const int positions[] = {0, 6, 7, 12, 15};
+    for (size_t i = 0; i < sizeof positions / sizeof *positions; i++) {
+        struct log_fixture *fx = open_filled_log(20);
+        append(fx, 20, 0);
+        append(fx, 20, 0);
+        assert_true(fixture_run(fx, 1000));
+        stop(fx, CRASH);
+        flip(fx, BATCHES + 1, positions[i], 6);
+        fx->config.epoch_limit = fx->epoch + 1;
+        start(fx, CRASH);
+        log_repair_locally(fx->log, (BATCHES + 1) * RECORDS, on_repaired, fx);
+        assert_int_equal(await_repair(fx), ERR_NONE);
+        check_restored(fx);
+    }
+}
+
+/* The gap that a lost segment leaves in a compacted log looks like any other, except for its index.
+ */
+static void test_missing_segment_of_compacted_log(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    stop(fx, CRASH);
+    sim_disk_remove(fx->node, segment_of_batch(8).text);
+    fx->config.compacted = true;
+    start(fx, CRASH);
+    check_damaged(fx, 8, 16);
+    fixture_free(fx);
+}
+
+/* A consumer ends an aborted transaction at its marker, so a skip must keep the marker. */
+static void test_skip_keeps_abort_marker(void **state)
+{
+    (void)state;
+    static const enum txn_kind kinds[] = {TXN_DATA, TXN_ABORT, TXN_DATA, TXN_COMMIT};
+    struct log_fixture *fx = fixture_new(1);
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    for (size_t i = 0; i < 4; i++) {
+        assert_int_equal(txn_append(fx->log, 7, kinds[i], env_wall_ms(fx->env)), ERR_NONE);
+    }
+    assert_true(fixture_wait_durable(fx));
+    assert_true(
+        sim_disk_flip_bit(fx->node, file_of(0, ".log").text, log_bytes(fx->log) / 2 - 1, 1, true));
+    assert_int_equal(read_batch(fx, 1), ERR_BUSY);
+    log_skip_damage(fx->log, 1, 2, on_repaired, fx);
+    assert_int_equal(await_repair(fx), ERR_NONE);
+    stop(fx, CRASH);
+    sim_disk_remove(fx->node, file_of(4, ".snapshot").text); /* The markers are replayed. */
+    start(fx, CRASH);
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, 1, NULL, NULL), 1);
+    assert_int_equal(log_each_aborted_txn(fx->log, 2, 4, NULL, NULL), 0);
+    fixture_free(fx);
+}
+
 /* After a crash, the leader epoch file is believed above the recovery point only as far as the next
  * batch confirms it. Here the damaged batch is the first of its segment and of its epoch. */
 static void test_epoch_flip_above_checkpoints(void **state)
@@ -501,6 +561,9 @@ int main(void)
         cmocka_unit_test(test_crash_during_skip),
         cmocka_unit_test(test_truncation_into_damage),
         cmocka_unit_test(test_flip_above_checkpoints),
+        cmocka_unit_test(test_header_flip_in_last_batch),
+        cmocka_unit_test(test_missing_segment_of_compacted_log),
+        cmocka_unit_test(test_skip_keeps_abort_marker),
         cmocka_unit_test(test_epoch_flip_above_checkpoints),
         cmocka_unit_test(test_batch_inside_a_record),
         cmocka_unit_test(test_damaged_abort_marker),
