@@ -72,6 +72,37 @@ static void on_batch(void *ctx, const struct batch *batch)
     }
 }
 
+/* Keeps the leader epochs that begin inside the damaged range, as far as they are known. Otherwise
+ * the leader would report a divergence there. */
+static void assign_damaged_epochs(struct load *load, struct segment_checker *checker)
+{
+    const struct damaged_range *damage = &checker->damage;
+    struct batch next;
+    bool next_confirms_file =
+        segment_checker_peek(checker, &next) &&
+        next.partition_leader_epoch == epochs_at(&load->saved_epochs, next.base_offset);
+    for (size_t i = 0; i < load->saved_epochs.count; i++) {
+        const struct epoch_entry *saved = &load->saved_epochs.entries[i];
+        if (saved->start_offset >= damage->first_offset &&
+            saved->start_offset < damage->next_offset &&
+            saved->epoch > epochs_last(&load->epochs) &&
+            (saved->start_offset < load->recovery_point || next_confirms_file)) {
+            epochs_assign(&load->epochs, saved->epoch, saved->start_offset);
+        }
+    }
+    /* If only the checksummed bytes of one batch are wrong, its own epoch is right. */
+    struct batch own;
+    int64_t at = checker->scan.at;
+    checker->scan.at = damage->position;
+    if (damage->single_batch && !damage->header_only && segment_checker_peek(checker, &own) &&
+        own.base_offset == damage->first_offset &&
+        own.partition_leader_epoch > epochs_last(&load->epochs) &&
+        (load->epoch_limit == 0 || own.partition_leader_epoch < load->epoch_limit)) {
+        epochs_assign(&load->epochs, own.partition_leader_epoch, own.base_offset);
+    }
+    checker->scan.at = at;
+}
+
 /* Returns false if the damage is an incomplete write, or if the owner cannot repair it. */
 static bool on_damage(void *ctx, struct segment_checker *checker, const struct err_text *cause)
 {
@@ -95,18 +126,8 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     if (damage->next_offset == INT64_MAX) {
         damage->next_offset = load_checkpointed_end(load);
     }
-    struct batch next;
-    bool next_confirms_file =
-        segment_checker_peek(checker, &next) &&
-        next.partition_leader_epoch == epochs_at(&load->saved_epochs, next.base_offset);
-    for (size_t i = 0; scan->rebuilds_epochs && i < load->saved_epochs.count; i++) {
-        const struct epoch_entry *saved = &load->saved_epochs.entries[i];
-        if (saved->start_offset >= damage->first_offset &&
-            saved->start_offset < damage->next_offset &&
-            saved->epoch > epochs_last(&load->epochs) &&
-            (saved->start_offset < load->recovery_point || next_confirms_file)) {
-            epochs_assign(&load->epochs, saved->epoch, saved->start_offset);
-        }
+    if (scan->rebuilds_epochs) {
+        assign_damaged_epochs(load, checker);
     }
     damage_findings_add(&load->damage, checker->context.base_offset, damage, cause);
     return true;
