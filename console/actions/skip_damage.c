@@ -81,7 +81,7 @@ static const struct damaged_range *choose_range(struct action_plan *plan,
                  spec->offset == MODEL_NONE ? "in this partition" : "at this offset",
                  damage_count_unlisted(m) > 0
                      ? " Some brokers have more ranges than they list; skip listed ones first."
-                     : "");
+                     : " \"barnabas partition list-damage\" shows the ranges.");
     }
     return best;
 }
@@ -155,6 +155,10 @@ static void add_warnings(struct action_plan *plan, const struct model *m,
         text_add(action_add_detail(plan, "risk"),
                  "If producers use transactions here, the range may hold transaction markers. A "
                  "transaction may then be incomplete, hang, or change its outcome.");
+    }
+    if (!model_topic_is_internal(range->topic)) {
+        text_add(action_add_detail(plan, "risk"),
+                 "If the topic is compacted, a key may return to an older or deleted value.");
     }
     text_add(plan->notice, "Consumers will never receive these records. This cannot be undone.");
 }
