@@ -159,7 +159,7 @@ class ThreeBrokers(unittest.TestCase):
         c.wait_in_sync('m', 2)
 
     def check_corruption_recovery(self, victim):
-        """Corrupts a flushed segment and checks that the broker replicates the partition again."""
+        """Corrupts a flushed segment and checks that the broker repairs it without discarding the replica."""
         time.sleep(6)  # Wait for the high watermark checkpoint.
         victim.kill9()
         directory = os.path.join(victim.dirs[victim.dir_index('n-0')], 'n-0')
@@ -170,8 +170,8 @@ class ThreeBrokers(unittest.TestCase):
             file.write(bytes([byte[0] ^ 0x10]))
         victim.start()
         self.cluster.wait_in_sync('n', 1)
-        self.assertEqual(len(victim.stray_dirs('n-0')), 1, victim.log()[-3000:])
-        self.assertIn('directory was renamed to', victim.log())
+        cluster_fixture.wait_for('the repair', lambda: 'repaired the offsets' in victim.log())
+        self.assertEqual(victim.stray_dirs('n-0'), [])
         self.assertIsNotNone(victim.dir_index('n-0'))
 
 
