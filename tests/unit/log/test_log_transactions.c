@@ -37,6 +37,9 @@ struct txn_scan {
 
 static void scan_batch(struct txn_scan *f, const uint8_t *data, const struct batch *batch)
 {
+    if (batch->producer_id < 0) {
+        return; /* Compaction has kept only the header that begins a leader epoch. */
+    }
     int64_t *open = &f->open[batch->producer_id - 1000];
     if ((batch->attributes & BATCH_CONTROL) == 0) {
         bool begins =

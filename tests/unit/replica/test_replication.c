@@ -191,6 +191,8 @@ static void test_acks_wait_for_maximal_isr(void **state)
 {
     (void)state;
     struct cluster *c = cluster_new(5, false);
+    cluster_run(c, 500); /* The logs can converge before broker 3 has been unfenced. */
+    assert_false(c->fenced[3]);
     c->reject_alters = true;
     controller_fence(c, 3);
     cluster_run(c, 500); /* Broker 3 is unfenced and caught up, but AlterPartition keeps failing. */
