@@ -336,7 +336,6 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
         respond(pending, error);
         return;
     }
-    list_push(&quorum->requests.delayed_fetches, &pending->node);
     struct quorum_peer *peer =
         quorum_find_voter_by_key(quorum, replica_id, &requested->replica_directory_id);
     if (peer == NULL && !pending->repair) {
@@ -346,5 +345,8 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
         quorum_on_voter_fetch(quorum, peer, requested->fetch_offset,
                               &requested->replica_directory_id);
     }
+    /* A voter's fetch can complete the delayed fetches, so this one joins them only now. Otherwise
+     * it would be answered twice. */
+    list_push(&quorum->requests.delayed_fetches, &pending->node);
     try_complete(pending);
 }
