@@ -414,11 +414,28 @@ enum err segment_checker_next(struct segment_checker *c, struct scanned_batch *f
     return ERR_CORRUPT;
 }
 
+/* Returns the size of the first batch of the damaged range by its stored length, or 0. */
+static int64_t first_batch_size(struct segment_checker *c)
+{
+    uint8_t prefix[BATCH_PREFIX_BYTES];
+    if (c->damage.single_batch) {
+        return c->damage.size;
+    }
+    if (c->damage.size < BATCH_HEADER_BYTES ||
+        !read_at(c, c->damage.position, prefix, sizeof prefix)) {
+        return 0;
+    }
+    struct wire_in in = wire_in_of(prefix + sizeof(int64_t), sizeof(uint32_t));
+    int64_t size = (int64_t)wire_get_u32(&in) + BATCH_PREFIX_BYTES;
+    return size >= BATCH_HEADER_BYTES && size < c->damage.size ? size : 0;
+}
+
 bool segment_checker_found_bit_flip(struct segment_checker *c)
 {
     uint8_t field[sizeof(int32_t)];
-    int64_t flipped = c->damage.single_batch ? find_flipped_bit(c, c->damage.size) : -1;
-    if (flipped < 0 || c->damage.position + c->damage.size < c->scan.size) {
+    int64_t size = first_batch_size(c);
+    int64_t flipped = size > 0 ? find_flipped_bit(c, size) : -1;
+    if (flipped < 0 || (c->damage.single_batch && c->damage.position + size < c->scan.size)) {
         return flipped >= 0;
     }
     if (!read_at(c, c->damage.position + LAST_OFFSET_DELTA_AT, field, sizeof field)) {
@@ -430,9 +447,16 @@ bool segment_checker_found_bit_flip(struct segment_checker *c)
     }
     struct wire_in in = wire_in_of(field, sizeof field);
     int64_t next_offset = c->damage.first_offset + wire_get_i32(&in) + 1;
-    if (next_offset <= c->damage.first_offset || next_offset > c->context.end_offset) {
+    if (next_offset <= c->damage.first_offset || next_offset > c->damage.next_offset) {
         return false;
     }
     c->damage.next_offset = next_offset;
+    if (!c->damage.single_batch) {
+        /* The rest of the range, which may be an incomplete write, is examined next. */
+        c->damage.single_batch = true;
+        c->damage.size = size;
+        c->scan.at = c->damage.position + size;
+        c->next_offset = next_offset;
+    }
     return true;
 }

@@ -84,9 +84,10 @@ enum err segment_checker_next(struct segment_checker *checker, struct scanned_ba
  * checker->damage is not set and the position is unchanged. */
 enum err segment_checker_next_intact(struct segment_checker *checker, struct scanned_batch *found,
                                      struct err_text *text);
-/* Returns true if checker->damage is a completely written batch that changed later: its records
- * match the CRC, or would after changing one bit. An interrupted write looks different. If no
- * intact batch follows, also sets damage.next_offset from the header, or returns false. */
+/* Returns true if checker->damage begins with a completely written batch that changed later: its
+ * records match the CRC, or would after changing one bit. An interrupted write looks different. If
+ * no intact batch follows it, also reduces the range to that batch by its header, or returns false.
+ */
 bool segment_checker_found_bit_flip(struct segment_checker *checker);
 /* Parses the next header without checking its batch. Returns false if it is invalid or missing. */
 bool segment_checker_peek(struct segment_checker *checker, struct batch *out);

@@ -367,6 +367,28 @@ static void test_flip_above_checkpoints(void **state)
     }
 }
 
+/* An incomplete write directly after the flipped batch is truncated, and the batch is kept. Two
+ * flips in one batch look like such a write. */
+static void test_flip_before_incomplete_write(void **state)
+{
+    (void)state;
+    for (int64_t at = 10; at < IN_RECORDS; at += IN_RECORDS - 12) {
+        struct log_fixture *fx = open_filled_log(20);
+        append(fx, 20, 0);
+        append(fx, 20, 0);
+        assert_true(fixture_wait_durable(fx));
+        stop(fx, CRASH);
+        flip(fx, BATCHES, IN_RECORDS, 3);
+        flip(fx, BATCHES + 1, at, 6);
+        flip(fx, BATCHES + 1, at, 7);
+        start(fx, CRASH);
+        assert_int_equal(log_end(fx->log), (BATCHES + 1) * RECORDS);
+        assert_int_equal(repair_with(fx, BATCHES, BATCHES + 1), ERR_NONE);
+        assert_int_equal(read_batch(fx, (int64_t)BATCHES * RECORDS), ERR_NONE);
+        fixture_free(fx);
+    }
+}
+
 /* Nothing follows the last batch, so only the partition's leader epoch and the absence of
  * compaction show that its header is wrong. */
 static void test_header_flip_in_last_batch(void **state)
@@ -561,6 +583,7 @@ int main(void)
         cmocka_unit_test(test_crash_during_skip),
         cmocka_unit_test(test_truncation_into_damage),
         cmocka_unit_test(test_flip_above_checkpoints),
+        cmocka_unit_test(test_flip_before_incomplete_write),
         cmocka_unit_test(test_header_flip_in_last_batch),
         cmocka_unit_test(test_missing_segment_of_compacted_log),
         cmocka_unit_test(test_skip_keeps_abort_marker),
