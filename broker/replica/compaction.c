@@ -13,6 +13,7 @@
  * - An Apache Kafka leader returns nothing, so its followers wait for their timeout. */
 #include "broker/replica/compaction.h"
 
+#include "broker/log/damage.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -215,6 +216,10 @@ enum compaction_verdict compaction_check_response(struct replica *replica,
 {
     ASSERT(replica->following != NULL);
     if (is_outdated(replica, part->removed_offset)) {
+        /* A move waits for the repair of damage, which an outdated log cannot get. */
+        if (log_damage_count(replica->log) > 0) {
+            dir_move_abandon(replica, "the log is damaged, and must be copied from the leader");
+        }
         /* The leader soon removes this follower from the ISR, because it stops fetching. A
          * recovering leader stays in the ISR, and serves no client until it has its copy. */
         if (replica->move != NULL ||

@@ -198,6 +198,20 @@ int16_t replica_move_to_dir(struct replica *replica, struct log_dir *dir)
     return KAFKA_NONE;
 }
 
+void dir_move_abandon(struct replica *replica, const char *cause)
+{
+    struct dir_move *move = replica->move;
+    if (move == NULL || move->copy == NULL || move->requested != move->copy_dir) {
+        return;
+    }
+    replica_log_line(replica, LOGGER_ERROR,
+                     "%s-%d: cannot move from %s to %s: %s. Request the move again afterwards",
+                     replica->topic, replica->key.partition, log_dir_path(replica->dir),
+                     log_dir_path(move->copy_dir), cause);
+    move->requested = NULL;
+    log_move_cancel(move->copy);
+}
+
 struct future_replica replica_future(const struct replica *replica)
 {
     const struct dir_move *move = replica->move;

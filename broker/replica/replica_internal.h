@@ -258,6 +258,8 @@ void dir_moves_stop(struct replica_manager *manager);
  * move left are renamed to "-stray" instead. */
 void dir_move_on_log_opened(struct replica *replica, bool created);
 void dir_move_on_replica_dropped(struct replica *replica);
+/* Cancels the replica's running copy, if any, and logs `cause` as an error. */
+void dir_move_abandon(struct replica *replica, const char *cause);
 /* Frees the replica's move, if any, without disk I/O. */
 void dir_move_free(struct replica *replica);
 
