@@ -88,7 +88,7 @@ static void await_catch_up(void *ctx)
 static void restore(struct simulation *run)
 {
     struct restores *self = run->restores;
-    enum { ALONE, ALL_BROKERS, ALL_SERVERS } down = (int)random_below(run, 3);
+    enum { ALONE, ALL_BROKERS, ALL_SERVERS } down = (unsigned)random_below(run, 3);
     sim_note(run->sim, "restoring server %d from a copy", self->server->id);
     run->stats->restores++;
     /* The restarted broker must register, which commits at least one more record. */

@@ -190,7 +190,7 @@ static void test_any_flip_hides_one_batch(void **state)
 {
     (void)state;
     static const int batches[] = {0, 5, 7, 16, 20, 23};
-    for (int how = 0; how < RESTARTS; how++) {
+    for (enum restart how = 0; how < RESTARTS; how++) {
         struct log_fixture *fx = open_filled_log(20);
         for (int bit = 0; bit < 8 * batch_bytes(fx); bit += bit < 8 * BATCH_CRC_START ? 1 : 13) {
             int batch = batches[(bit + bit / 8) % 6];
