@@ -1,5 +1,7 @@
 """The librdkafka version of java/src/ExactlyOnceLoop.java. Usage: exactly_once_loop.py BOOTSTRAP NAME"""
+import os
 import sys
+import threading
 import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -11,6 +13,10 @@ COORDINATOR_ERRORS = (KafkaError.NOT_COORDINATOR, KafkaError.COORDINATOR_NOT_AVA
 
 def retry(function, *args):
     while True:
+        # In librdkafka 2.12.1, send_offsets_to_transaction occasionally hangs beyond its timeout. A restart must not
+        # change the output.
+        restart = threading.Timer(30, os.execv, [sys.executable, [sys.executable, *sys.argv]])
+        restart.start()
         try:
             return function(*args, 10)
         except KafkaException as exception:
@@ -18,6 +24,8 @@ def retry(function, *args):
             if error.fatal() or error.txn_requires_abort() or not (error.retriable() or error.code() in COORDINATOR_ERRORS):
                 raise
             time.sleep(0.1)
+        finally:
+            restart.cancel()
 
 
 config = {'bootstrap.servers': BOOTSTRAP, 'reconnect.backoff.max.ms': 500, 'log_level': 2}
