@@ -69,6 +69,12 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
         if (topic == NULL || logs[i].partition >= topic->partition_count) {
             continue;
         }
+        /* An eligible leader replica joins the ISR by its election, and copies only afterwards. */
+        struct image_ids elr = topic->partitions[logs[i].partition]->elr;
+        for (int32_t k = 0; k < elr.count; k++) {
+            int at = elr.ids[k] - 1;
+            lacks[at] = lacks[at] || s->durable[at][i] < logs[i].high;
+        }
         struct image_ids isr = topic->partitions[logs[i].partition]->isr;
         for (int32_t k = 0; k < isr.count; k++) {
             int at = isr.ids[k] - 1;
