@@ -15,13 +15,16 @@
  * 100,000 partitions is smaller than 20 MB. */
 enum { MAX_FRAME_BYTES = 64 << 20 };
 
+/* A broker forwards some requests, and holds them while their destination is down. That blocks all
+ * later responses on the connection, so each destination has its own connections. */
+enum destination { TO_CONTROLLER, TO_SHARE_COORDINATOR, DESTINATIONS };
+
 struct admin_client {
     uv_loop_t *loop;
     uv_timer_t timer;
     struct net *net;
     struct cluster *cluster;
-    /* Separate connections for requests that brokers forward to the controller, or NULL. */
-    struct cluster *forwarded;
+    struct cluster *forwarded[DESTINATIONS]; /* NULL until the first such request. */
     char *bootstrap;
     struct connection_options *connection;
     uint32_t max_response_bytes;
@@ -53,9 +56,11 @@ static void on_timer(uv_timer_t *timer);
 static void arm_timer(struct admin_client *a)
 {
     int64_t due = cluster_next_deadline(a->cluster);
-    int64_t forwarded_due = a->forwarded == NULL ? INT64_MAX : cluster_next_deadline(a->forwarded);
     int64_t now = now_ms(a);
-    due = forwarded_due < due ? forwarded_due : due;
+    for (int i = 0; i < DESTINATIONS; i++) {
+        int64_t next = a->forwarded[i] == NULL ? INT64_MAX : cluster_next_deadline(a->forwarded[i]);
+        due = next < due ? next : due;
+    }
     if (due == INT64_MAX) {
         uv_timer_stop(&a->timer);
     } else {
@@ -67,8 +72,10 @@ static void on_timer(uv_timer_t *timer)
 {
     struct admin_client *a = timer->data;
     cluster_tick(a->cluster, now_ms(a));
-    if (a->forwarded != NULL) {
-        cluster_tick(a->forwarded, now_ms(a));
+    for (int i = 0; i < DESTINATIONS; i++) {
+        if (a->forwarded[i] != NULL) {
+            cluster_tick(a->forwarded[i], now_ms(a));
+        }
     }
     arm_timer(a);
 }
@@ -178,8 +185,10 @@ static void on_closed_handle(uv_handle_t *handle)
 void admin_client_free(struct admin_client *a)
 {
     cluster_free(a->cluster);
-    if (a->forwarded != NULL) {
-        cluster_free(a->forwarded);
+    for (int i = 0; i < DESTINATIONS; i++) {
+        if (a->forwarded[i] != NULL) {
+            cluster_free(a->forwarded[i]);
+        }
     }
     mem_free(a->bootstrap);
     admin_client_close_probes(a);
@@ -295,43 +304,48 @@ static void reject(struct admin_client *a, const struct client_request *request)
     uv_timer_start(&a->rejection_timer, on_rejection_timer, 0, 0);
 }
 
-/* Returns true for requests that a broker forwards to the active controller. If the controller is
- * down, such a request hangs and blocks all later responses on its connection. That would make a
- * healthy broker look unresponsive. */
-static bool is_forwarded(const struct admin_client *a, int16_t api_key)
+/* Returns the slot for the connections that carry the request, or NULL if it is not forwarded. */
+static struct cluster **forwarding_slot(struct admin_client *a, int16_t api_key)
 {
-    return !cluster_uses_controller_endpoints(a->cluster) &&
-           (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM);
+    if (cluster_uses_controller_endpoints(a->cluster)) {
+        return NULL;
+    }
+    if (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM) {
+        return &a->forwarded[TO_CONTROLLER];
+    }
+    return api_key == WIRE_DESCRIBE_SHARE_GROUP_OFFSETS ? &a->forwarded[TO_SHARE_COORDINATOR]
+                                                        : NULL;
 }
 
 static struct cluster *cluster_for(struct admin_client *a, struct cluster_target target,
                                    int16_t api_key)
 {
     struct err_text text;
-    if (!is_forwarded(a, api_key)) {
+    struct cluster **slot = forwarding_slot(a, api_key);
+    if (slot == NULL) {
         return a->cluster;
     }
     /* Bootstrap from the target, which is known to respond, unlike some of the user's addresses. */
     size_t count = 0;
     const struct cluster_node *brokers = cluster_brokers(a->cluster, &count);
-    for (size_t i = 0; i < count && a->forwarded == NULL; i++) {
+    for (size_t i = 0; i < count && *slot == NULL; i++) {
         if (brokers[i].id == target.broker_id) {
             struct arena scratch = {0};
             bool ipv6 = strchr(brokers[i].host, ':') != NULL;
             const char *addresses =
                 arena_printf(&scratch, ipv6 ? "[%s]:%d,%s" : "%s:%d,%s", brokers[i].host,
                              (int)brokers[i].port, a->bootstrap);
-            if (new_cluster(a, addresses, &a->forwarded, &text) != ERR_NONE) {
-                a->forwarded = NULL;
+            if (new_cluster(a, addresses, slot, &text) != ERR_NONE) {
+                *slot = NULL;
             }
             arena_free(&scratch);
         }
     }
-    if (a->forwarded == NULL) {
-        enum err e = new_cluster(a, a->bootstrap, &a->forwarded, &text);
+    if (*slot == NULL) {
+        enum err e = new_cluster(a, a->bootstrap, slot, &text);
         ASSERT(e == ERR_NONE); /* admin_client_new() already validated the addresses. */
     }
-    return a->forwarded;
+    return *slot;
 }
 
 void admin_client_send(struct admin_client *a, struct cluster_target target,

@@ -158,7 +158,9 @@ bool poll_has_overdue_call(const struct poll *p, int32_t broker)
 {
     LIST_FOREACH(node, &p->calls) {
         const struct call *c = CONTAINER_OF(node, struct call, link);
-        if (c->broker == broker && c->round < p->round) {
+        /* This request waits for the share coordinator, on a connection of its own. */
+        bool is_forwarded = c->api->key == WIRE_DESCRIBE_SHARE_GROUP_OFFSETS;
+        if (c->broker == broker && c->round < p->round && !is_forwarded) {
             return true;
         }
     }
