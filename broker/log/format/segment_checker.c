@@ -414,7 +414,9 @@ enum err segment_checker_next(struct segment_checker *c, struct scanned_batch *f
     return ERR_CORRUPT;
 }
 
-/* Returns the size of the first batch of the damaged range by its stored length, or 0. */
+/* Returns the size of the first batch of the damaged range, by a length that differs from the
+ * stored one in one bit and matches the CRC, or else by the stored length. Returns 0 if neither
+ * fits. */
 static int64_t first_batch_size(struct segment_checker *c)
 {
     uint8_t prefix[BATCH_PREFIX_BYTES];
@@ -426,8 +428,16 @@ static int64_t first_batch_size(struct segment_checker *c)
         return 0;
     }
     struct wire_in in = wire_in_of(prefix + sizeof(int64_t), sizeof(uint32_t));
-    int64_t size = (int64_t)wire_get_u32(&in) + BATCH_PREFIX_BYTES;
-    return size >= BATCH_HEADER_BYTES && size < c->damage.size ? size : 0;
+    uint32_t length = wire_get_u32(&in);
+    for (int bit = 31; bit >= -1; bit--) {
+        int64_t size = (int64_t)(bit < 0 ? length : length ^ (UINT32_C(1) << bit));
+        size += BATCH_PREFIX_BYTES;
+        if (size >= BATCH_HEADER_BYTES && size < c->damage.size &&
+            (bit < 0 || crc_matches(c, c->damage.position, size))) {
+            return size;
+        }
+    }
+    return 0;
 }
 
 bool segment_checker_found_bit_flip(struct segment_checker *c)
@@ -454,6 +464,7 @@ bool segment_checker_found_bit_flip(struct segment_checker *c)
     if (!c->damage.single_batch) {
         /* The rest of the range, which may be an incomplete write, is examined next. */
         c->damage.single_batch = true;
+        c->damage.header_only = crc_matches(c, c->damage.position, size);
         c->damage.size = size;
         c->scan.at = c->damage.position + size;
         c->next_offset = next_offset;

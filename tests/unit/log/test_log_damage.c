@@ -372,13 +372,15 @@ static void test_flip_above_checkpoints(void **state)
 static void test_flip_before_incomplete_write(void **state)
 {
     (void)state;
-    for (int64_t at = 10; at < IN_RECORDS; at += IN_RECORDS - 12) {
+    enum { IN_LENGTH = 10 };
+    for (int i = 0; i < 4; i++) {
+        int64_t at = i % 2 == 0 ? IN_LENGTH : IN_RECORDS;
         struct log_fixture *fx = open_filled_log(20);
         append(fx, 20, 0);
         append(fx, 20, 0);
         assert_true(fixture_wait_durable(fx));
         stop(fx, CRASH);
-        flip(fx, BATCHES, IN_RECORDS, 3);
+        flip(fx, BATCHES, i < 2 ? IN_RECORDS : IN_LENGTH, 3);
         flip(fx, BATCHES + 1, at, 6);
         flip(fx, BATCHES + 1, at, 7);
         start(fx, CRASH);
