@@ -125,6 +125,10 @@ static bool gap_is_plausible(struct segment_checker *c, const struct scanned_bat
         second.base_offset < lowest_offset(c) + offset_count(&found->batch)) {
         return true;
     }
+    if (c->context.lacks_gaps &&
+        second.base_offset == c->next_offset + offset_count(&found->batch)) {
+        return false; /* The second batch is where it belongs, so only the first is wrong. */
+    }
     int64_t third_position = second_position + (int64_t)second.size;
     int64_t limit =
         peek_header(c, third_position, &third) ? third.base_offset : c->context.end_offset;
