@@ -8,6 +8,10 @@
  * - A follower whose log ends below the leader's removed offset may keep records that the leader
  *   can no longer cancel. It renames its directory and copies the partition again. The old
  *   directory is deleted once the follower is in the ISR.
+ * - A damaged log that has missed a compaction cannot be repaired, because the other replicas lack
+ *   the tombstones of the damaged range. If it leads, it hands leadership over. As a follower it
+ *   asks for a new copy. The leader takes it out of the ISR once min.insync.replicas permits that,
+ *   and then answers INELIGIBLE_REPLICA, which shows that it cannot be elected while it is empty.
  * - An Apache Kafka follower reports nothing. Its fetch offset takes the place of its clean offset,
  *   because it has the tombstones and markers below that offset.
  * - An Apache Kafka leader returns nothing, so its followers wait for their timeout. */
@@ -24,16 +28,54 @@ enum { WARN_AFTER_MS = 3600 * 1000, WARN_INTERVAL_MS = 10000 };
 /* A partition directory that is kept until the copy that replaces it is in sync. */
 struct outdated_copy {
     struct log_dir *dir;
-    char *path;              /* NULL if there is none. */
-    const char *renaming_to; /* The path that the running rename will give the current log. */
-    int64_t removed_offset;  /* The removed offset that the old log ends below. */
-    bool is_incomplete;      /* The current log is itself an unfinished copy. */
+    char *path;               /* NULL if there is none. */
+    const char *renaming_to;  /* The path that the running rename will give the current log. */
+    int64_t committed_offset; /* The new copy is incomplete below this offset. */
+    bool is_incomplete;       /* The current log is itself an unfinished copy. */
 };
 
 static int64_t follower_clean_offset(const struct follower *follower)
 {
     int64_t offset = follower->clean_offset > 0 ? follower->clean_offset : follower->end;
     return offset > 1 ? offset : 1;
+}
+
+/* Returns true if the partition can do without a follower that has asked for a new copy. With
+ * enough other replicas in the ISR, the controller keeps no eligible leader replicas (KIP-966). */
+static bool can_spare(const struct replica *replica, const struct follower *follower)
+{
+    return follower->needs_copy && replica->isr.change == ISR_STEADY &&
+           log_damage_count(replica->log) == 0 &&
+           replica->isr.count - isr_has(replica, follower->id) >= replica_min_isr(replica);
+}
+
+bool compaction_allows_copy(const struct replica *replica, const struct follower *follower)
+{
+    return can_spare(replica, follower) && !isr_has(replica, follower->id);
+}
+
+static void remove_follower_for_copy(struct replica *replica)
+{
+    for (int32_t i = 0; i < replica->followers.count; i++) {
+        const struct follower *follower = &replica->followers.items[i];
+        if (can_spare(replica, follower) && isr_has(replica, follower->id)) {
+            replica_log_line(replica, LOGGER_WARN,
+                             "%s-%d: shrinking the ISR: broker %d must copy its damaged log again",
+                             replica->topic, replica->key.partition, follower->id);
+            isr_propose_removal(replica, follower->id);
+        }
+    }
+}
+
+void compaction_request_copy(struct replica *replica, int32_t source_id)
+{
+    const struct follower *source = replica->leading ? followers_find(replica, source_id) : NULL;
+    if (replica->following != NULL) {
+        fetcher_mark_changed(replica);
+    } else if (source != NULL && replica->isr.change == ISR_STEADY && isr_has(replica, source_id) &&
+               isr_eligible(replica, source) && follower_caught_up(replica, source)) {
+        isr_propose_handoff(replica, source_id);
+    }
 }
 
 static void update_leader(struct replica *replica)
@@ -62,7 +104,7 @@ int64_t compaction_committed_offset(const struct replica *replica)
 {
     int64_t removed = log_removed_offset(replica->log);
     const struct outdated_copy *copy = replica->outdated_copy;
-    return copy != NULL && copy->removed_offset > removed ? copy->removed_offset : removed;
+    return copy != NULL && copy->committed_offset > removed ? copy->committed_offset : removed;
 }
 
 void compaction_forget_copy(struct replica *replica)
@@ -91,13 +133,16 @@ void compaction_advance(struct replica *replica)
     if (replica->leading && replica->settings->log.compacted) {
         update_leader(replica);
     }
+    if (replica->leading) {
+        remove_follower_for_copy(replica);
+    }
     if (following != NULL &&
         following->last_sent.clean_offset != compaction_reported_offset(replica)) {
         fetcher_mark_changed(replica);
     }
     if (replica->outdated_copy != NULL && replica->isr.count > 1 &&
         isr_has(replica, replica->manager->config.broker_id) &&
-        replica->high_watermark >= replica->outdated_copy->removed_offset) {
+        replica->high_watermark >= replica->outdated_copy->committed_offset) {
         delete_outdated_copy(replica);
     }
 }
@@ -135,7 +180,7 @@ void compaction_warn_if_waiting(struct replica *replica)
 void compaction_on_fetch(struct replica *replica, struct follower *follower,
                          const struct replica_fetch *fetch)
 {
-    bool changed = follower->clean_offset != fetch->clean_offset;
+    bool changed = follower->clean_offset != fetch->clean_offset || fetch->needs_copy;
     int64_t removed = log_removed_offset(replica->log);
     /* A Barnabas follower acts on the removed offset itself. */
     if (fetch->clean_offset == 0 && replica->settings->log.compacted &&
@@ -150,6 +195,7 @@ void compaction_on_fetch(struct replica *replica, struct follower *follower,
     }
     follower->is_below_removed = fetch->fetch_offset < removed;
     follower->clean_offset = fetch->clean_offset;
+    follower->needs_copy = fetch->needs_copy;
     if (changed) {
         env_post(replica->manager->env, &replica->advance_post);
     }
@@ -195,20 +241,41 @@ void compaction_on_set_aside(struct replica *replica)
     }
 }
 
-static void copy_again(struct replica *replica, int64_t removed_offset)
+/* Returns true if the log may be replaced now. A recovering leader stays in the ISR, and serves no
+ * client until it has its copy. */
+static bool prepare_copy(struct replica *replica)
 {
-    int64_t end = log_assigned_end(replica->log);
-    replica_log_line(replica, LOGGER_WARN,
-                     "%s-%d: the log ends at offset %lld, but broker %d has removed tombstones or "
-                     "transaction markers up to offset %lld; copying the partition again",
-                     replica->topic, replica->key.partition, (long long)end,
-                     replica->following->source, (long long)removed_offset);
+    /* A move waits for the repair of damage, which an outdated log cannot get. */
+    if (log_damage_count(replica->log) > 0) {
+        dir_move_abandon(replica, "the log is damaged, and must be copied from the leader");
+    }
+    return replica->move == NULL &&
+           (replica->recovery != NULL || !isr_has(replica, replica->manager->config.broker_id));
+}
+
+static void copy_again(struct replica *replica, int64_t committed_offset)
+{
     if (replica->outdated_copy == NULL) {
         replica->outdated_copy = mem_zalloc(sizeof *replica->outdated_copy);
     }
-    replica->outdated_copy->removed_offset = removed_offset;
-    replica->outdated_copy->is_incomplete = end < log_removed_offset(replica->log);
+    replica->outdated_copy->committed_offset = committed_offset;
+    replica->outdated_copy->is_incomplete =
+        log_assigned_end(replica->log) < log_removed_offset(replica->log);
     replica_replace_log(replica);
+}
+
+bool compaction_on_copy_allowed(struct replica *replica)
+{
+    if (!replica->following->last_sent.needs_copy || !repair_needs_copy(replica) ||
+        !prepare_copy(replica)) {
+        return false;
+    }
+    replica_log_line(replica, LOGGER_WARN,
+                     "%s-%d: the log is damaged, and the other replicas have removed tombstones or "
+                     "transaction markers that it has not applied; copying the partition again",
+                     replica->topic, replica->key.partition);
+    copy_again(replica, replica->high_watermark);
+    return true;
 }
 
 enum compaction_verdict compaction_check_response(struct replica *replica,
@@ -216,16 +283,16 @@ enum compaction_verdict compaction_check_response(struct replica *replica,
 {
     ASSERT(replica->following != NULL);
     if (is_outdated(replica, part->removed_offset)) {
-        /* A move waits for the repair of damage, which an outdated log cannot get. */
-        if (log_damage_count(replica->log) > 0) {
-            dir_move_abandon(replica, "the log is damaged, and must be copied from the leader");
-        }
-        /* The leader soon removes this follower from the ISR, because it stops fetching. A
-         * recovering leader stays in the ISR, and serves no client until it has its copy. */
-        if (replica->move != NULL ||
-            (replica->recovery == NULL && isr_has(replica, replica->manager->config.broker_id))) {
+        /* The leader soon removes this follower from the ISR, because it stops fetching. */
+        if (!prepare_copy(replica)) {
             return COMPACTION_OUTDATED;
         }
+        replica_log_line(replica, LOGGER_WARN,
+                         "%s-%d: the log ends at offset %lld, but broker %d has removed tombstones "
+                         "or transaction markers up to offset %lld; copying the partition again",
+                         replica->topic, replica->key.partition,
+                         (long long)log_assigned_end(replica->log), replica->following->source,
+                         (long long)part->removed_offset);
         copy_again(replica, part->removed_offset);
         return COMPACTION_COPYING_AGAIN;
     }

@@ -26,6 +26,14 @@ void compaction_on_fetch(struct replica *replica, struct follower *follower,
 /* Returns the clean offset for a follower's Fetch request, or 0 if the topic is not compacted. */
 int64_t compaction_reported_offset(const struct replica *replica);
 
+/* Begins to replace a damaged log that has missed a compaction. Broker `source_id` has the damaged
+ * offsets. Call this repeatedly: a leader can hand over only while that broker is in sync. */
+void compaction_request_copy(struct replica *replica, int32_t source_id);
+/* Returns true if this leader lets the follower discard its log and copy the partition again. */
+bool compaction_allows_copy(const struct replica *replica, const struct follower *follower);
+/* Handles that permission in a follower. Returns true if the replica has stopped following. */
+bool compaction_on_copy_allowed(struct replica *replica);
+
 enum compaction_verdict {
     COMPACTION_UP_TO_DATE,
     COMPACTION_OUTDATED,     /* The log must not grow, and cannot be replaced yet. */

@@ -353,7 +353,9 @@ static void handle_error(struct replica *replica, int16_t error)
         }
         return;
     }
-    back_off(replica, kafka_error_name(error));
+    if (error != KAFKA_INELIGIBLE_REPLICA || !compaction_on_copy_allowed(replica)) {
+        back_off(replica, kafka_error_name(error));
+    }
 }
 
 /* Moves a lagging partition to a separate catch-up fetcher, so that it does not delay in-sync

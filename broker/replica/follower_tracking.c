@@ -331,8 +331,11 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
             env_post(replica->manager->env, &replica->advance_post);
         }
     }
+    if (compaction_allows_copy(replica, follower)) {
+        return reject_fetch(fetch, KAFKA_INELIGIBLE_REPLICA);
+    }
     fill_offsets(replica, fetch);
-    fetch->needs_recheck = !isr_maximal_has(replica, follower->id);
+    fetch->needs_recheck = !isr_maximal_has(replica, follower->id) || follower->needs_copy;
     fetch->repeated = fetch->fetch_offset == follower->served_offset;
     fetch->throttled = replica->throttled_leader;
     if (fetch->throttled && !isr_has(replica, follower->id) &&

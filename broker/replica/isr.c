@@ -110,6 +110,9 @@ void isr_maybe_expand(struct replica *replica, const struct follower *follower)
         follower->end < replica->epoch_start || !isr_eligible(replica, follower)) {
         return;
     }
+    if (compaction_allows_copy(replica, follower)) {
+        return; /* The follower is about to discard its log. */
+    }
     replica_log_line(
         replica, LOGGER_INFO,
         "%s-%d: expanding the ISR: broker %d has caught up at offset %lld (high watermark %lld)",
@@ -134,6 +137,19 @@ void isr_propose_handoff(struct replica *replica, int32_t successor)
         if (follower != NULL && follower->id != successor &&
             follower_caught_up(replica, follower)) {
             ids[count++] = follower->id;
+        }
+    }
+    propose_change(replica, ISR_SHRINKING, ids, count);
+}
+
+void isr_propose_removal(struct replica *replica, int32_t id)
+{
+    const struct isr *isr = &replica->isr;
+    int32_t *ids = mem_array((size_t)isr->count, sizeof *ids);
+    int32_t count = 0;
+    for (int32_t i = 0; i < isr->count; i++) {
+        if (isr->ids[i] != id) {
+            ids[count++] = isr->ids[i];
         }
     }
     propose_change(replica, ISR_SHRINKING, ids, count);

@@ -9,7 +9,8 @@
  *
  * Failure modes: if no replica has the first batch of a range, the attempt continues after the
  * shortest damage that one of them reported. What remains is marked as having no copy, or as having
- * no available source if a replica did not respond, and is tried again every few seconds. */
+ * no available source if a replica did not respond, and is tried again every few seconds. A log
+ * that has missed a compaction cannot take single batches, and is copied again (compaction.c). */
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/damage.h"
 #include "broker/replica/replica_internal.h"
@@ -43,6 +44,8 @@ struct repair {
     int64_t resume_at;   /* The lowest offset at which one of them is intact again. */
     bool unanswered;     /* A replica that may have a copy did not respond. */
     int64_t unanswered_since_ms;
+    int32_t compacted_source; /* A replica that has the range, but has compacted too far, or -1. */
+    bool needs_copy;
     struct err_text reasons; /* Why each replica could not help. */
     bool fetching;
     struct replica_call call;
@@ -101,17 +104,23 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
                       enum log_damage_state state)
 {
     const struct replica *replica = repair->replica;
+    const char *problem = "a replica that may have a copy is unavailable";
+    const char *remedy = "Bring that broker back; the repair is retried";
+    if (state == LOG_DAMAGE_NO_COPY) {
+        problem = "no replica has an intact copy";
+        remedy = "Restore the file from a backup, or give up these records with "
+                 "\"barnabas partition skip-damage\"";
+    } else if (repair->compacted_source >= 0) {
+        problem = "only a new copy of the partition can replace them";
+        remedy = "The copy starts once min.insync.replicas other replicas are in sync; if there "
+                 "are not that many, add a replica or lower the setting";
+    }
     replica_log_line(
         replica, LOGGER_ERROR, "%s-%d: the offsets %lld to %lld are damaged, and %s (%s). %s",
         replica->topic, replica->key.partition, (long long)range->first_offset,
-        (long long)range->next_offset - 1,
-        state == LOG_DAMAGE_NO_COPY ? "no replica has an intact copy"
-                                    : "a replica that may have a copy is unavailable",
+        (long long)range->next_offset - 1, problem,
         repair->reasons.text[0] != '\0' ? repair->reasons.text : "there is no other replica",
-        state == LOG_DAMAGE_NO_COPY
-            ? "Restore the file from a backup, or give up these records with "
-              "\"barnabas partition skip-damage\""
-            : "Bring that broker back; the repair is retried");
+        remedy);
 }
 
 /* If no replica has the first segments any more, retention or an operator has deleted them. The log
@@ -137,6 +146,10 @@ static void give_up(struct repair *repair, int64_t end_offset)
         repair->unanswered ? LOG_DAMAGE_SOURCE_UNAVAILABLE : LOG_DAMAGE_NO_COPY;
     if (repair->unanswered && repair->unanswered_since_ms < 0) {
         repair->unanswered_since_ms = now_ms;
+    }
+    if (repair->compacted_source >= 0) {
+        repair->needs_copy = true;
+        compaction_request_copy(replica, repair->compacted_source);
     }
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
     if (range != NULL && range->missing && state == LOG_DAMAGE_NO_COPY &&
@@ -247,6 +260,10 @@ static void on_response(struct replica_call *call, const struct replica_call_res
     } else if (part->error_code == KAFKA_NONE &&
                !log_may_mix_batches(repair->replica->log, repair->offset, part->clean_offset,
                                     part->removed_offset)) {
+        if (log_has_missed_removal(repair->replica->log, repair->offset, part->removed_offset) &&
+            (repair->compacted_source < 0 || isr_has(repair->replica, call->broker_id))) {
+            repair->compacted_source = call->broker_id;
+        }
         note_reason(repair, false,
                     "one of the two replicas has missed a compaction, so its batches could restore "
                     "deleted records");
@@ -363,6 +380,7 @@ static void start_range(struct repair *repair, int64_t offset)
     repair->source = 0;
     repair->resume_at = INT64_MAX;
     repair->unanswered = false;
+    repair->compacted_source = -1;
     repair->reasons.text[0] = '\0';
     log_repair_locally(log, repair->offset, on_repaired, repair);
 }
@@ -381,6 +399,12 @@ void repair_start(struct replica *replica)
     if (!repair->active && list_empty(&repair->node)) {
         env_timer_after(replica->manager->env, &repair->timer, 0);
     }
+}
+
+bool repair_needs_copy(const struct replica *replica)
+{
+    return replica->repair != NULL && replica->repair->needs_copy &&
+           log_damage_count(replica->log) > 0;
 }
 
 void repair_stop(struct replica *replica)

@@ -30,6 +30,7 @@ struct follower {
     int64_t end;           /* The follower's last fetch offset, or -1 if unknown. */
     int64_t log_start;     /* The follower's log start offset, or -1 if unknown. */
     int64_t clean_offset;  /* As last reported (compaction.c), or 0. */
+    bool needs_copy;       /* As last reported (compaction.c). */
     bool is_below_removed; /* The last fetch offset was below the leader's removed offset. */
     int64_t served_offset; /* The last fetch offset at which it was sent records, or -1. */
     int64_t last_fetch_ms;
@@ -115,6 +116,8 @@ void isr_maybe_shrink(struct replica *replica, int *logged);
 /* Proposes an ISR without this broker, with the in-sync follower `successor` as the new leader. No
  * other ISR change may be pending. */
 void isr_propose_handoff(struct replica *replica, int32_t successor);
+/* Proposes an ISR without the follower `id`. No other ISR change may be pending. */
+void isr_propose_removal(struct replica *replica, int32_t id);
 void isr_sender_init(struct replica_manager *manager);
 void isr_sender_stop(struct replica_manager *manager);
 
@@ -166,6 +169,8 @@ struct repairs {
 
 /* Repairs the replica's damaged ranges, and keeps trying until none is left. */
 void repair_start(struct replica *replica);
+/* Returns true if only a new copy of the whole log can repair the damage (compaction.c). */
+bool repair_needs_copy(const struct replica *replica);
 /* Ends the repair of a replica that is no longer online, as soon as its log allows. */
 void repair_stop(struct replica *replica);
 /* Frees the repair, if any. The log must have no change in progress, or have been freed. */
@@ -190,6 +195,7 @@ struct following {
         int64_t offset;
         int64_t log_start;
         int64_t clean_offset;
+        bool needs_copy;
         int32_t leader_epoch;
         int32_t last_epoch;
     } last_sent;

@@ -4,28 +4,6 @@
 
 enum { RECORDS = 10, MANY_BYTES = 3 << 20, SLOW_US = 100000 };
 
-static void set_min_isr(struct three_brokers *t, const char *topic, const char *value)
-{
-    struct arena arena = {0};
-    struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
-    struct incremental_alter_configs_request *r =
-        request_new(WIRE_INCREMENTAL_ALTER_CONFIGS, &arena);
-    r->resources.count = 1;
-    r->resources.items = arena_array(&arena, 1, sizeof *r->resources.items);
-    __typeof__(&r->resources.items[0]) resource = &r->resources.items[0];
-    resource->resource_type = 2;
-    resource->resource_name = wire_str(topic);
-    resource->configs.count = 1;
-    resource->configs.items = arena_array(&arena, 1, sizeof *resource->configs.items);
-    resource->configs.items[0].name = wire_str("min.insync.replicas");
-    resource->configs.items[0].value = wire_str(value);
-    const struct incremental_alter_configs_response *out =
-        raw_conn_call(c, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, r, &arena);
-    assert_int_equal(out->responses.items[0].error_code, 0);
-    raw_conn_free(c);
-    arena_free(&arena);
-}
-
 static void cut_power(struct three_brokers *t, int32_t id)
 {
     struct one_broker *b = brokers_get(t, id);
@@ -41,7 +19,7 @@ static void test_power_loss_with_leader_down(void **state)
     (void)state;
     struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
     brokers_create_topic(t, "t");
-    set_min_isr(t, "t", "2");
+    brokers_set_min_isr(t, "t", "2");
     brokers_await_isr(t, 1, "t", 3);
     brokers_produce(t, "t", RECORDS);
     int32_t first = brokers_leader(t, "t");

@@ -1,6 +1,7 @@
 /* Tests how brokers handle replicas with corrupt files, and partition directories that are not in
  * the cluster metadata. */
 #include "broker/log/damage.h"
+#include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
 
@@ -338,6 +339,56 @@ static void test_source_unavailable(void **state)
     three_brokers_free(t);
 }
 
+/* Makes broker `id` report that it has removed tombstones without waiting for the others. */
+static void pretend_compaction(struct three_brokers *t, int32_t id)
+{
+    replica_log(brokers_replica(t, id, "t"))->removal.record.removed_offset = RECORDS / 2;
+}
+
+/* A damaged leader that has missed a compaction hands over, and copies the partition again. */
+static void test_damage_after_missed_compaction(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t damaged = brokers_leader(t, "t");
+    pretend_compaction(t, other_than(damaged, 0));
+    pretend_compaction(t, other_than(damaged, other_than(damaged, 0)));
+    damage_batches(t, damaged, 4, 5);
+    brokers_run(t, 3000);
+    assert_int_not_equal(brokers_leader(t, "t"), damaged);
+    brokers_produce(t, "t", 1);
+    check_fully_replicated(t, "t", RECORDS + 1);
+    assert_int_equal(stats_of(t, damaged).repaired, 0);
+    assert_int_equal(brokers_stray_files(t, damaged, "t"), 0);
+    three_brokers_free(t);
+}
+
+/* A follower that min.insync.replicas needs keeps its log until another replica is in sync. */
+static void test_needed_follower_is_not_copied_again(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t damaged = other_than(leader, 0);
+    int32_t third = other_than(leader, damaged);
+    brokers_set_min_isr(t, "t", "2");
+    brokers_stop(t, third);
+    pretend_compaction(t, leader);
+    damage_batches(t, damaged, 4, 5);
+    brokers_run(t, 20000);
+    check_only_damage(t, damaged, 4, LOG_DAMAGE_SOURCE_UNAVAILABLE);
+    brokers_produce(t, "t", 1);
+    brokers_start(t, third);
+    pretend_compaction(t, third);
+    brokers_run(t, 3000);
+    check_fully_replicated(t, "t", RECORDS + 1);
+    three_brokers_free(t);
+}
+
 /* With one replica, the partition stays online around the damage, also after restarts. Apache Kafka
  * 4.4.0 also keeps serving writes and the later offsets. */
 static void test_only_replica_damaged(void **state)
@@ -617,6 +668,8 @@ int main(void)
         cmocka_unit_test(test_damage_on_every_replica),
         cmocka_unit_test(test_batch_without_copy),
         cmocka_unit_test(test_source_unavailable),
+        cmocka_unit_test(test_damage_after_missed_compaction),
+        cmocka_unit_test(test_needed_follower_is_not_copied_again),
         cmocka_unit_test(test_only_replica_damaged),
         cmocka_unit_test(test_follower_makes_leader_recheck),
         cmocka_unit_test(test_only_replica_unreadable),

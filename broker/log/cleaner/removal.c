@@ -186,12 +186,17 @@ int64_t log_highest_clean_offset(const struct log *log)
     return max_i64(log_clean_offset(log), max_i64(record->mapped_offset, record->removed_offset));
 }
 
+bool log_has_missed_removal(const struct log *log, int64_t offset, int64_t removed_offset)
+{
+    return offset < removed_offset && log_highest_clean_offset(log) < removed_offset;
+}
+
 bool log_may_mix_batches(const struct log *log, int64_t offset, int64_t highest_clean_offset,
                          int64_t removed_offset)
 {
     int64_t own_removed = log_removed_offset(log);
     bool other_is_behind = offset < own_removed && highest_clean_offset < own_removed;
-    bool is_behind = offset < removed_offset && log_highest_clean_offset(log) < removed_offset;
+    bool is_behind = log_has_missed_removal(log, offset, removed_offset);
     return highest_clean_offset == 0 || (!other_is_behind && !is_behind);
 }
 

@@ -22,6 +22,9 @@ int64_t log_removed_offset(const struct log *log); /* 0 if nothing was ever remo
 /* Like log_clean_offset, but a repair does not lower it. A repair only brings back records whose
  * tombstones and markers every replica still has. */
 int64_t log_highest_clean_offset(const struct log *log);
+/* Returns true if a replica with this removed offset may lack tombstones or markers, from `offset`
+ * on, that this log has not applied. */
+bool log_has_missed_removal(const struct log *log, int64_t offset, int64_t removed_offset);
 /* Returns true if batches from `offset` on may be taken from a replica with this highest clean
  * offset and removed offset: neither log lacks a tombstone or marker that the other's records need.
  * Only a timeout makes it false. Apache Kafka reports no offsets, which gives true. */

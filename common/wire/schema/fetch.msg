@@ -23,6 +23,7 @@ request fetch_request versions 4-18 flexible 12- key 1
       replica_directory_id uuid 17- tag 0 17- ignorable
       high_watermark int64 18- tag 1 18- default 9223372036854775807 ignorable
       clean_offset int64 15- tag 10010 15- ignorable
+      needs_copy bool 15- tag 10011 15- ignorable  # the follower asks to leave the ISR and copy the log again
   forgotten_topics_data []forgotten_topic 7-
     topic string 7-12 ignorable
     topic_id uuid 13- ignorable
