@@ -13,7 +13,7 @@
 
 #include "broker/api/access.h"
 #include "broker/api/fetch_session.h"
-#include "broker/env/env.h"
+#include "broker/env/scheduler.h"
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/transaction/transaction.h"
 #include "broker/metadata/image.h"
@@ -154,6 +154,11 @@ struct request {
     /* Called if the client disconnects before the response is ready. A handler that responds
      * asynchronously must set this. */
     void (*cancel)(struct request *request);
+    struct scheduler_client *client; /* The connection's. The request holds a reference. */
+    /* Private to request.c: the handler's pending slice and jobs. */
+    void (*resume)(struct request *request);
+    struct turn turn;
+    struct list jobs;
     int64_t dispatched_us; /* On the clock of env_stopwatch_us(). */
     int64_t arrived_ms;    /* When the earlier requests of the connection let this one start. */
     int64_t throttled_until_ms;   /* 0 unless the client has exceeded a quota. */
@@ -178,6 +183,13 @@ int16_t request_decode_header(struct request *request, struct wire_in *in, struc
 int16_t request_decode_body(struct request *request, struct wire_in *in, struct err_text *why);
 /* Executes a decoded request, which may be completed and freed before this function returns. */
 void request_dispatch(struct request *request);
+
+/* Calls `resume` in the client's next turn. A handler does this when scheduler_turn_is_over(). If
+ * the connection closes first, `resume` does not run, and `cancel` does if it is set. */
+void request_yield(struct request *request, void (*resume)(struct request *request));
+/* Submits a job from client_job_new(), which is cancelled if the connection closes. Its `done` may
+ * therefore use the request, but its `run` must not. `cancel` is optional, as above. */
+void request_submit_job(struct request *request, struct client_job *job);
 
 /* Encodes `response` and queues it for sending to the client. The request must not be used
  * afterwards. If the response exceeds the maximum frame size, the connection is closed instead.

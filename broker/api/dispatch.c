@@ -137,5 +137,6 @@ static void authorize_and_handle(struct request *request)
 void request_dispatch(struct request *request)
 {
     request->dispatched_us = request->api->env->callback_start_us;
-    throttling_execute(request, authorize_and_handle);
+    throttling_begin(request);
+    authorize_and_handle(request);
 }

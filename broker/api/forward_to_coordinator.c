@@ -36,6 +36,7 @@ struct coordinator_call *api_coordinator_call(struct request *request)
     call->client_id = request->header.client_id;
     call->client_host = request->context.peer.host;
     call->principal = request->context.principal->text;
+    call->client = request->client;
     call->may_describe_topic = may_describe_topic;
     call->may_describe_transaction = may_describe_transaction;
     call->done = on_done;

@@ -10,8 +10,30 @@
 enum { EMBEDDED_RESPONSE_MAX_BYTES = 99 << 20 };
 enum { RESPONSE_FIRST_BYTES = 128 };
 
+static void resume_request(struct turn *turn)
+{
+    struct request *request = CONTAINER_OF(turn, struct request, turn);
+    request->resume(request);
+}
+
+void request_yield(struct request *request, void (*resume)(struct request *request))
+{
+    request->resume = resume;
+    request->turn.run = resume_request;
+    request->turn.activity = wire_api_of(request->header.api_key)->name;
+    scheduler_request_turn(request->api->env, request->client, &request->turn);
+}
+
+void request_submit_job(struct request *request, struct client_job *job)
+{
+    client_job_submit(request->api->env, request->client, job, &request->jobs);
+}
+
 void request_free(struct request *request)
 {
+    scheduler_cancel_turn(&request->turn);
+    client_jobs_cancel(&request->jobs);
+    scheduler_client_unref(request->client);
     for (int i = 0; i < request->piece_count; i++) {
         slice_unref(request->pieces[i].bytes);
         env_file_unref(request->pieces[i].file);

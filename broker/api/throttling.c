@@ -83,19 +83,27 @@ void throttling_charge_cpu(struct request *request, int64_t cpu_us)
     charge(request, QUOTA_REQUEST_TIME, (double)cpu_us / CPU_US_PER_TOKEN);
 }
 
-void throttling_execute(struct request *request, void (*execute)(struct request *request))
+void throttling_begin(struct request *request)
 {
-    struct env *env = request->api->env;
     if (request->header.api_key == WIRE_PRODUCE) {
         charge(request, QUOTA_PRODUCE, (double)request->frame->size);
         throttling_charge_cpu(request, frame_summary_cpu_us(request->frame));
     }
     /* A request's cost is known only after it has responded, so it delays the next request. */
-    struct token_bucket *cpu = charge(request, QUOTA_REQUEST_TIME, 0);
-    int64_t start_us = cpu != NULL ? env_thread_cpu_us(env) : 0;
-    execute(request);
-    if (cpu != NULL) {
-        cpu->balance -= (double)(env_thread_cpu_us(env) - start_us) / CPU_US_PER_TOKEN;
+    bool has_quota = charge(request, QUOTA_REQUEST_TIME, 0) != NULL;
+    scheduler_client_set_quota(request->client, has_quota ? request->context.principal->name : NULL,
+                               request->quota_client_id);
+}
+
+void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, int64_t cpu_us)
+{
+    struct api_context *api = ctx;
+    const char *names[IMAGE_QUOTA_TYPES] = {
+        [IMAGE_QUOTA_USER] = user, [IMAGE_QUOTA_CLIENT_ID] = client_id};
+    struct token_bucket *bucket = client_quotas_bucket(api->quotas, api->image, QUOTA_REQUEST_TIME,
+                                                       names, env_now_ms(api->env));
+    if (bucket != NULL) {
+        bucket->balance -= (double)cpu_us / CPU_US_PER_TOKEN;
     }
 }
 

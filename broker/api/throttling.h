@@ -7,9 +7,11 @@
 #include "broker/api/api.h"
 #include "broker/security/client_quotas.h"
 
-/* Calls `execute`, which may free the request, and charges its CPU time to request_percentage. Also
- * charges the size of a Produce request to producer_byte_rate. */
-void throttling_execute(struct request *request, void (*execute)(struct request *request));
+/* Charges the size of a Produce request to producer_byte_rate, and makes the scheduler report the
+ * client's CPU time if request_percentage applies to it. */
+void throttling_begin(struct request *request);
+/* The scheduler's quota callback. `ctx` is the struct api_context. */
+void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, int64_t cpu_us);
 /* Charges `tokens` (see client_quotas.h), and throttles the client if it is then over its quota. */
 void throttling_charge(struct request *request, enum quota_kind kind, double tokens);
 /* Charges CPU time that a worker thread spent on the request. */

@@ -96,6 +96,7 @@ enum env_worker {
     ENV_WORKER_CPU,       /* validation and recompression of produced batches; no file access */
     ENV_WORKER_HTTP,      /* downloads, which can block for seconds */
     ENV_WORKER_LIFECYCLE, /* creation, truncation and closing of partition logs */
+    ENV_WORKER_CLIENT,    /* long computations for clients; see struct client_job */
     ENV_WORKERS
 };
 
@@ -401,6 +402,7 @@ struct env {
     int64_t (*stopwatch_us)(void);  /* May be NULL. */
     int64_t callback_start_us;      /* The stopwatch's value when now_ms was last updated. */
     struct counters *counters;      /* See metrics/counters.h. The server owns them. */
+    struct scheduler *scheduler;    /* See scheduler.h. The implementation owns it. */
     struct heap timers;
     struct list posts;
     int open_files_max;

@@ -14,6 +14,16 @@ const struct metric_def metric_table[METRICS] = {
         {"barnabas_event_loop_delay_seconds", "histogram", "",
          "How late the event loop runs a timer that is due every 100 ms. Up to 2 ms is normal.",
          NULL},
+    [METRIC_TURN_CPU] = {"barnabas_event_loop_turn_cpu_seconds", "histogram", "",
+                         "The CPU time of the event loop's turns that took 2 ms or more.", NULL},
+    [METRIC_LONGEST_TURN] = {"barnabas_event_loop_longest_turn_cpu_seconds", "gauge", "",
+                             "The CPU time of the longest turn since the start, or 0 if none took "
+                             "2 ms.",
+                             NULL},
+    [METRIC_LONG_TURNS] = {"barnabas_event_loop_long_turns_total", "counter", "",
+                           "Turns that took over 100 ms of CPU time. The log names the API and the "
+                           "principal.",
+                           NULL},
     [METRIC_SCRAPE_SLICE] = {"barnabas_scrape_longest_slice_seconds", "gauge", "clock",
                              "The longest time for which this scrape held the event loop, as "
                              "elapsed time and as CPU time.",

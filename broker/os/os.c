@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/env/scheduler.h"
 #include "broker/os/buf_pool.h"
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
@@ -47,7 +48,9 @@ int64_t os_monotonic_us(void)
 
 void os_update_clock(struct os *os)
 {
+    int64_t previous_start_us = os->env.callback_start_us;
     os->env.callback_start_us = os_monotonic_us();
+    os_turn_monitor_check(os, previous_start_us);
     int64_t now = os->env.callback_start_us / 1000;
     ASSERT(now >= os->env.now_ms);
     os->env.now_ms = now;
@@ -159,6 +162,11 @@ static void on_prepare(uv_prepare_t *prepare)
     set_wake(os, os->stopping || os->inline_job != NULL ? 0 : env_wait_ms(&os->env));
 }
 
+static void on_polled(uv_check_t *check)
+{
+    scheduler_on_poll(check->data);
+}
+
 static void on_finished(uv_poll_t *poll, int status, int events)
 {
     (void)status;
@@ -216,6 +224,9 @@ static void tune_malloc(void)
 static void init_handles(struct os *os)
 {
     uv_prepare_init(&os->loop, &os->prepare);
+    uv_check_init(&os->loop, &os->polled);
+    os->polled.data = &os->env;
+    uv_check_start(&os->polled, on_polled);
     uv_idle_init(&os->loop, &os->idle);
     uv_timer_init(&os->loop, &os->timer);
     os->prepare.data = os->idle.data = os->timer.data = os->finished.data = os;
@@ -240,6 +251,7 @@ struct os *os_open(struct logger *logger, struct err_text *text)
         return NULL;
     }
     env_init(&os->env, &os_ops, logger);
+    scheduler_init(&os->env);
     os->env.stopwatch_us = os_monotonic_us;
     os->env.thread_cpu_us = thread_cpu_us;
     os->fs.ops = &os_fs_ops;
@@ -321,6 +333,7 @@ void os_free(struct os *os)
     close(os->finished_fd);
     int rc = uv_loop_close(&os->loop);
     ASSERT(rc == 0);
+    scheduler_free(&os->env);
     env_fini(&os->env);
     mem_free(os->slots);
     mem_free(os);

@@ -99,12 +99,23 @@ struct os_page_loads {
     _Atomic int64_t last_ms; /* the monotonic time at which the latest one ended */
 };
 
+/* Measures the CPU time of the event loop's callbacks (turn_monitor.c). */
+struct os_turn_monitor {
+    pthread_t thread; /* The thread whose CPU clock was last read. */
+    int64_t read_at_us;
+    int64_t cpu_us;
+    struct histogram durations;
+    int64_t longest_us;
+    int64_t long_count;
+};
+
 struct os {
     struct env env; /* Must be the first member, so that an env pointer can be cast to struct os. */
     struct env_fs fs;
     struct os_syncs syncs;
     uv_loop_t loop;
     uv_prepare_t prepare;
+    uv_check_t polled;
     uv_idle_t idle;     /* Active while callbacks are ready, so that the loop does not block. */
     uv_timer_t timer;   /* Wakes the loop for the next env timer. */
     uv_poll_t finished; /* Polls finished_fd, the eventfd that workers signal when jobs complete. */
@@ -117,6 +128,7 @@ struct os {
     bool closing_net; /* Shutdown has begun to flush and close the network connections. */
     bool drained;
     int code;
+    struct os_turn_monitor turns;
     struct env_timer trim_timer;
     int64_t trim_cpu_ms;  /* The process CPU time when trim_timer last fired. */
     int64_t timer_due_ms; /* The deadline of `timer`, or -1 if it is not set. */
@@ -149,6 +161,8 @@ struct os {
 /* Refreshes env's cached clocks. Call this before delivering an event. */
 void os_update_clock(struct os *os);
 int64_t os_monotonic_us(void);
+/* Accounts for the callback that began at `start_us` and ended at env.callback_start_us. */
+void os_turn_monitor_check(struct os *os, int64_t start_us);
 
 void os_workers_init(struct os *os);
 void os_workers_end(struct os *os); /* Joins the threads. No job may be outstanding. */

@@ -56,6 +56,7 @@ static const struct {
     [ENV_WORKER_CPU] = {"cpu", 0, 0},
     [ENV_WORKER_HTTP] = {"http", 2, 0},
     [ENV_WORKER_LIFECYCLE] = {"logs", 2, 0},
+    [ENV_WORKER_CLIENT] = {"client", 0, 0},
     [OS_POOL_TLS] = {"tls", 0, 0},
 };
 

@@ -220,6 +220,7 @@ static void begin_session(struct authentication *auth)
     }
     principal_unref(conn->principal);
     conn->principal = principal;
+    conn_update_tenant(conn);
     const char *mechanism = sasl_mechanism_name(exchange->mechanism);
     int64_t lifetime_ms = listener_number(conn, mechanism, "connections.max.reauth.ms");
     if (lifetime_ms <= 0 || (exchange->lifetime_ms > 0 && exchange->lifetime_ms < lifetime_ms)) {

@@ -1,8 +1,8 @@
 /* Client connections: decodes requests, dispatches them and sends the responses in order.
  *
- * Happy path: read a frame -> wait for its turn (enum api_order) -> decode the header -> look up
- * the API -> decode the body -> run the handler -> send the response once all earlier responses on
- * the connection have been sent.
+ * Happy path: read a frame -> wait for earlier requests (enum api_order) and for a turn
+ * (scheduler.h) -> decode the header -> look up the API -> decode the body -> run the handler ->
+ * send the response once all earlier responses on the connection have been sent.
  *
  * Failure modes: a malformed frame or an unsupported API or version is logged and closes the
  * connection. Only ApiVersions responds to an unknown version (KIP-511). Reading pauses while a
@@ -10,6 +10,7 @@
  * CONN_INPUT_MAX bytes of them, or more than CONN_OUTPUT_MAX bytes of unsent responses. */
 #include <string.h>
 
+#include "broker/api/fetch.h"
 #include "broker/api/frame_inspectors.h"
 #include "broker/server/client_authentication.h"
 #include "broker/server/network_offload.h"
@@ -44,8 +45,7 @@ static void log_closed(const struct conn *conn, enum logger_level level, const c
 
 static void drop_request(struct request *request)
 {
-    if (!request->completed) {
-        ASSERT(request->cancel != NULL);
+    if (!request->completed && request->cancel != NULL) {
         request->cancel(request);
     }
     request_free(request);
@@ -67,7 +67,7 @@ static void drop_requests(struct conn *conn)
         }
     }
     conn->deferred = NULL;
-    env_post_cancel(conn->broker->env, &conn->start_deferred);
+    scheduler_cancel_turn(&conn->start_deferred);
     conn->request_count = 0;
     conn->request_bytes = 0;
     conn->response_bytes = 0;
@@ -109,11 +109,18 @@ static bool may_start(const struct conn *conn, const struct request *request)
     return row->order == API_INDEPENDENT || (row->order == API_PIPELINED && previous->row == row);
 }
 
+static const char *api_name_of(const struct request *request)
+{
+    const struct wire_api *api = wire_api_of(request->header.api_key);
+    return api != NULL ? api->name : "an unknown API";
+}
+
 static void update_pause(struct conn *conn)
 {
     if (conn->deferred != NULL && may_start(conn, conn->deferred) &&
         !env_timer_armed(&conn->throttle)) {
-        env_post(conn->broker->env, &conn->start_deferred);
+        conn->start_deferred.activity = api_name_of(conn->deferred);
+        scheduler_request_turn(conn->broker->env, conn->client, &conn->start_deferred);
     }
     /* Pause client connections until the broker is ready to serve. Controller listeners are exempt,
      * because startup depends on their Raft traffic. */
@@ -286,6 +293,7 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
         (int16_t)(frame->size >= sizeof(int16_t) ? frame->data[0] << 8 | frame->data[1] : -1);
     request->conn = conn;
     list_init(&request->node);
+    list_init(&request->jobs);
     return request;
 }
 
@@ -331,6 +339,19 @@ static void track_heartbeat(struct conn *conn, const struct request *request)
     }
 }
 
+/* A connection has priority while it carries the quorum's, a broker's or a follower's own requests.
+ * An Envelope carries a client's. */
+static void update_priority(const struct conn *conn, const struct request *request)
+{
+    int16_t key = request->header.api_key;
+    bool is_from_node = key == WIRE_FETCH
+                            ? fetch_replica_id(request) >= 0
+                            : request->row->order == API_INDEPENDENT && key != WIRE_ENVELOPE;
+    scheduler_client_set_priority(
+        conn->client,
+        is_from_node && api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME));
+}
+
 /* Accounts for the memory of the connection's latest request, which has not finished. */
 static void account_for_delay(struct conn *conn)
 {
@@ -342,6 +363,7 @@ static void decode_and_dispatch(struct conn *conn, struct request *request)
 {
     struct err_text why;
     request->context.principal = principal_ref(conn->principal);
+    request->client = scheduler_client_ref(conn->client);
     request->arrived_ms = env_now_ms(conn->broker->env);
     if (!decode_request(conn, request, &why)) {
         log_closed(conn, authentication_has_failed(conn) ? LOGGER_DEBUG : LOGGER_WARN, why.text);
@@ -351,6 +373,7 @@ static void decode_and_dispatch(struct conn *conn, struct request *request)
     }
     conn->handling = request;
     track_heartbeat(conn, request);
+    update_priority(conn, request);
     request_dispatch(request);
     conn->handling = NULL;
     if (conn->orphaned != NULL) {
@@ -360,11 +383,11 @@ static void decode_and_dispatch(struct conn *conn, struct request *request)
 }
 
 /* Starts the connection's latest request, or defers it. This may free the connection. */
-static void start_request(struct conn *conn, struct request *request)
+static void start_request(struct conn *conn, struct request *request, bool has_turn)
 {
     ASSERT(conn->deferred == NULL && conn->requests.prev == &request->node);
     conn->depth++;
-    if (may_start(conn, request)) {
+    if (has_turn && may_start(conn, request)) {
         decode_and_dispatch(conn, request);
     } else {
         conn->deferred = request;
@@ -381,12 +404,12 @@ static void start_request(struct conn *conn, struct request *request)
     }
 }
 
-static void on_start_deferred(struct env_post *post)
+static void on_start_deferred(struct turn *turn)
 {
-    struct conn *conn = CONTAINER_OF(post, struct conn, start_deferred);
+    struct conn *conn = CONTAINER_OF(turn, struct conn, start_deferred);
     struct request *request = conn->deferred;
     conn->deferred = NULL;
-    start_request(conn, request);
+    start_request(conn, request, true);
 }
 
 static void on_frame(void *ctx, env_conn id, struct buf *frame)
@@ -403,7 +426,27 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     list_push(&conn->requests, &request->node);
     conn->request_count++;
     conn->request_bytes += frame->size;
-    start_request(conn, request);
+    if (!scheduler_may_begin_turn(conn->client)) {
+        start_request(conn, request, false);
+        return;
+    }
+    struct env *env = conn->broker->env;
+    scheduler_begin_turn(conn->client, api_name_of(request));
+    start_request(conn, request, true);
+    scheduler_end_turn(env);
+}
+
+void conn_update_tenant(struct conn *conn)
+{
+    struct err_text name;
+    bool is_anonymous = strcmp(conn->principal->text, "User:ANONYMOUS") == 0;
+    if (is_anonymous) {
+        err_set(&name, "%s at %s", conn->principal->text, conn->peer.host);
+    }
+    struct scheduler_client *old = conn->client;
+    conn->client =
+        scheduler_client_new(conn->broker->env, is_anonymous ? name.text : conn->principal->text);
+    scheduler_client_unref(old);
 }
 
 static bool on_partial_frame(void *ctx, env_conn id, const struct env_partial_frame *progress)
@@ -486,7 +529,8 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->principal = principal_new_anonymous();
     conn->heartbeat_broker_id = -1;
     list_init(&conn->requests);
-    env_post_init(&conn->start_deferred, on_start_deferred);
+    conn->start_deferred.run = on_start_deferred;
+    conn_update_tenant(conn);
     request_memory_attach(conn);
     connection_limits_count(listener, peer, 1);
     list_init(&conn->node);
@@ -511,6 +555,7 @@ static void conn_free(struct conn *conn)
     list_remove(&conn->node);
     authentication_free(conn);
     principal_unref(conn->principal);
+    scheduler_client_unref(conn->client);
     env_timer_cancel(conn->broker->env, &conn->throttle);
     mem_free(conn);
 }
@@ -586,6 +631,7 @@ void node_conns_free(struct broker *broker)
     }
     fetch_sessions_free(broker->api.fetch_sessions);
     broker->api.fetch_sessions = NULL;
+    scheduler_set_quota_callback(broker->env, NULL, NULL);
     client_quotas_free(broker->api.quotas);
     broker->api.quotas = NULL;
 }

@@ -116,6 +116,7 @@ bool listener_tls_authenticate(struct conn *conn)
                  conn->listener->name, conn->peer.host, conn->peer.port, principal->text);
     principal_unref(conn->principal);
     conn->principal = principal;
+    conn_update_tenant(conn);
     return true;
 }
 

@@ -74,7 +74,8 @@ struct conn {
     struct request *handling; /* The request whose handler is currently running. */
     /* The last of `requests` if it waits for its turn, or NULL. It has not been decoded yet. */
     struct request *deferred;
-    struct env_post start_deferred;
+    struct turn start_deferred;
+    struct scheduler_client *client; /* Belongs to the tenant of `principal`. */
     /* The request whose handler was running when the connection closed. It is freed after the
      * handler returns. */
     struct request *orphaned;
@@ -367,6 +368,8 @@ void node_conns_serve(struct broker *broker);
 void node_conns_close(struct broker *broker);
 /* Pauses or resumes reading, according to the connection's current state. */
 void node_conn_update_pause(struct conn *conn);
+/* Moves the connection to the scheduler's tenant for its current principal. */
+void conn_update_tenant(struct conn *conn);
 /* Logs `why`, closes the connection without flushing its output, and frees it. */
 void node_conn_close(struct conn *conn, enum logger_level level, const char *why);
 /* These three functions implement the connection callbacks of struct api_context. */

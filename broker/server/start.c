@@ -2,6 +2,7 @@
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
 #include <string.h>
 
+#include "broker/api/throttling.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/security/tls_settings.h"
 #include "broker/server/client_authentication.h"
@@ -461,6 +462,7 @@ static void init_api(struct broker *broker)
     const char *selector = settings_string(values, "replica.selector.class");
     broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
     broker->api.quotas = client_quotas_new(broker->settings->values);
+    scheduler_set_quota_callback(broker->env, throttling_on_cpu_used, &broker->api);
     broker->api.throttle_connection = node_throttle_connection;
     broker->api.fetch_sessions = fetch_sessions_new(
         broker->env, settings_int(values, "max.incremental.fetch.session.cache.slots"));

@@ -18,7 +18,8 @@ static void on_jobs_drained(void *ctx)
 
 static void finish_shutdown(struct broker *broker)
 {
-    if (!api_drain(&broker->api, on_jobs_drained)) {
+    if (!api_drain(&broker->api, on_jobs_drained) ||
+        !scheduler_drain(broker->env, on_jobs_drained, broker)) {
         return;
     }
     for (int i = 0; i < broker->listener_count; i++) {

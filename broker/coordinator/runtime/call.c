@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "broker/coordinator/runtime/runtime_internal.h"
+#include "common/wire/messages.h"
 
 struct call_wait {
     struct coordinator_wait wait;
@@ -29,9 +30,42 @@ static void clear_slot(struct coordinator_call *call)
     }
 }
 
+static void resume_call(struct turn *turn)
+{
+    struct coordinator_call *call = CONTAINER_OF(turn, struct coordinator_call, turn);
+    call->resume(call);
+}
+
+void coordinator_call_yield(struct coordinator_call *call, struct env *env,
+                            void (*resume)(struct coordinator_call *call))
+{
+    call->resume = resume;
+    call->turn.run = resume_call;
+    call->turn.activity = wire_api_of(call->api_key)->name;
+    scheduler_request_turn(env, call->client, &call->turn);
+}
+
+void coordinator_call_submit_job(struct coordinator_call *call, struct env *env,
+                                 struct client_job *job)
+{
+    if (call->jobs.next == NULL) {
+        list_init(&call->jobs);
+    }
+    client_job_submit(env, call->client, job, &call->jobs);
+}
+
+static void cancel_work(struct coordinator_call *call)
+{
+    scheduler_cancel_turn(&call->turn);
+    if (call->jobs.next != NULL) {
+        client_jobs_cancel(&call->jobs);
+    }
+}
+
 void coordinator_call_cancel(struct coordinator_call *call)
 {
     clear_slot(call);
+    cancel_work(call);
     if (call->cancel != NULL) {
         call->cancel(call);
         call->cancel = NULL;
@@ -53,6 +87,7 @@ static void complete_if_ready(struct coordinator_call *call)
 void coordinator_call_done(struct coordinator_call *call)
 {
     clear_slot(call);
+    cancel_work(call);
     call->cancel = NULL;
     ASSERT(!call->response_ready);
     call->response_ready = true;

@@ -1,4 +1,5 @@
-/* Loads and unloads shards as leadership changes, routes keys to them, and runs their timers. */
+/* Loads and unloads shards as leadership changes, routes keys to them, and runs their timers,
+ * turns and jobs. */
 #include "broker/coordinator/runtime/runtime_internal.h"
 #include "common/base/utf8.h"
 
@@ -81,6 +82,42 @@ void coordinator_timer_cancel(struct coordinator_timer *timer)
     }
 }
 
+static void on_turn(struct turn *base)
+{
+    struct coordinator_turn *turn = CONTAINER_OF(base, struct coordinator_turn, turn);
+    coordinator_turn_cancel(turn);
+    turn->run(turn);
+}
+
+void coordinator_turn_request(struct coordinator_shard *shard, struct coordinator_turn *turn,
+                              struct scheduler_client *client)
+{
+    if (shard->state != SHARD_ACTIVE || turn->shard != NULL) {
+        return;
+    }
+    turn->shard = shard;
+    turn->turn.run = on_turn;
+    turn->turn.activity = shard->coordinator->machine->topic;
+    list_push(&shard->turns, &turn->node);
+    scheduler_request_turn(shard->coordinator->env, client, &turn->turn);
+}
+
+void coordinator_turn_cancel(struct coordinator_turn *turn)
+{
+    if (turn->shard != NULL) {
+        scheduler_cancel_turn(&turn->turn);
+        list_remove(&turn->node);
+        turn->shard = NULL;
+    }
+}
+
+void coordinator_submit_job(struct coordinator_shard *shard, struct client_job *job,
+                            struct scheduler_client *client)
+{
+    ASSERT(shard->state == SHARD_ACTIVE);
+    client_job_submit(shard->coordinator->env, client, job, &shard->jobs);
+}
+
 static void unload_shard(struct coordinator *coordinator, struct coordinator_shard *shard,
                          int16_t error)
 {
@@ -92,6 +129,10 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
     while (!list_empty(&shard->timers)) {
         coordinator_timer_cancel(CONTAINER_OF(shard->timers.next, struct coordinator_timer, node));
     }
+    while (!list_empty(&shard->turns)) {
+        coordinator_turn_cancel(CONTAINER_OF(shard->turns.next, struct coordinator_turn, node));
+    }
+    client_jobs_cancel(&shard->jobs);
     ASSERT(list_empty(&shard->waits) && shard->load == NULL);
     coordinator->machine->destroy(shard, error);
 }
@@ -119,6 +160,8 @@ void coordinator_lead(struct coordinator *coordinator, struct replica *replica)
     shard->state = SHARD_LOADING;
     list_init(&shard->waits);
     list_init(&shard->timers);
+    list_init(&shard->turns);
+    list_init(&shard->jobs);
     HASH_ADD(hh, coordinator->shards, partition, sizeof shard->partition, shard);
     shard_load_start(shard);
 }

@@ -14,7 +14,7 @@
 #ifndef BROKER_COORDINATOR_RUNTIME_COORDINATOR_H
 #define BROKER_COORDINATOR_RUNTIME_COORDINATOR_H
 
-#include "broker/env/env.h"
+#include "broker/env/scheduler.h"
 #include "broker/replica/replica.h"
 #include "common/base/hash.h"
 #include "common/wire/batch.h"
@@ -51,7 +51,7 @@ struct coordinator_machine {
     /* Called once the whole log is replayed and committed. It may append and set timers. */
     void (*loaded)(struct coordinator_shard *shard);
     /* Frees the state, and fails the requests that it has delayed with `error`. All waits have
-     * failed and all timers are cancelled by then. */
+     * failed, and all timers, turns and jobs are cancelled by then. */
     void (*destroy)(struct coordinator_shard *shard, int16_t error);
 };
 
@@ -93,6 +93,8 @@ struct coordinator_shard {
     struct replica *replica;
     struct list waits;
     struct list timers;
+    struct list turns;
+    struct list jobs;
     struct shard_load *load;
     UT_hash_handle hh;
 };
@@ -178,6 +180,26 @@ void coordinator_timer_after(struct coordinator_shard *shard, struct coordinator
                              int64_t delay_ms);
 void coordinator_timer_cancel(struct coordinator_timer *timer);
 
+/* A slice of work that belongs to a shard, not to a request (see scheduler.h). It ends with its
+ * shard. The caller owns it, zeroes it and sets `run`, which may free it or request it again. */
+struct coordinator_turn {
+    void (*run)(struct coordinator_turn *turn);
+    struct coordinator_shard *shard; /* NULL unless the turn is pending. */
+    struct list node;
+    struct turn turn;
+};
+
+/* Runs the turn once, in the share of `client` (NULL for the node's). Does nothing if it is pending
+ * or the shard is not active. */
+void coordinator_turn_request(struct coordinator_shard *shard, struct coordinator_turn *turn,
+                              struct scheduler_client *client);
+void coordinator_turn_cancel(struct coordinator_turn *turn);
+/* Submits a job from client_job_new() for `client` (NULL for the node). It is cancelled, and may be
+ * freed, before the shard's `destroy`. A closed connection does not cancel it. The shard must be
+ * active. */
+void coordinator_submit_job(struct coordinator_shard *shard, struct client_job *job,
+                            struct scheduler_client *client);
+
 /* One request to a coordinator. The caller owns and zeroes the struct, and keeps it at the same
  * address until `done` runs or the call is cancelled. `request` and `response` point to the API's
  * structs. The response refers to memory in `arena` and in the request. */
@@ -190,6 +212,8 @@ struct coordinator_call {
     struct wire_str client_id;
     const char *client_host; /* An IP address, without Kafka's leading "/". */
     const char *principal;   /* For log messages. */
+    /* The client that is charged for slices and jobs, or NULL. Take a reference to keep it. */
+    struct scheduler_client *client;
     /* These authorize the client for a topic or transactional ID that its request does not name. */
     bool (*may_describe_topic)(struct coordinator_call *call, struct wire_str topic);
     bool (*may_describe_transaction)(struct coordinator_call *call, struct wire_str id);
@@ -209,6 +233,9 @@ struct coordinator_call {
     struct call_wait *waits;
     int32_t pending_waits;
     bool response_ready;
+    void (*resume)(struct coordinator_call *call);
+    struct turn turn;
+    struct list jobs; /* Zeroed until the first job. */
 };
 
 /* Cancels a request so that `done` never runs. Its changes are not undone. Does nothing if `done`
@@ -230,6 +257,15 @@ void coordinator_respond(struct coordinator_call *call, struct coordinator_shard
 /* Stores in *slot a request whose response is filled in later. *slot is reset to NULL by
  * coordinator_call_done and coordinator_call_cancel. */
 void coordinator_call_delay(struct coordinator_call *call, struct coordinator_call **slot);
+/* Calls `resume` in the client's next turn, unless the call is cancelled first. A handler does this
+ * when scheduler_turn_is_over(). Shards may unload meanwhile, so `resume` looks its shard up again
+ * and compares the epoch. */
+void coordinator_call_yield(struct coordinator_call *call, struct env *env,
+                            void (*resume)(struct coordinator_call *call));
+/* Submits a job from client_job_new(), which is cancelled with the call. Its `done` may therefore
+ * use the call, and looks shards up again. Its `run` must not use the call's request or arena. */
+void coordinator_call_submit_job(struct coordinator_call *call, struct env *env,
+                                 struct client_job *job);
 /* Copies `text` into the call's arena, for use in its response. NULL gives a null string. */
 struct wire_str coordinator_call_str(struct coordinator_call *call, const char *text);
 /* Returns a NUL-terminated copy that the caller frees. A null string gives "". */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/env/scheduler.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
@@ -53,6 +54,7 @@ void sim_free(struct sim *sim)
         sim_jobs_free_queues(node);
         sim_net_fini(node);
         sim_disk_fini(&node->disk);
+        scheduler_free(&node->env);
         env_fini(&node->env);
         mem_free(node);
     }
@@ -218,7 +220,8 @@ static void queue_wake(struct sim_node *node)
         sim_unschedule(sim, &node->wake);
         return;
     }
-    int64_t wait_us = 0;
+    /* A full round of turns takes time, so other events fall between two slices of work. */
+    int64_t wait_us = scheduler_awaits_poll(&node->env) ? SCHEDULER_TURN_US / 2 : 0;
     if (wait_ms > 0) {
         int64_t to_due =
             (node->env.now_ms + wait_ms) * 1000 - counted_us(node) - node->mono_start_us;
@@ -237,6 +240,7 @@ static void wake_fire(struct sim_event *event)
     struct sim_node *node = event->node;
     if (env_wait_ms(&node->env) == 0) {
         sim_record(node->sim, node, "wakeup", NULL, node->env.now_ms, 0);
+        scheduler_on_poll(&node->env);
         env_run_due(&node->env);
     }
 }
@@ -396,7 +400,13 @@ static void logger_sink(void *ctx, const struct logger_record *record)
 static void boot(struct sim_node *node)
 {
     int64_t last_ms = node->env.now_ms;
+    struct scheduler *scheduler = node->env.scheduler;
     env_init(&node->env, &ops, &node->logger);
+    /* The scheduler outlives a crash, because a crashed program's objects are freed afterwards. */
+    node->env.scheduler = scheduler;
+    if (scheduler == NULL) {
+        scheduler_init(&node->env);
+    }
     node->env.can_sync_all = true;
     node->env.now_ms = last_ms;
     node->up = true;
@@ -464,6 +474,7 @@ void sim_node_crash(struct sim_node *node, enum sim_crash how)
     list_init(&node->env.posts);
     sim_net_crash(node, how == SIM_POWER_CUT);
     sim_jobs_crash(node);
+    scheduler_on_crash(&node->env);
     sim_disk_crash(&node->disk, how != SIM_KILL);
 }
 
@@ -472,6 +483,7 @@ void sim_node_restart(struct sim_node *node)
     ASSERT(!node->sim->in_event && !node->up);
     sim_record(node->sim, node, "restart", NULL, 0, 0);
     sim_jobs_free_queues(node);
+    scheduler_on_crash(&node->env);
     env_fini(&node->env);
     boot(node);
 }

@@ -1,0 +1,407 @@
+/* Start-time fair queuing (Goyal, Vin and Cheng, 1996) on two levels: tenants, and their clients.
+ * Each has a virtual time, which advances by the duration of its turns. The lowest goes first.
+ *
+ * A round is the turns between two polls for I/O. While nobody waits and the round has time left, a
+ * request starts in the callback that delivers it, and no queue is touched. */
+#include <string.h>
+
+#include "broker/env/scheduler_internal.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+enum {
+    /* Longer rounds let more requests share a write and a sync. They apply once a single tenant has
+     * had every turn for SHARED_MS. */
+    UNSHARED_ROUND_US = 5000,
+    SHARED_MS = 10000,
+    /* An idle client saves up this much time. Turns are measured in elapsed time, so a light client
+     * would otherwise lose its place whenever the kernel preempts one of its turns. */
+    CREDIT_US = 10000,
+    SLOW_TURN_US = 10000,
+    SIMULATED_TURN_US = 50,
+    SIMULATED_CHECK_US = SCHEDULER_TURN_US / 4
+};
+
+static int64_t max_of(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* Reads the stopwatch. The simulator has none, so there the clock advances by `simulated_us`. */
+static int64_t read_clock_us(struct scheduler *scheduler, int64_t simulated_us)
+{
+    if (scheduler->env->stopwatch_us != NULL) {
+        return scheduler->env->stopwatch_us();
+    }
+    return scheduler->simulated_us += simulated_us;
+}
+
+static struct tenant *find_or_add_tenant(struct scheduler *scheduler, const char *name)
+{
+    struct tenant *tenant = NULL;
+    size_t size = strlen(name);
+    HASH_FIND(hh, scheduler->tenants_by_name, name, (unsigned)size, tenant);
+    if (tenant == NULL) {
+        tenant = mem_zalloc(sizeof *tenant + size + 1);
+        tenant->scheduler = scheduler;
+        tenant->id = ++scheduler->tenants_created;
+        tenant->virtual_us = scheduler->tenants.virtual_us;
+        list_init(&tenant->waiting_jobs);
+        memcpy(tenant->name, name, size);
+        HASH_ADD_KEYPTR(hh, scheduler->tenants_by_name, tenant->name, (unsigned)size, tenant);
+    }
+    return tenant;
+}
+
+struct scheduler_client *scheduler_client_new(struct env *env, const char *tenant)
+{
+    struct scheduler_client *client = mem_zalloc(sizeof *client);
+    client->tenant = find_or_add_tenant(env->scheduler, tenant);
+    client->tenant->client_count++;
+    client->virtual_us = client->tenant->turns.virtual_us;
+    client->refs = 1;
+    return client;
+}
+
+struct scheduler_client *scheduler_client_ref(struct scheduler_client *client)
+{
+    if (client != NULL) {
+        client->refs++;
+    }
+    return client;
+}
+
+void scheduler_client_unref(struct scheduler_client *client)
+{
+    if (client == NULL || --client->refs > 0) {
+        return;
+    }
+    struct tenant *tenant = client->tenant;
+    scheduler_client_set_quota(client, NULL, NULL);
+    mem_free(client);
+    if (--tenant->client_count == 0) {
+        ASSERT(!heap_node_linked(&tenant->node) && list_empty(&tenant->waiting_jobs));
+        HASH_DEL(tenant->scheduler->tenants_by_name, tenant);
+        heap_free(&tenant->turns.waiting);
+        mem_free(tenant);
+    }
+}
+
+void scheduler_client_set_priority(struct scheduler_client *client, bool has_priority)
+{
+    client->has_priority = has_priority;
+}
+
+bool scheduler_client_has_priority(const struct scheduler_client *client)
+{
+    return client != NULL && client->has_priority;
+}
+
+void scheduler_client_set_quota(struct scheduler_client *client, const char *user,
+                                const char *client_id)
+{
+    if (client->quota_user != NULL) {
+        if (user != NULL && strcmp(user, client->quota_user) == 0 &&
+            strcmp(client_id, client->quota_client_id) == 0) {
+            return;
+        }
+        mem_free(client->quota_user);
+        mem_free(client->quota_client_id);
+    }
+    client->quota_user = user != NULL ? mem_strdup(user) : NULL;
+    client->quota_client_id = user != NULL ? mem_strdup(client_id) : NULL;
+}
+
+void scheduler_charge_quota(const struct scheduler_client *client, int64_t cpu_us)
+{
+    const struct scheduler *scheduler = client->tenant->scheduler;
+    if (client->quota_user != NULL && scheduler->charge_quota != NULL) {
+        scheduler->charge_quota(scheduler->quota_ctx, client->quota_user, client->quota_client_id,
+                                cpu_us);
+    }
+}
+
+/* Limits the credit that the client and its tenant have gained while they were idle. */
+static void limit_credit(struct scheduler_client *client)
+{
+    struct tenant *tenant = client->tenant;
+    client->virtual_us = max_of(client->virtual_us, tenant->turns.virtual_us - CREDIT_US);
+    tenant->virtual_us =
+        max_of(tenant->virtual_us, tenant->scheduler->tenants.virtual_us - CREDIT_US);
+}
+
+static void begin_turn(struct scheduler_client *client, const char *activity, int64_t start_us)
+{
+    struct tenant *tenant = client->tenant;
+    struct scheduler *scheduler = tenant->scheduler;
+    ASSERT(scheduler->turn.client == NULL);
+    scheduler->turn = (struct running_turn){
+        .client = scheduler_client_ref(client),
+        .activity = activity,
+        .start_us = start_us,
+        .start_cpu_us = client->quota_user != NULL ? env_thread_cpu_us(scheduler->env) : -1};
+    if (client->has_priority) {
+        return;
+    }
+    limit_credit(client);
+    tenant->turns.virtual_us = max_of(tenant->turns.virtual_us, client->virtual_us);
+    scheduler->tenants.virtual_us = max_of(scheduler->tenants.virtual_us, tenant->virtual_us);
+    if (tenant->id != scheduler->last_tenant_id && client != scheduler->background) {
+        if (scheduler->last_tenant_id != 0) {
+            scheduler->shared_until_ms = env_now_ms(scheduler->env) + SHARED_MS;
+        }
+        scheduler->last_tenant_id = tenant->id;
+    }
+}
+
+static int64_t callback_start_us(const struct scheduler *scheduler)
+{
+    const struct env *env = scheduler->env;
+    return env->stopwatch_us != NULL ? env->callback_start_us : scheduler->simulated_us;
+}
+
+void scheduler_begin_turn(struct scheduler_client *client, const char *activity)
+{
+    begin_turn(client, activity, callback_start_us(client->tenant->scheduler));
+}
+
+static void charge_round(struct scheduler *scheduler, int64_t duration_us)
+{
+    struct scheduler_client *client = scheduler->turn.client;
+    client->virtual_us += duration_us;
+    client->tenant->virtual_us += duration_us;
+    client->last_turn_was_long = duration_us >= SCHEDULER_TURN_US;
+    scheduler->round_us += duration_us;
+    bool is_shared = env_now_ms(scheduler->env) < scheduler->shared_until_ms;
+    if (scheduler->turn.was_cut_short ||
+        scheduler->round_us >= (is_shared ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
+        scheduler->round_is_over = true;
+    }
+}
+
+/* Returns the time at which the turn ended. */
+static int64_t end_turn(struct scheduler *scheduler)
+{
+    const struct running_turn *turn = &scheduler->turn;
+    struct scheduler_client *client = turn->client;
+    int64_t end_us = read_clock_us(scheduler, SIMULATED_TURN_US);
+    int64_t duration_us = end_us - turn->start_us;
+    if (!client->has_priority) {
+        charge_round(scheduler, duration_us);
+    }
+    if (client->quota_user != NULL) {
+        /* Reading the CPU clock is a system call, so only clients with a quota pay for it. The turn
+         * that discovers the quota is charged its elapsed time. */
+        scheduler_charge_quota(client, turn->start_cpu_us >= 0
+                                           ? env_thread_cpu_us(scheduler->env) - turn->start_cpu_us
+                                           : duration_us);
+    }
+    if (duration_us >= SLOW_TURN_US && duration_us > scheduler->slow_turn_us) {
+        scheduler->slow_turn_us = duration_us;
+        err_set(&scheduler->slow_turn, "%s for %.200s", turn->activity, client->tenant->name);
+    }
+    scheduler->turn.client = NULL;
+    scheduler_client_unref(client);
+    return end_us;
+}
+
+void scheduler_end_turn(struct env *env)
+{
+    (void)end_turn(env->scheduler);
+}
+
+bool scheduler_may_begin_turn(const struct scheduler_client *client)
+{
+    const struct scheduler *scheduler = client->tenant->scheduler;
+    return client->has_priority ||
+           (!scheduler->round_is_over && scheduler->tenants.waiting.count == 0);
+}
+
+bool scheduler_turn_is_over(struct env *env)
+{
+    struct scheduler *scheduler = env->scheduler;
+    struct running_turn *turn = &scheduler->turn;
+    if (turn->client == NULL) {
+        /* The caller is a timer or a similar callback. */
+        int64_t now_us = read_clock_us(scheduler, SIMULATED_CHECK_US);
+        return env->stopwatch_us != NULL ? now_us - env->callback_start_us >= SCHEDULER_TURN_US
+                                         : now_us % SCHEDULER_TURN_US < SIMULATED_CHECK_US;
+    }
+    if (!turn->was_checked) {
+        turn->was_checked = true;
+        return false;
+    }
+    turn->was_cut_short =
+        read_clock_us(scheduler, SIMULATED_CHECK_US) - turn->start_us >= SCHEDULER_TURN_US;
+    return turn->was_cut_short;
+}
+
+/* Takes a pending turn out of its queue. The caller receives the turn's reference to its client. */
+static struct scheduler_client *dequeue(struct turn *turn)
+{
+    struct scheduler_client *client = turn->client;
+    struct tenant *tenant = client->tenant;
+    turn->client = NULL;
+    if (!heap_node_linked(&turn->node)) {
+        env_post_cancel(tenant->scheduler->env, &turn->post);
+        return client;
+    }
+    heap_remove(&tenant->turns.waiting, &turn->node);
+    if (tenant->turns.waiting.count == 0) {
+        heap_remove(&tenant->scheduler->tenants.waiting, &tenant->node);
+    }
+    return client;
+}
+
+static int64_t run_turn(struct turn *turn, int64_t start_us)
+{
+    struct scheduler_client *client = dequeue(turn);
+    struct scheduler *scheduler = client->tenant->scheduler;
+    begin_turn(client, turn->activity, start_us);
+    client->refs--; /* The running turn has its own reference. */
+    turn->run(turn);
+    return end_turn(scheduler);
+}
+
+static void run_priority_turn(struct env_post *post)
+{
+    struct turn *turn = CONTAINER_OF(post, struct turn, post);
+    (void)run_turn(turn, read_clock_us(turn->client->tenant->scheduler, 0));
+}
+
+/* A virtual time may have advanced since it was used as a key. Returns true if it has not, and
+ * otherwise moves the node to its right place. */
+static bool key_is_current(struct heap *heap, struct heap_node *node, int64_t virtual_us)
+{
+    if (node->key == virtual_us) {
+        return true;
+    }
+    heap_remove(heap, node);
+    heap_push(heap, node, virtual_us);
+    return false;
+}
+
+static struct turn *next_turn(struct scheduler *scheduler)
+{
+    struct heap *tenants = &scheduler->tenants.waiting;
+    struct tenant *tenant;
+    do {
+        tenant = CONTAINER_OF(heap_first(tenants), struct tenant, node);
+    } while (!key_is_current(tenants, &tenant->node, tenant->virtual_us));
+    struct turn *turn;
+    do {
+        turn = CONTAINER_OF(heap_first(&tenant->turns.waiting), struct turn, node);
+    } while (!key_is_current(&tenant->turns.waiting, &turn->node, turn->client->virtual_us));
+    return turn;
+}
+
+static void run_round(struct env_post *post)
+{
+    struct scheduler *scheduler = CONTAINER_OF(post, struct scheduler, run_round);
+    int64_t now_us = read_clock_us(scheduler, 0);
+    bool follows_short_turn = false;
+    while (scheduler->tenants.waiting.count > 0 && !scheduler->round_is_over) {
+        struct turn *turn = next_turn(scheduler);
+        bool is_long = turn->client->last_turn_was_long;
+        if (is_long && follows_short_turn) {
+            /* The responses and writes of the short turns are sent first. */
+            scheduler->round_is_over = true;
+            break;
+        }
+        follows_short_turn = !is_long;
+        now_us = run_turn(turn, now_us);
+    }
+    if (scheduler->tenants.waiting.count > 0) {
+        env_post(scheduler->env, post);
+    }
+}
+
+void scheduler_request_turn(struct env *env, struct scheduler_client *client, struct turn *turn)
+{
+    struct scheduler *scheduler = env->scheduler;
+    ASSERT(turn->run != NULL && turn->activity != NULL);
+    if (turn->client != NULL) {
+        return;
+    }
+    client = client != NULL ? client : scheduler->background;
+    turn->client = scheduler_client_ref(client);
+    if (client->has_priority) {
+        env_post_init(&turn->post, run_priority_turn);
+        env_post(env, &turn->post);
+        return;
+    }
+    struct tenant *tenant = client->tenant;
+    limit_credit(client);
+    heap_push(&tenant->turns.waiting, &turn->node, client->virtual_us);
+    if (!heap_node_linked(&tenant->node)) {
+        heap_push(&scheduler->tenants.waiting, &tenant->node, tenant->virtual_us);
+    }
+    env_post(env, &scheduler->run_round);
+}
+
+void scheduler_cancel_turn(struct turn *turn)
+{
+    if (turn->client != NULL) {
+        scheduler_client_unref(dequeue(turn));
+    }
+}
+
+void scheduler_on_poll(struct env *env)
+{
+    env->scheduler->round_us = 0;
+    env->scheduler->round_is_over = false;
+}
+
+bool scheduler_awaits_poll(const struct env *env)
+{
+    return env->scheduler->round_is_over;
+}
+
+const char *scheduler_take_slow_turn(struct env *env)
+{
+    struct scheduler *scheduler = env->scheduler;
+    bool exists = scheduler->slow_turn_us > 0;
+    scheduler->slow_turn_us = 0;
+    return exists ? scheduler->slow_turn.text : NULL;
+}
+
+void scheduler_set_quota_callback(struct env *env, scheduler_quota_fn *charge, void *ctx)
+{
+    env->scheduler->charge_quota = charge;
+    env->scheduler->quota_ctx = ctx;
+}
+
+void scheduler_init(struct env *env)
+{
+    struct scheduler *scheduler = mem_zalloc(sizeof *scheduler);
+    scheduler->env = env;
+    env->scheduler = scheduler;
+    env_post_init(&scheduler->run_round, run_round);
+    list_init(&scheduler->jobs);
+    scheduler->background = scheduler_client_new(env, "this node");
+}
+
+void scheduler_on_crash(struct env *env)
+{
+    struct scheduler *scheduler = env->scheduler;
+    scheduler->drained = NULL;
+    scheduler->charge_quota = NULL;
+    while (scheduler->tenants.waiting.count > 0) {
+        scheduler_cancel_turn(next_turn(scheduler));
+    }
+    env_post_cancel(env, &scheduler->run_round);
+    client_jobs_abandon(scheduler);
+}
+
+void scheduler_free(struct env *env)
+{
+    struct scheduler *scheduler = env->scheduler;
+    scheduler_on_crash(env);
+    while (!list_empty(&scheduler->jobs)) {
+        client_job_cancel(CONTAINER_OF(list_pop(&scheduler->jobs), struct client_job, node));
+    }
+    scheduler_client_unref(scheduler->background);
+    heap_free(&scheduler->tenants.waiting);
+    mem_free(scheduler);
+    env->scheduler = NULL;
+}

@@ -1,0 +1,125 @@
+/* Shares the event loop, and a pool of worker threads, fairly between clients. Event-loop thread
+ * only, except where a function says otherwise.
+ *
+ * A turn is one callback that works for one client: it starts a request or continues one. The next
+ * turn goes to the tenant, and then to that tenant's client, that has recently used the least time.
+ * A tenant is a principal, or an address for clients without one. A client is a connection. The
+ * loop polls for I/O after about SCHEDULER_TURN_US of turns.
+ *
+ * Nothing interrupts a turn. Work whose size depends on a client's input therefore either runs in
+ * slices (scheduler_turn_is_over and scheduler_request_turn) or on a worker (struct client_job).
+ * Both are charged to the client's request_percentage quota.
+ *
+ * In the simulator, each turn and each call to scheduler_turn_is_over() counts as a fixed time, so
+ * a slice ends after a few items. */
+#ifndef BROKER_ENV_SCHEDULER_H
+#define BROKER_ENV_SCHEDULER_H
+
+#include "broker/env/env.h"
+
+enum { SCHEDULER_TURN_US = 500 };
+
+/* Clients are reference-counted, so work can keep its client after the connection has closed.
+ * Wherever a function takes a client, NULL stands for the node's own background work, which has the
+ * share of one tenant and no quota. */
+struct scheduler_client;
+
+/* Returns a client of the named tenant, with one reference. The name appears in log messages. */
+struct scheduler_client *scheduler_client_new(struct env *env, const char *tenant);
+struct scheduler_client *scheduler_client_ref(struct scheduler_client *client);
+void scheduler_client_unref(struct scheduler_client *client);
+/* A client with priority is another node. Its turns do not wait for those of other clients. */
+void scheduler_client_set_priority(struct scheduler_client *client, bool has_priority);
+bool scheduler_client_has_priority(const struct scheduler_client *client);
+/* Reports the client's CPU time, from the current turn on, to the scheduler's quota callback under
+ * these names, which are copied. A NULL `user` ends the reports. */
+void scheduler_client_set_quota(struct scheduler_client *client, const char *user,
+                                const char *client_id);
+
+/* A callback that waits for a turn. The owner embeds and zeroes it, sets `run` and `activity`, and
+ * cancels it before freeing it. */
+struct turn {
+    void (*run)(struct turn *turn); /* It may free the turn or request it again. */
+    const char *activity;           /* A static string for the log, such as the API's name. */
+    /* Private to the scheduler. */
+    struct scheduler_client *client; /* NULL unless the turn is pending. */
+    struct heap_node node;
+    struct env_post post;
+};
+
+/* Runs turn->run once, in a later callback. Does nothing if the turn is already pending. */
+void scheduler_request_turn(struct env *env, struct scheduler_client *client, struct turn *turn);
+void scheduler_cancel_turn(struct turn *turn); /* Does nothing unless the turn is pending. */
+/* Returns true if the running callback has used up its time, and should request another turn for
+ * the rest of its work. It costs about 30 ns. The first call in a turn returns false, so that every
+ * slice makes progress. Any state can change between two slices. */
+bool scheduler_turn_is_over(struct env *env);
+
+/* These let a callback work for a client at once. If scheduler_may_begin_turn() returns false, the
+ * caller requests a turn instead. Turns do not nest. */
+bool scheduler_may_begin_turn(const struct scheduler_client *client);
+void scheduler_begin_turn(struct scheduler_client *client, const char *activity);
+void scheduler_end_turn(struct env *env);
+
+/* A function call on a worker thread. The job owns its input and its result, because it can outlive
+ * the request or state that started it: it may read an image clone, but no event-loop state. Each
+ * tenant's jobs run one at a time, in order of submission, and the tenants take turns. */
+struct client_job {
+    /* All fields are private to the scheduler. */
+    const struct client_job_ops *ops;
+    struct scheduler_client *client;
+    struct env_job job;
+    struct turn turn;
+    struct list node;       /* Entry in the scheduler's list of all jobs. */
+    struct list queue_node; /* Entry in the tenant's list of waiting jobs. */
+    struct list owner_node;
+    int64_t cpu_us;
+    bool is_on_worker;
+    _Atomic bool cancelled;
+};
+
+/* Each callback receives the pointer that client_job_new() returned. */
+struct client_job_ops {
+    const char *activity;   /* As in struct turn. */
+    void (*run)(void *job); /* Runs on a worker thread. */
+    /* Applies the result, in a turn of the client. It does not run if the job was cancelled. */
+    void (*done)(void *job);
+    /* Frees what the job holds, on the event loop. It always runs, and runs last. */
+    void (*release)(void *job);
+};
+
+/* Allocates a zeroed struct of `size` bytes that begins with a struct client_job. The caller fills
+ * in the input and must then submit it. The scheduler frees it after `release`. */
+void *client_job_new(size_t size, const struct client_job_ops *ops);
+/* `owner` is NULL, or a list that holds the job until just before `done`; see client_jobs_cancel().
+ */
+void client_job_submit(struct env *env, struct scheduler_client *client, struct client_job *job,
+                       struct list *owner);
+/* Prevents the call to `done`, which must not have begun. The job may be freed at once. */
+void client_job_cancel(struct client_job *job);
+void client_jobs_cancel(struct list *owner); /* Cancels every job in the list. */
+/* Lets a long `run` function stop early. Any thread may call this. */
+bool client_job_is_cancelled(const struct client_job *job);
+
+/* The rest of this header is for the server and for implementations of env. */
+
+typedef void scheduler_quota_fn(void *ctx, const char *user, const char *client_id, int64_t cpu_us);
+void scheduler_set_quota_callback(struct env *env, scheduler_quota_fn *charge, void *ctx);
+/* Returns true if no job exists. Otherwise calls `drained` once, after the last one is released. */
+bool scheduler_drain(struct env *env, void (*drained)(void *ctx), void *ctx);
+
+/* These set and free env->scheduler. No worker may still run a job when it is freed. */
+void scheduler_init(struct env *env);
+void scheduler_free(struct env *env);
+/* Drops all turns and both callbacks after a simulated crash. A job is released once its owner
+ * cancels it. */
+void scheduler_on_crash(struct env *env);
+/* Starts a new round of turns. Call this after each poll for I/O. */
+void scheduler_on_poll(struct env *env);
+/* Returns true if no further turn will begin before the next poll. */
+bool scheduler_awaits_poll(const struct env *env);
+/* Returns the activity and tenant of the longest turn since the previous call, or NULL if none took
+ * 10 ms. The text is valid until the next turn ends. */
+const char *scheduler_take_slow_turn(struct env *env);
+
+#endif
