@@ -16,6 +16,7 @@
 #include "broker/env/scheduler.h"
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/transaction/transaction.h"
+#include "broker/memory/account.h"
 #include "broker/metadata/image.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replica.h"
@@ -132,7 +133,8 @@ void api_free_orphans(struct api_context *api);
 /* The origin of a request. For a forwarded request, the principal and the address are those of the
  * original client, and the port is 0. */
 struct request_context {
-    struct principal *principal; /* Never NULL. The request holds a reference. */
+    struct principal *principal;    /* Never NULL. The request holds a reference. */
+    struct memory_account *account; /* The client's memory. The request holds a reference. */
     enum api_listener listener;
     const char *listener_name; /* The listener that received the request, such as "PLAINTEXT". */
     struct env_peer peer;

@@ -42,6 +42,8 @@ static int16_t open_envelope(struct request *request, struct err_text *why)
     context->peer.port = 0;
     inet_ntop(address.size == 4 ? AF_INET : AF_INET6, address.data, context->peer.host,
               sizeof context->peer.host);
+    memory_account_unref(context->account);
+    context->account = memory_account_of(request->api->env, principal->text, context->peer.host);
     struct wire_in in = wire_in_of(outer->request_data.data, (size_t)outer->request_data.size);
     int16_t error = request_decode_header(request, &in, why);
     return error != KAFKA_NONE ? error : request_decode_body(request, &in, why);

@@ -37,6 +37,7 @@ struct coordinator_call *api_coordinator_call(struct request *request)
     call->client_host = request->context.peer.host;
     call->principal = request->context.principal->text;
     call->client = request->client;
+    call->account = request->context.account;
     call->may_describe_topic = may_describe_topic;
     call->may_describe_transaction = may_describe_transaction;
     call->done = on_done;

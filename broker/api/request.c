@@ -39,6 +39,7 @@ void request_free(struct request *request)
         env_file_unref(request->pieces[i].file);
     }
     principal_unref(request->context.principal);
+    memory_account_unref(request->context.account);
     buf_unref(request->frame);
     arena_free(&request->arena);
     mem_free(request);

@@ -14,6 +14,16 @@ const struct setting_def table_server[] = {
            "The number of threads that run the broker's background tasks."),
     TEXT("client.quota.callback.class", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
          "The Java class that computes client quotas."),
+    NUMBER("client.memory.max.bytes", LONG, "0", 0, INT64_MAX, "bytes", IMPLEMENTED,
+           OURS | UNLISTED | CLUSTER,
+           "The memory for everything that clients make the broker keep: requests, responses, "
+           "connections, fetch sessions, groups, offsets, transactional ids and producer state. A "
+           "value of 0 selects half of the memory of the machine or cgroup up to 2 GiB, or a "
+           "quarter if that is more."),
+    NUMBER("client.memory.max.bytes.per.principal", LONG, "0", 0, INT64_MAX, "bytes", IMPLEMENTED,
+           OURS | UNLISTED | CLUSTER,
+           "The part of client.memory.max.bytes that one principal may use, or one IP address "
+           "without authentication. A value of 0 selects three quarters."),
     TEXT("config.providers", LIST, "", IMPLEMENTED, CLUSTER,
          "The aliases of the providers that resolve ${ALIAS:PATH:KEY} variables. Kafka's file, "
          "directory and environment providers are available, in the static configuration only."),

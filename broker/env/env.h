@@ -403,6 +403,8 @@ struct env {
     int64_t callback_start_us;      /* The stopwatch's value when now_ms was last updated. */
     struct counters *counters;      /* See metrics/counters.h. The server owns them. */
     struct scheduler *scheduler;    /* See scheduler.h. The implementation owns it. */
+    struct memory_budget *memory;   /* See memory/budget.h. NULL if memory is not limited. */
+    int64_t usable_memory_bytes;    /* The machine's memory or the process's limit; 0 if unknown. */
     struct heap timers;
     struct list posts;
     int open_files_max;

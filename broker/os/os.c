@@ -259,6 +259,7 @@ struct os *os_open(struct logger *logger, struct err_text *text)
     os->inline_jobs = true;
     os->loop_thread = pthread_self();
     os->env.open_files_max = os_raise_open_files(logger);
+    os->env.usable_memory_bytes = os_usable_memory();
     init_handles(os);
     os_network_init(os);
     /* Start this handle after that of os->net, because libuv runs prepare handles in reverse start

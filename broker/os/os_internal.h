@@ -261,6 +261,9 @@ int os_usable_cores(void);
 /* Lowers `cores` to the CPU quota, rounded up, of the cgroups that a file in the format of
  * /proc/self/cgroup lists. `root` is the mount point of the cgroup file systems. */
 int os_limit_cores_by_cgroup(int cores, const char *membership_path, const char *root);
+/* Returns the machine's memory in bytes, or the limit of the process or its cgroups if lower. */
+int64_t os_usable_memory(void);
+int64_t os_limit_memory_by_cgroup(int64_t bytes, const char *membership_path, const char *root);
 
 extern const struct env_tls_ops os_tls_ops;
 void os_tls_free(struct os *os); /* No job may be outstanding. */

@@ -1,1 +1,1 @@
-module(replica USES log metrics metadata env wire base)
+module(replica USES log metrics metadata memory env wire base)

@@ -1,6 +1,7 @@
 /* Creates, stops and frees a node, and turns a fatal error into an exit code. */
 #include <stdarg.h>
 
+#include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/log/batch_cache.h"
@@ -88,6 +89,7 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     broker->callbacks = *callbacks;
     broker->node_id = settings->node_id;
     list_init(&broker->conns);
+    node_configure_memory(broker);
     broker->request_memory = request_memory_new(broker);
     list_init(&broker->probes);
     list_init(&broker->producer_ids.waiting);
@@ -166,6 +168,7 @@ void broker_free(struct broker *broker)
     }
     node_preflight_free(broker);
     node_format_free(broker);
+    memory_budget_close(broker->env);
     mem_free(broker);
 }
 

@@ -218,9 +218,7 @@ static void begin_session(struct authentication *auth)
         fail_after_delay(auth);
         return;
     }
-    principal_unref(conn->principal);
-    conn->principal = principal;
-    conn_update_tenant(conn);
+    conn_set_principal(conn, principal);
     const char *mechanism = sasl_mechanism_name(exchange->mechanism);
     int64_t lifetime_ms = listener_number(conn, mechanism, "connections.max.reauth.ms");
     if (lifetime_ms <= 0 || (exchange->lifetime_ms > 0 && exchange->lifetime_ms < lifetime_ms)) {

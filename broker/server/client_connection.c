@@ -87,6 +87,16 @@ void conn_close(struct conn *conn, enum logger_level level, const char *why, boo
     }
 }
 
+void conn_set_principal(struct conn *conn, struct principal *principal)
+{
+    struct memory_account *previous = conn->account;
+    principal_unref(conn->principal);
+    conn->principal = principal;
+    conn->account = memory_account_of(conn->broker->env, principal->text, conn->peer.host);
+    memory_account_unref(previous);
+    conn_update_tenant(conn);
+}
+
 static void mark_used(struct conn *conn)
 {
     conn->used_ms = env_now_ms(conn->broker->env);
@@ -364,6 +374,7 @@ static void decode_and_dispatch(struct conn *conn, struct request *request)
     struct err_text why;
     request->context.principal = principal_ref(conn->principal);
     request->client = scheduler_client_ref(conn->client);
+    request->context.account = memory_account_ref(conn->account);
     request->arrived_ms = env_now_ms(conn->broker->env);
     if (!decode_request(conn, request, &why)) {
         log_closed(conn, authentication_has_failed(conn) ? LOGGER_DEBUG : LOGGER_WARN, why.text);
@@ -526,11 +537,10 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->listener = listener;
     conn->id = id;
     conn->peer = *peer;
-    conn->principal = principal_new_anonymous();
     conn->heartbeat_broker_id = -1;
     list_init(&conn->requests);
     conn->start_deferred.run = on_start_deferred;
-    conn_update_tenant(conn);
+    conn_set_principal(conn, principal_new_anonymous());
     request_memory_attach(conn);
     connection_limits_count(listener, peer, 1);
     list_init(&conn->node);
@@ -556,6 +566,7 @@ static void conn_free(struct conn *conn)
     authentication_free(conn);
     principal_unref(conn->principal);
     scheduler_client_unref(conn->client);
+    memory_account_unref(conn->account);
     env_timer_cancel(conn->broker->env, &conn->throttle);
     mem_free(conn);
 }

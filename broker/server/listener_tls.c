@@ -114,9 +114,7 @@ bool listener_tls_authenticate(struct conn *conn)
     }
     logger_debug(env_logger(conn->broker->env), "listener %s: %s:%u has the certificate of %s",
                  conn->listener->name, conn->peer.host, conn->peer.port, principal->text);
-    principal_unref(conn->principal);
-    conn->principal = principal;
-    conn_update_tenant(conn);
+    conn_set_principal(conn, principal);
     return true;
 }
 

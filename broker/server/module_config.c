@@ -3,6 +3,7 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/server/replica_client.h"
 #include "broker/log/scrub/scrubber.h"
+#include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 
 struct override {
@@ -100,6 +101,19 @@ static int recovery_threads(const struct settings *values)
     struct setting_info info;
     bool overridden = settings_info_of(values, name, &info) && info.effective_text != info.text;
     return overridden || settings_is_set(values, name) ? settings_int(values, name) : 0;
+}
+
+void node_configure_memory(const struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    struct memory_limits limits = {
+        .budget_bytes = settings_long(values, "client.memory.max.bytes"),
+        .share_bytes = settings_long(values, "client.memory.max.bytes.per.principal"),
+        .request_bytes = settings_long(values, "queued.max.request.bytes")};
+    if (limits.budget_bytes == 0) {
+        limits.budget_bytes = memory_default_budget(broker->env->usable_memory_bytes);
+    }
+    memory_budget_configure(broker->env, limits);
 }
 
 void node_configure_log_dir(const struct broker *broker, struct log_dir *dir)

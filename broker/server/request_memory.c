@@ -47,7 +47,7 @@ struct memory_pool {
     struct warning_limit warning;
 };
 
-struct memory_charge {
+struct frame_charge {
     struct list node; /* Entry in the connection's `charges`, and later in `retained`. */
     struct memory_pool *pool;
     int64_t bytes;
@@ -78,7 +78,7 @@ static void sweep_within(struct request_memory *memory, int64_t delay_ms)
     }
 }
 
-static void schedule_sweep_for(struct request_memory *memory, const struct memory_charge *charge)
+static void schedule_sweep_for(struct request_memory *memory, const struct frame_charge *charge)
 {
     bool needed = charge->blocked != NULL || !list_empty(&charge->pool->waiters);
     sweep_within(memory, needed ? SWEEP_BUSY_MS : SWEEP_IDLE_MS);
@@ -93,12 +93,12 @@ static void release_bytes(struct request_memory *memory, struct memory_pool *poo
     }
 }
 
-static bool is_frame_in_use(const struct memory_charge *charge)
+static bool is_frame_in_use(const struct frame_charge *charge)
 {
     return atomic_load(&charge->frame->refs) > 1;
 }
 
-static void free_charge(struct request_memory *memory, struct memory_charge *charge)
+static void free_charge(struct request_memory *memory, struct frame_charge *charge)
 {
     if (charge->blocked != NULL) {
         charge->blocked->memory.overdraft = NULL;
@@ -149,7 +149,7 @@ static void sweep(struct env_timer *timer)
 {
     struct request_memory *memory = CONTAINER_OF(timer, struct request_memory, sweep_timer);
     LIST_FOREACH(node, &memory->retained) {
-        struct memory_charge *charge = CONTAINER_OF(node, struct memory_charge, node);
+        struct frame_charge *charge = CONTAINER_OF(node, struct frame_charge, node);
         struct conn *blocked = charge->blocked;
         if (is_frame_in_use(charge)) {
             schedule_sweep_for(memory, charge);
@@ -170,7 +170,7 @@ static void sweep(struct env_timer *timer)
 static void free_oldest_retained(struct request_memory *memory)
 {
     LIST_FOREACH(node, &memory->retained) {
-        struct memory_charge *charge = CONTAINER_OF(node, struct memory_charge, node);
+        struct frame_charge *charge = CONTAINER_OF(node, struct frame_charge, node);
         if (is_frame_in_use(charge) || charge->blocked != NULL) {
             break;
         }
@@ -269,8 +269,8 @@ void request_memory_on_frame(struct conn *conn, struct buf *frame)
     ASSERT(!request_memory_is_waiting(conn));
     free_oldest_retained(memory);
     env_timer_cancel(conn->broker->env, &state->check_timer);
-    struct memory_charge *charge = mem_alloc(sizeof *charge);
-    *charge = (struct memory_charge){
+    struct frame_charge *charge = mem_alloc(sizeof *charge);
+    *charge = (struct frame_charge){
         .pool = state->pool, .bytes = (int64_t)frame->size, .frame = buf_ref(frame)};
     list_push(&state->charges, &charge->node);
     state->charge_count++;
@@ -308,7 +308,7 @@ void request_memory_on_delay(struct conn *conn)
 {
     struct conn_memory *state = &conn->memory;
     ASSERT(state->charge_count > 0);
-    struct memory_charge *charge = CONTAINER_OF(state->charges.prev, struct memory_charge, node);
+    struct frame_charge *charge = CONTAINER_OF(state->charges.prev, struct frame_charge, node);
     if (charge->is_delayed || authentication_is_incomplete(conn) || waits_only_for_appends(conn)) {
         return;
     }
@@ -323,8 +323,8 @@ void request_memory_release_finished(struct conn *conn)
 {
     struct request_memory *memory = conn->broker->request_memory;
     for (; conn->memory.charge_count > conn->request_count; conn->memory.charge_count--) {
-        struct memory_charge *charge =
-            CONTAINER_OF(conn->memory.charges.next, struct memory_charge, node);
+        struct frame_charge *charge =
+            CONTAINER_OF(conn->memory.charges.next, struct frame_charge, node);
         if (charge->is_delayed) {
             conn->memory.delayed_bytes -= (size_t)charge->bytes;
             charge->pool->used_bytes += charge->bytes;
@@ -410,7 +410,7 @@ int64_t request_memory_reserve_read_ahead(struct request_memory *memory)
 void request_memory_free(struct request_memory *memory)
 {
     LIST_FOREACH(node, &memory->retained) {
-        free_charge(memory, CONTAINER_OF(node, struct memory_charge, node));
+        free_charge(memory, CONTAINER_OF(node, struct frame_charge, node));
     }
     for (int i = 0; i < POOL_COUNT; i++) {
         ASSERT(memory->pools[i].used_bytes == 0);

@@ -33,7 +33,7 @@ struct conn_memory {
     int charge_count;
     size_t delayed_bytes; /* The size of the pending requests that have left their pools. */
     bool may_produce;     /* The client has been found to have Write on some topic. */
-    struct memory_charge *overdraft; /* The small request that must be freed before the next. */
+    struct frame_charge *overdraft; /* The small request that must be freed before the next. */
 
     /* The remaining fields describe the request that is being received. */
     struct memory_pool *pool; /* NULL unless the request has reserved memory or waits for it. */

@@ -62,6 +62,7 @@ struct conn {
     struct env_peer peer;
     /* User:ANONYMOUS until authentication replaces it. The connection holds a reference. */
     struct principal *principal;
+    struct memory_account *account;        /* The principal's account, also with a reference. */
     struct authentication *authentication; /* NULL if the listener does not use SASL. */
     struct list node; /* Entry in broker->conns, which is ordered least recently used first. */
     int64_t used_ms;
@@ -387,6 +388,8 @@ void node_conns_free(struct broker *broker);
 /* Logs `why` and closes a connection, which may be freed at once. If `flush` is set, queued output
  * is still delivered. */
 void conn_close(struct conn *conn, enum logger_level level, const char *why, bool flush);
+/* Replaces the connection's principal and account. Takes over the reference to `principal`. */
+void conn_set_principal(struct conn *conn, struct principal *principal);
 
 /* Returns the callbacks that apply the quorum's committed records to the metadata image. */
 const struct quorum_events *node_quorum_events(void);
@@ -482,6 +485,7 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);
 void node_throttle_rates(void *ctx, struct throttle_rates *rates);
 bool node_dir_is_cordoned(void *ctx, const struct log_dir *dir);
+void node_configure_memory(const struct broker *broker);
 void node_configure_log_dir(const struct broker *broker, struct log_dir *dir);
 /* Returns the value of an integer setting, but at least 1, because the replica and quorum modules
  * treat 0 as "use the default". */

@@ -22,8 +22,7 @@ static struct raw_conn *connect_as(struct one_broker *b, uint16_t port, const ch
         newest = strcmp(conn->peer.host, sim_node_host(b->client)) == 0 ? conn : newest;
     }
     ASSERT(newest != NULL);
-    principal_unref(newest->principal);
-    newest->principal = principal_new_user(user);
+    conn_set_principal(newest, principal_new_user(user));
     return c;
 }
 

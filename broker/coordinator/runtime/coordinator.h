@@ -15,6 +15,7 @@
 #define BROKER_COORDINATOR_RUNTIME_COORDINATOR_H
 
 #include "broker/env/scheduler.h"
+#include "broker/memory/account.h"
 #include "broker/replica/replica.h"
 #include "common/base/hash.h"
 #include "common/wire/batch.h"
@@ -214,6 +215,7 @@ struct coordinator_call {
     const char *principal;   /* For log messages. */
     /* The client that is charged for slices and jobs, or NULL. Take a reference to keep it. */
     struct scheduler_client *client;
+    struct memory_account *account; /* The client's memory, or NULL for the broker's own calls. */
     /* These authorize the client for a topic or transactional ID that its request does not name. */
     bool (*may_describe_topic)(struct coordinator_call *call, struct wire_str topic);
     bool (*may_describe_transaction)(struct coordinator_call *call, struct wire_str id);

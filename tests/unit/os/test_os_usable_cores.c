@@ -1,4 +1,5 @@
-/* CPU quotas. The file formats are those of Linux 6.1 (cgroup-v2.rst and sched-bwc.rst). */
+/* CPU and memory limits. The file formats are those of Linux 6.1 (cgroup-v2.rst and sched-bwc.rst).
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,19 +10,41 @@
 
 #include "broker/os/os_internal.h"
 
-/* Returns how many of 16 cores are usable in the cgroup tree that a shell command creates. */
-static int cores_with(const char *setup)
+struct usable {
+    int cores;
+    int64_t bytes;
+};
+
+/* Returns what is usable of 16 cores and 9000 bytes in the cgroup tree that a command creates. */
+static struct usable usable_with(const char *setup)
 {
     char root[] = "/tmp/barnabas-cgroup-XXXXXX";
     char text[512];
     assert_non_null(mkdtemp(root));
-    snprintf(text, sizeof text, "cd %s && mkdir -p a/b cpu && %s", root, setup);
+    snprintf(text, sizeof text, "cd %s && mkdir -p a/b cpu memory && %s", root, setup);
     assert_int_equal(system(text), 0);
     snprintf(text, sizeof text, "%s/self", root);
-    int cores = os_limit_cores_by_cgroup(16, text, root);
+    struct usable usable = {os_limit_cores_by_cgroup(16, text, root),
+                            os_limit_memory_by_cgroup(9000, text, root)};
     snprintf(text, sizeof text, "rm -r %s", root);
     assert_int_equal(system(text), 0);
-    return cores;
+    return usable;
+}
+
+static int cores_with(const char *setup)
+{
+    return usable_with(setup).cores;
+}
+
+static void test_the_lowest_memory_limit_applies(void **state)
+{
+    (void)state;
+    assert_int_equal(usable_with("echo 0::/a >self; echo max >a/memory.max").bytes, 9000);
+    assert_int_equal(
+        usable_with("echo 0::/a/b >self; echo 500 >a/b/memory.max; echo 400 >a/memory.max").bytes,
+        400);
+    assert_int_equal(
+        usable_with("echo 9:memory:/c >self; echo 300 >memory/memory.limit_in_bytes").bytes, 300);
 }
 
 static void test_quota_limits_the_cores(void **state)
@@ -40,6 +63,7 @@ static void test_quota_limits_the_cores(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_quota_limits_the_cores)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_quota_limits_the_cores),
+                                       cmocka_unit_test(test_the_lowest_memory_limit_applies)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

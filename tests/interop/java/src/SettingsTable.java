@@ -36,6 +36,8 @@ public class SettingsTable {
         // Barnabas limits the memory and the time for receiving requests by default.
         intend("default", "queued.max.request.bytes");
         intend("extra", "socket.request.receive.timeout.ms");
+        // Kafka is limited only by the size of its heap.
+        intend("extra", "client.memory.max.bytes", "client.memory.max.bytes.per.principal");
         // Kafka's leaders do not compare their logs with the other replicas.
         intend("extra", "leader.recovery.timeout.ms");
         // Kafka has no cache of recent batches.

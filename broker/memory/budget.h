@@ -1,0 +1,41 @@
+/* The limits on the memory of all accounts together, and of each one. Event-loop thread only.
+ *
+ * The budget is divided into pools, so that one kind of use cannot starve another: a client whose
+ * groups fill its share can still connect, produce and fetch. A quarter of the budget, or
+ * queued.max.request.bytes if that is less, is for requests. Up to an eighth is for the backlog of
+ * delayed requests and unread responses, an eighth for connections, and the rest for state.
+ *
+ * A principal's share is divided in the same proportions. An eighth of each pool is reserved for
+ * accounts that use little of it, whatever the others and the unowned data hold. */
+#ifndef BROKER_MEMORY_BUDGET_H
+#define BROKER_MEMORY_BUDGET_H
+
+#include "broker/memory/account.h"
+
+struct memory_limits {
+    int64_t budget_bytes;  /* client.memory.max.bytes; positive */
+    int64_t share_bytes;   /* client.memory.max.bytes.per.principal; the default unless positive */
+    int64_t request_bytes; /* queued.max.request.bytes; no limit of its own unless positive */
+};
+
+/* Returns the default budget of a process that may use `usable_bytes`, which is 0 if unknown. */
+int64_t memory_default_budget(int64_t usable_bytes);
+/* Creates the budget of `env`, or changes its limits. Existing charges stay. */
+void memory_budget_configure(struct env *env, struct memory_limits limits);
+/* Removes the budget from `env`. Charges and accounts may still be released afterwards. */
+void memory_budget_close(struct env *env);
+
+/* The following functions require a budget. */
+
+/* Returns the limits in effect, with the defaults filled in. */
+struct memory_limits memory_budget_limits(const struct env *env);
+
+struct memory_usage {
+    const char *name; /* The use as a metric label, such as "fetch_sessions". */
+    int64_t bytes;
+    int64_t refusals;
+};
+
+struct memory_usage memory_budget_usage(const struct env *env, enum memory_use use);
+
+#endif
