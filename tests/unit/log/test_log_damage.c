@@ -189,7 +189,7 @@ static void check_restored(struct log_fixture *fx)
 static void test_any_flip_hides_one_batch(void **state)
 {
     (void)state;
-    static const int batches[] = {0, 5, 7, 16, 20, 23};
+    static const int batches[] = {0, 5, 7, 16, 22, 23};
     for (enum restart how = 0; how < RESTARTS; how++) {
         struct log_fixture *fx = open_filled_log(20);
         for (int bit = 0; bit < 8 * batch_bytes(fx); bit += bit < 8 * BATCH_CRC_START ? 1 : 13) {
@@ -392,21 +392,24 @@ static void test_flip_before_incomplete_write(void **state)
 }
 
 /* Nothing follows the last batch, so only the partition's leader epoch and the absence of
- * compaction show that its header is wrong. */
-static void test_header_flip_in_last_batch(void **state)
+ * compaction show that its header is wrong, or that it is intact after a wrong one. */
+static void test_header_flip_in_last_batches(void **state)
 {
     (void)state;
     static const int positions[] = {0, 6, 7, 12, 15};
-    for (size_t i = 0; i < sizeof positions / sizeof *positions; i++) {
+    for (size_t i = 0; i < 2 * sizeof positions / sizeof *positions; i++) {
+        int batch = BATCHES + 1 + (int)(i % 2);
         struct log_fixture *fx = open_filled_log(20);
-        append(fx, 20, 0);
-        append(fx, 20, 0);
+        for (int k = 0; k < 3; k++) {
+            append(fx, 20, 0);
+        }
         assert_true(fixture_run(fx, 1000));
         stop(fx, CRASH);
-        flip(fx, BATCHES + 1, positions[i], 6);
+        flip(fx, batch, positions[i / 2], 6);
         fx->config.epoch_limit = fx->epoch + 1;
         start(fx, CRASH);
-        log_repair_locally(fx->log, (BATCHES + 1) * RECORDS, on_repaired, fx);
+        assert_int_equal(log_end(fx->log), (BATCHES + 3) * RECORDS);
+        log_repair_locally(fx->log, (int64_t)batch * RECORDS, on_repaired, fx);
         assert_int_equal(await_repair(fx), ERR_NONE);
         check_restored(fx);
     }
@@ -586,7 +589,7 @@ int main(void)
         cmocka_unit_test(test_truncation_into_damage),
         cmocka_unit_test(test_flip_above_checkpoints),
         cmocka_unit_test(test_flip_before_incomplete_write),
-        cmocka_unit_test(test_header_flip_in_last_batch),
+        cmocka_unit_test(test_header_flip_in_last_batches),
         cmocka_unit_test(test_missing_segment_of_compacted_log),
         cmocka_unit_test(test_skip_keeps_abort_marker),
         cmocka_unit_test(test_epoch_flip_above_checkpoints),
