@@ -11,6 +11,7 @@
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
 #   upgrade      a rolling upgrade from an older commit, under traffic
+#   interop      all tests with other clients and Apache Kafka, including migrations
 #   full         full disks
 #   soak         mixed load with random faults, checking for resource leaks
 #
@@ -145,6 +146,11 @@ run_upgrade() {
     record_result $? "rolling upgrade"
 }
 
+run_interop() {
+    tests/interop/run.sh
+    record_result $? "interoperability"
+}
+
 run_full() {
     build release
     echo "Filling a broker's disk for a minute, twice"
@@ -156,7 +162,7 @@ run_full() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
-[ $# -gt 0 ] || set -- fuzz sim power damage namespaces kills restarts upgrade full soak
+[ $# -gt 0 ] || set -- fuzz sim power damage namespaces kills restarts upgrade interop full soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
@@ -167,10 +173,11 @@ for suite in "$@"; do
     kills) run_kills ;;
     restarts) run_restarts ;;
     upgrade) run_upgrade ;;
+    interop) run_interop ;;
     full) run_full ;;
     namespaces) run_namespaces ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, power, damage, namespaces, kills, restarts, upgrade, full, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, power, damage, namespaces, kills, restarts, upgrade, interop, full, soak" >&2
         exit 2
         ;;
     esac

@@ -49,7 +49,7 @@ run_ctest() {
 
 run_stage() {
     echo "Running $1 (after $SECONDS s)"
-    "$1"
+    "$@"
     case $? in
     0) PASSED=$((PASSED + 1)) ;;
     77) SKIPPED+=("$1") ;;
@@ -68,7 +68,7 @@ run_interop_and_compute_stages() {
         [ -z "${FAILED[*]}${SKIPPED[*]}" ] || { printf 'Failed: %s\n' "${FAILED[@]}" "${SKIPPED[@]}"; exit 1; }
     ) >"$LOG" 2>&1 &
     pid=$!
-    run_stage tests/interop/run.sh
+    run_stage tests/interop/run.sh --short
     if wait "$pid"; then PASSED=$((PASSED + 1)); else FAILED+=("at least one of $COMPUTE_STAGES"); fi
     cat "$LOG"
 }

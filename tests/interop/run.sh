@@ -1,13 +1,17 @@
 #!/usr/bin/env bash
 # Tests Barnabas with third-party clients, Kafka's command-line tools and Apache Kafka brokers (see README.md).
 #
-#   tests/interop/run.sh [PRESET|DIRECTORY]   build a CMake preset (default asan), or use an existing build
+#   tests/interop/run.sh [--short] [PRESET|DIRECTORY]   build a CMake preset (default asan), or use an existing build
+#
+# --short leaves out the slowest tests, which start several Apache Kafka nodes.
 #
 # Downloads are cached in ${BARNABAS_INTEROP_CACHE:-~/.cache/barnabas-interop}. A test whose toolchain is missing
 # is skipped, which counts as a failure with CI=true.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 . conf/debian_packages.sh
+LONG=yes
+[ "${1:-}" != --short ] || { LONG=; shift; }
 case ${1:-asan} in
     */*) PRESET= BUILD=$1 ;;
     *) PRESET=${1:-asan} BUILD=build/${1:-asan} ;;
@@ -170,28 +174,33 @@ cluster_tests() {
     try client-failover python3 -B $HERE/three_broker_compatibility.py failover "${clients[@]}"
     [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_broker_compatibility.py apache
     [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_broker_compatibility.py joins
-    [ -z "$HAVE_JAVA" ] || TIME_LIMIT=600 try migration "$CACHE/python/bin/python" -B $HERE/migration.py dynamic
-    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
-    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try migration-check python3 -B $HERE/migration_check.py
     [ -z "$HAVE_JAVA" ] || try exactly-once "$CACHE/python/bin/python" -B $HERE/exactly_once.py
     [ -z "$HAVE_JAVA" ] || try transactions-tool "$CACHE/python/bin/python" -B $HERE/transactions_tool.py
     [ -z "$HAVE_JAVA" ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py
-    [ -z "$HAVE_JAVA" ] || try consumer-protocol "$CACHE/python/bin/python" -B $HERE/consumer_protocol.py $([ "${CI:-}" = true ] || echo --kafka)
+    [ -z "$HAVE_JAVA" ] || try consumer-protocol "$CACHE/python/bin/python" -B $HERE/consumer_protocol.py ${LONG:+--kafka}
     [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
     [ -z "$HAVE_JAVA" ] || try console-acls env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_security.py
     [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
     [ ! -x "$CACHE/python/bin/python" ] || try secure-transactions "$CACHE/python/bin/python" -B $HERE/secure_transactions.py
+    [ ! -x "$CACHE/python/bin/python" ] || console_transaction_tests console ''
+    [ -z "$HAVE_JAVA" ] || try console-incidents env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kafka_incidents.py
+}
+
+# console_transaction_tests PREFIX JARS: runs against Apache Kafka if JARS is not empty.
+console_transaction_tests() {
     local script
     for script in transactions transactional_records; do
-        [ -x "$CACHE/python/bin/python" ] || continue
-        try "console-${script/_/-}" env APACHE_KAFKA_JARS= "$CACHE/python/bin/python" -B "tests/console/test_$script.py"
-        [ "${CI:-}" != true ] || [ "$script" != transactions ] || continue # It starts four Apache Kafka nodes.
-        [ -z "$HAVE_JAVA" ] || try "console-kafka-${script/_/-}" env APACHE_KAFKA_JARS="$JARS" "$CACHE/python/bin/python" -B "tests/console/test_$script.py"
+        try "$1-${script/_/-}" env APACHE_KAFKA_JARS="$2" "$CACHE/python/bin/python" -B "tests/console/test_$script.py"
     done
-    [ -z "$HAVE_JAVA" ] || try console-incidents env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kafka_incidents.py
-    # CI skips this slow test, which starts Apache Kafka twice.
-    [ -z "$HAVE_JAVA" ] || [ "${CI:-}" = true ] || try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
+}
+
+long_tests() {
+    TIME_LIMIT=600 try migration "$CACHE/python/bin/python" -B $HERE/migration.py dynamic
+    TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
+    try migration-check python3 -B $HERE/migration_check.py
+    console_transaction_tests console-kafka "$JARS"
+    try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }
 
 # Runs Kafka's command-line tools against the single broker and checks their output.
@@ -303,6 +312,7 @@ fi
 [ -z "$HAVE_JAVA" ] || try sasl-with-kafka "$CACHE/python/bin/python" -B -m tests.interop.differential.sasl
 [ -z "$HAVE_JAVA" ] || secure_clients
 cluster_tests
+[ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || long_tests
 if [ "${#SKIPPED[@]}" -gt 0 ]; then
     printf 'skipped: %s\n' "${SKIPPED[*]}"
     [ "${CI:-}" != true ] || FAILED=$((FAILED + ${#SKIPPED[@]}))
