@@ -14,10 +14,8 @@ enum { RELEASE_MIN_LOGS = 256 };
               (struct list *)(uintptr_t)&log_no_activity.field}
 
 const struct log_activity log_no_activity = {
-    EMPTY_LIST(tasks),
-    EMPTY_LIST(writer.batches),
-    EMPTY_LIST(writer.file_wait_node),
-    .commit.unsynced_since_ms = -1,
+    EMPTY_LIST(tasks),       EMPTY_LIST(writer.batches),     EMPTY_LIST(writer.file_wait_node),
+    EMPTY_LIST(expiry.node), .commit.unsynced_since_ms = -1,
 };
 
 static void on_close_post(struct env_post *post)
@@ -34,6 +32,7 @@ struct log_activity *log_activity_new(struct log *log)
     list_init(&activity->tasks);
     list_init(&activity->writer.batches);
     list_init(&activity->writer.file_wait_node);
+    list_init(&activity->expiry.node);
     sync_member_init(&activity->writer.sync, log);
     sync_member_init(&activity->commit.sync, log);
     sync_member_init(&activity->creation, log);
@@ -53,6 +52,7 @@ void log_activity_free(struct log *log)
 {
     struct log_activity *activity = log_activate(log);
     log_close_queues(log);
+    producer_expiry_cancel(log);
     list_remove(&activity->node);
     mem_free(activity);
     log->activity = &log_no_activity;
@@ -71,7 +71,7 @@ static bool awaits_callback(const struct log_activity *a)
 {
     return !list_empty(&a->writer.post.node) || !list_empty(&a->events.post.node) ||
            !list_empty(&a->closing.post.node) || !list_empty(&a->writer.file_wait_node) ||
-           env_timer_armed(&a->commit.flush_timer);
+           !list_empty(&a->expiry.node) || env_timer_armed(&a->commit.flush_timer);
 }
 
 static bool is_idle(const struct log *log)
@@ -99,5 +99,6 @@ static void release_idle_logs(struct env_post *post)
 void dir_init_active_logs(struct log_dir *dir)
 {
     list_init(&dir->active.logs);
+    list_init(&dir->expiry.logs);
     env_post_init(&dir->active.release_post, release_idle_logs);
 }

@@ -17,7 +17,8 @@ struct flush_task {
     struct flush_file *files; /* the segments that are not flushed yet */
     size_t file_count;
     size_t file_capacity;
-    struct bytes snapshot;
+    bool writes_snapshot;
+    struct producer_table producers;
     struct bytes epochs; /* new content of leader-epoch-checkpoint; empty if it is up to date */
     /* True to fsync each file. If false, one syncfs covers all logs when the log directory
      * closes. */
@@ -36,7 +37,7 @@ static void flush_release(struct task *task)
         bytes_free(&t->files[i].txns);
     }
     mem_free(t->files);
-    bytes_free(&t->snapshot);
+    producer_table_free(&t->producers);
     bytes_free(&t->epochs);
 }
 
@@ -57,10 +58,9 @@ static void flush_run(struct task *task, struct env_fs *fs)
             e = txns_write(fs, t->task.path, file->base_offset, &file->txns, &task->text);
         }
     }
-    if (e == ERR_NONE && t->snapshot.size > 0) {
-        char *path = segment_path(t->task.path, t->end_offset, ".snapshot");
-        e = file_put(fs, path, t->snapshot.data, t->snapshot.size, t->sync, &task->text);
-        mem_free(path);
+    if (e == ERR_NONE && t->writes_snapshot) {
+        e = producer_table_write(&t->producers, fs, task->path, t->end_offset, t->sync,
+                                 &task->text);
     }
     if (e == ERR_NONE && t->epochs.size > 0) {
         e = checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs, &task->text);
@@ -114,7 +114,8 @@ static void submit_final_flush(struct log *log)
         txns_encode(&log->producers.aborted, segment->base_offset, segment->end_offset,
                     &file->txns);
     }
-    producers_snapshot(&log->producers, &task->snapshot);
+    task->writes_snapshot = !log->producers.damage.found;
+    task->producers = producer_table_share(&log->producers.table);
     /* Rewrite leader-epoch-checkpoint only if it lacks an epoch. Extra entries outside the log's
      * offset range are harmless, because they are dropped when the log is opened. */
     if (log_has_unsaved_epoch(log, log->assigned)) {

@@ -193,8 +193,7 @@ static struct log_producer describe_producer(const struct producer *producer)
 
 struct log_producer log_find_producer(const struct log *log, int64_t producer_id)
 {
-    const struct producer *producer = NULL;
-    HASH_FIND(hh, log->producers.by_id, &producer_id, sizeof producer_id, producer);
+    const struct producer *producer = producer_table_find(&log->producers.table, producer_id);
     return producer != NULL && log->producers_loaded
                ? describe_producer(producer)
                : (struct log_producer){-1, -1, -1, -1, -1, -1, -1};
@@ -202,17 +201,12 @@ struct log_producer log_find_producer(const struct log *log, int64_t producer_id
 
 size_t log_producers(const struct log *log, struct log_producer *out)
 {
-    const struct producer *producer = NULL;
-    const struct producer *next = NULL;
-    size_t count = 0;
-    HASH_ITER(hh, log->producers.by_id, producer, next)
-    {
-        if (out != NULL) {
-            out[count] = describe_producer(producer);
-        }
-        count++;
+    const struct producer_table *table = &log->producers.table;
+    struct producer_iterator iterator = {0};
+    for (size_t i = 0; out != NULL && i < table->count; i++) {
+        out[i] = describe_producer(producer_table_next(table, &iterator));
     }
-    return count;
+    return table->count;
 }
 
 int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)
@@ -234,16 +228,7 @@ size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
 {
     const struct txns *aborted = &log->producers.aborted;
     size_t count = 0;
-    size_t low = 0;
-    for (size_t high = aborted->count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (aborted->items[middle].last_offset < from) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    for (size_t i = low; i < aborted->count; i++) {
+    for (size_t i = txns_count_below(aborted, from); i < aborted->count; i++) {
         const struct txn *txn = &aborted->items[i];
         if (txn->first_offset < to) {
             count++;

@@ -14,6 +14,9 @@
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/segment_roll_retention_policy.h"
 
+/* The state of this many producers fits in one disk block, and is too cheap to ration. */
+enum { FEW_PRODUCERS = 16 };
+
 enum log_state { LOG_OPENING, LOG_OPEN, LOG_CLOSING, LOG_CLOSED, LOG_DELETING, LOG_BROKEN };
 
 /* A batch that has offsets but is not written yet. */
@@ -118,6 +121,12 @@ struct log_retention {
     bool checking_timestamps;
 };
 
+/* A pass over the producers that is in progress (producer_expiry.c). */
+struct log_expiry {
+    struct list node; /* links the log into dir_expiry.logs */
+    int64_t next_id;
+};
+
 enum cleaning_state {
     CLEANING_IDLE,
     CLEANING_PAUSED,  /* between steps; the compaction can be cancelled immediately */
@@ -163,6 +172,7 @@ struct log_activity {
     struct sync_member creation;    /* membership in a round that creates partition directories */
     struct sync_member epoch_write; /* membership in a round that writes leader-epoch-checkpoint */
     struct log_retention retention;
+    struct log_expiry expiry;
     struct log_cleaning cleaning;
     struct log_closing closing;
 };
@@ -210,8 +220,9 @@ struct log {
     struct position_cache positions;
     struct epochs epochs;
     struct producers producers;
-    bool producers_loaded;      /* false while a truncation rebuilds producer state */
-    int32_t cache_credit_bytes; /* While this is positive, new batches go to the batch cache. */
+    int64_t unsnapshotted_bytes; /* the size of the segments rolled since the last snapshot */
+    bool producers_loaded;       /* false while a truncation rebuilds producer state */
+    int32_t cache_credit_bytes;  /* While this is positive, new batches go to the batch cache. */
 
     const struct log_activity *activity; /* Never NULL. Modify it through log_activate(). */
     struct log_owner owner;
@@ -335,6 +346,18 @@ void write_queue_roll(struct log *log, int64_t base_offset);
 /* Assigns file positions to the batches that were appended during a truncation. */
 void write_queue_add_deferred(struct log *log);
 
+/* Decides whether the segment that is being rolled gets a producer snapshot (snapshot_schedule.c).
+ */
+void snapshot_on_roll(struct log *log, struct segment *segment);
+/* Frees the content of a pending snapshot. */
+void snapshot_end(struct segment *segment, enum snapshot_state state);
+/* Returns how many of the first `count` segments can be deleted without losing producer state. */
+size_t snapshot_covered_segments(const struct log *log, size_t count);
+/* Returns the offset of the newest snapshot, or -1 if there is none or no segment lacks one. */
+int64_t snapshot_newest_if_sparse(const struct log *log);
+/* Starts a snapshot if none will ever cover the first `count` segments. */
+void snapshot_cover_segments(struct log *log, size_t count);
+
 /* Flushes a sealed, completely written segment in the background. */
 void roll_submit(struct log *log, struct segment *segment);
 
@@ -358,6 +381,10 @@ int64_t log_recoverable_end(const struct log *log);
 /* Starts a background job that verifies the largest timestamp of a segment that looks expired, and
  * then applies retention again. */
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);
+
+/* Starts removing the producers that have been idle for producer.id.expiration.ms. */
+void producer_expiry_start(struct log *log);
+void producer_expiry_cancel(struct log *log);
 
 /* Starts deleting the segments below the log start offset, once that offset has been
  * checkpointed. */

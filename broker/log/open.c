@@ -219,6 +219,7 @@ void log_change_dir(struct log *log, struct log_dir *dir, struct dir_entry *entr
     intern_release(&log->dir->shared, log->owner.events);
     log->config = config;
     log->owner.events = events;
+    producer_expiry_cancel(log);
     log->dir = dir;
     log->entry = entry;
     set_path(log);

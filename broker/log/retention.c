@@ -94,7 +94,7 @@ static void drop_finished(struct task *task)
         return;
     }
     for (size_t i = 0; i < t->base_count; i++) {
-        struct segment *first = log->segments[0];
+        struct segment *first = log->segments[i];
         ASSERT(first->base_offset == t->bases[i] && first->busy);
         char *path = segment_path(t->task.path, first->base_offset, "");
         dir_remove_segment_later(log->dir, path,
@@ -102,9 +102,10 @@ static void drop_finished(struct task *task)
         mem_free(path);
         log->bytes -= first->size;
         segment_free(first);
-        log->segment_count--;
-        memmove(log->segments, log->segments + 1, log->segment_count * sizeof *log->segments);
     }
+    log->segment_count -= t->base_count;
+    memmove(log->segments, log->segments + t->base_count,
+            log->segment_count * sizeof *log->segments);
     txns_keep(&log->producers.aborted, log->segments[0]->base_offset, INT64_MAX);
     /* If the job deleted every segment, it also created the file of a new, empty active segment.
      * Record that this file exists. */
@@ -120,7 +121,7 @@ static bool below_start(const struct log *log, size_t i)
 }
 
 /* Returns true if retention may delete the segment now. Normally it must be flushed first, which
- * saves its producer state in a snapshot. On a full disk this is not required, because the flush
+ * writes any producer snapshot. On a full disk this is not required, because the flush
  * itself needs space. */
 static bool is_deletable(const struct log *log, const struct segment *segment)
 {
@@ -147,6 +148,12 @@ void retention_step(struct log *log)
         count++;
     }
     bool more = below_start(log, count);
+    if (!log->dir->space.full) {
+        /* The next retention check takes the missing snapshot, or tries again. */
+        size_t covered = snapshot_covered_segments(log, count);
+        more = more && covered == count;
+        count = covered;
+    }
     if (count == 0) {
         log_activate(log)->retention.checkpoint = more ? log->activity->retention.checkpoint : 0;
         return;
@@ -228,22 +235,8 @@ void log_roll(struct log *log)
     }
 }
 
-void log_apply_retention(struct log *log, int64_t high_watermark)
+static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
 {
-    ASSERT(log->state == LOG_OPEN);
-    if (log->failed || log_is_truncating(log) || log_is_paused(log)) {
-        return;
-    }
-    producers_expire(&log->producers, env_now_ms(log->env), log->config->producer_id_expiration_ms);
-    position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
-    roll_by_age(log);
-    if (log->activity->retention.checkpoint == 0) {
-        /* A roll may have left a segment entirely below the start offset. */
-        delete_below_start(log);
-    }
-    if (!log->config->cleanup_delete) {
-        return;
-    }
     struct log_view view = log_view_of(log);
     const struct segment *unconfirmed = NULL;
     int64_t by_time = policy_start_by_time(&view, high_watermark, &unconfirmed);
@@ -263,4 +256,27 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
                log->name, (long long)log->start, (long long)start);
     log_advance_start(log, start);
     write_queue_schedule(log);
+}
+
+void log_apply_retention(struct log *log, int64_t high_watermark)
+{
+    ASSERT(log->state == LOG_OPEN);
+    if (log->failed || log_is_truncating(log) || log_is_paused(log)) {
+        return;
+    }
+    producer_expiry_start(log);
+    position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
+    roll_by_age(log);
+    if (log->activity->retention.checkpoint == 0) {
+        /* A roll may have left a segment entirely below the start offset. */
+        delete_below_start(log);
+    }
+    if (log->config->cleanup_delete) {
+        apply_time_and_size_limits(log, high_watermark);
+    }
+    size_t count = 0;
+    while (below_start(log, count)) {
+        count++;
+    }
+    snapshot_cover_segments(log, count);
 }

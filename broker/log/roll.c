@@ -10,7 +10,7 @@ struct roll_task {
     int64_t end_offset;
     /* Borrowed from the segment, which is sealed and outlives the job. */
     struct segment_index index;
-    struct bytes snapshot;
+    const struct producer_table *producers; /* NULL if no snapshot is due */
     struct bytes txns;
 };
 
@@ -18,7 +18,6 @@ static void roll_release(struct task *task)
 {
     struct roll_task *t = CONTAINER_OF(task, struct roll_task, task);
     env_file_unref(t->file);
-    bytes_free(&t->snapshot);
     bytes_free(&t->txns);
 }
 
@@ -35,10 +34,9 @@ static void roll_run(struct task *task, struct env_fs *fs)
     if (task->error == ERR_NONE) {
         task->error = txns_write(fs, t->task.path, t->base_offset, &t->txns, &task->text);
     }
-    if (task->error == ERR_NONE && t->snapshot.size > 0) {
-        char *path = segment_path(t->task.path, t->end_offset, ".snapshot");
-        task->error = file_put(fs, path, t->snapshot.data, t->snapshot.size, true, &task->text);
-        mem_free(path);
+    if (task->error == ERR_NONE && t->producers != NULL) {
+        task->error =
+            producer_table_write(t->producers, fs, task->path, t->end_offset, true, &task->text);
     }
     if (task->error == ERR_NONE) {
         task->error =
@@ -68,13 +66,14 @@ static void roll_finished(struct task *task)
         err_wrap(&task->text, "cannot flush rolled segment %lld of %s", (long long)t->base_offset,
                  log->name);
         if (task->error == ERR_NO_SPACE) {
-            segment->snapshot = t->snapshot;
-            t->snapshot = (struct bytes){0};
             disk_space_mark_full(log->dir, &task->text);
             return;
         }
         log_fail(log, task->error, &task->text);
         return;
+    }
+    if (t->producers != NULL) {
+        snapshot_end(segment, SNAPSHOT_SETTLED);
     }
     if (at > 0 && !log->segments[at - 1]->flushed) {
         /* Flushing the previous segment failed because the disk was full. Segments must be marked
@@ -110,9 +109,8 @@ void roll_submit(struct log *log, struct segment *segment)
     task->base_offset = segment->base_offset;
     task->end_offset = segment->end_offset;
     task->index = segment->index;
-    task->snapshot = segment->snapshot;
+    task->producers = segment->snapshot == SNAPSHOT_PENDING ? &segment->producers : NULL;
     txns_encode(&log->producers.aborted, segment->base_offset, segment->end_offset, &task->txns);
-    segment->snapshot = (struct bytes){0};
     segment->busy = true;
     log_activate(log)->jobs.segment_changes++;
     log->entry->clean = false;

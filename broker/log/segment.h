@@ -4,6 +4,13 @@
 
 #include "broker/log/format/segment_file.h"
 
+/* The producer snapshot at the end offset of a rolled segment. */
+enum snapshot_state {
+    SNAPSHOT_SETTLED, /* The snapshot is on disk, or the log can do without it. */
+    SNAPSHOT_PENDING, /* segment.producers has yet to be written. */
+    SNAPSHOT_SKIPPED  /* Recovery needs the segment's batches until a later snapshot is on disk. */
+};
+
 struct segment {
     int64_t base_offset;
     int64_t end_offset;    /* next offset, including batches that are queued for writing */
@@ -34,8 +41,9 @@ struct segment {
     /* True if the file has not been used since the last periodic check for idle files. The next
      * check closes it. */
     bool idle;
+    enum snapshot_state snapshot;
+    struct producer_table producers; /* the content of a pending snapshot */
     struct segment_index index;
-    struct bytes snapshot; /* producer snapshot to write once the segment is rolled; may be empty */
     struct env_file *file; /* NULL while the file is closed */
     struct list lru;       /* links the segment into the file cache's LRU list of evictable files */
     struct log_dir *dir;   /* the log directory whose open file cache holds `file` */

@@ -66,10 +66,10 @@ int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
 int64_t policy_start_by_size(const struct log_view *log, int64_t high_watermark)
 {
     int64_t start = log->start_offset;
-    int64_t excess = log->size_bytes - log->config->retention_bytes;
     if (log->config->retention_bytes < 0) {
         return start;
     }
+    int64_t excess = log->size_bytes - log->config->retention_bytes;
     for (size_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         if (end_of(log, i) > high_watermark || excess < segment->size) {

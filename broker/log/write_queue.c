@@ -11,6 +11,15 @@
 
 enum { SPARE_BATCHES_MAX = 1024 };
 
+/* Each segment costs several files and syncs, however little it holds. These limits apply when an
+ * append would roll a segment that is smaller than the minimum of segment.bytes. */
+enum {
+    SMALL_SEGMENT_BYTES = 1 << 20,
+    SMALL_ROLL_BURST = 2000,       /* for each log directory */
+    SMALL_ROLL_INTERVAL_MS = 100,  /* after the burst */
+    SMALL_ROLL_UNFLUSHED_MAX = 100 /* for each log */
+};
+
 static struct pending_batch *pending_new(struct dir_appends *appends, struct buf *buf, size_t at,
                                          const struct batch *batch)
 {
@@ -71,12 +80,7 @@ void write_queue_roll(struct log *log, int64_t base_offset)
         ASSERT(base_offset >= active->end_offset);
         segment_finish_time_index(active);
         active->sealed = true;
-        /* Snapshot the producer state for the rolled segment, unless that state already includes
-         * later batches. A crash could lose those batches, and the snapshot would then cause the
-         * producer's retries to be dropped as duplicates. */
-        if (log->producers_loaded && list_empty(&log->truncation.deferred)) {
-            producers_snapshot(&log->producers, &active->snapshot);
-        }
+        snapshot_on_roll(log, active);
     }
     log_add_segment(log, segment_new(base_offset, env_wall_ms(log->env)));
 }
@@ -114,19 +118,50 @@ static void roll_over_wide_gap(struct log *log, const struct batch *batch)
     log_add_segment(log, segment_new(batch->base_offset, env_wall_ms(log->env)));
 }
 
+/* Returns false if the batch has to stay in the active segment, although the topic's config asks
+ * for a new one. */
+static bool admit_roll(struct log *log, const struct segment *active, const struct batch *batch)
+{
+    if (active->size + (int64_t)batch->size > SMALL_SEGMENT_BYTES ||
+        batch_last_offset(batch) - active->base_offset > INT32_MAX) {
+        return true;
+    }
+    struct dir_appends *appends = &log->dir->appends;
+    int64_t now_ms = env_now_ms(log->env);
+    int64_t paid_ms = appends->small_rolls_paid_ms > now_ms ? appends->small_rolls_paid_ms : now_ms;
+    if (paid_ms - now_ms < (int64_t)SMALL_ROLL_BURST * SMALL_ROLL_INTERVAL_MS &&
+        log->segment_count - log_first_unflushed(log) < SMALL_ROLL_UNFLUSHED_MAX) {
+        appends->small_rolls_paid_ms = paid_ms + SMALL_ROLL_INTERVAL_MS;
+        return true;
+    }
+    if (logger_limit_is_first(&appends->small_roll_warning, now_ms, 60000)) {
+        log_report(log, LOGGER_WARN,
+                   "%s does not roll its segment yet, because log directory %s rolls too many "
+                   "segments of less than 1 MiB. Check the topics' segment.ms and "
+                   "segment.index.bytes, and the timestamps of their records",
+                   log->name, log->dir->path);
+    }
+    return false;
+}
+
 static void assign_position(struct log *log, struct pending_batch *pending)
 {
     const struct batch *batch = &pending->batch;
     roll_over_wide_gap(log, batch);
     struct segment *active = log_active_segment(log);
-    if (active == NULL || policy_should_roll(log->config, active, batch, env_wall_ms(log->env))) {
+    int32_t index_interval_bytes = log->config->index_interval_bytes;
+    bool due =
+        active == NULL || policy_should_roll(log->config, active, batch, env_wall_ms(log->env));
+    if (due && (active == NULL || admit_roll(log, active, batch))) {
         write_queue_roll(log, next_base(log));
         active = log_active_segment(log);
+    } else if (due && index_full(&active->index, log->config->segment_index_bytes)) {
+        index_interval_bytes = INT32_MAX; /* Kafka cannot open an index above its limit. */
     }
     ASSERT(!active->sealed && active->size + (int64_t)batch->size <= INT32_MAX);
     pending->segment = active;
     pending->position = active->size;
-    segment_append(active, batch, log->config->index_interval_bytes);
+    segment_append(active, batch, index_interval_bytes);
     if (batch->max_timestamp < 0) {
         active->modified_ms = env_wall_ms(log->env);
     }

@@ -33,17 +33,18 @@ static void check_round_trip(struct producers *p)
 /* Once a producer's next batch is accepted, a retry of it must be detected as a duplicate. */
 static void append_next(struct producers *p)
 {
-    if (p->by_id == NULL || p->by_id->count == 0) {
+    const struct producer *first = producer_table_next(&p->table, &(struct producer_iterator){0});
+    if (first == NULL || first->count == 0) {
         return;
     }
-    const struct producer_batch *last = &p->by_id->batches[p->by_id->count - 1];
-    if (last->last_offset > INT64_MAX / 2 || p->by_id->epoch < 0) {
+    const struct producer_batch *last = &first->batches[first->count - 1];
+    if (last->last_offset > INT64_MAX / 2 || first->epoch < 0) {
         return;
     }
     const struct producer_batch *duplicate = NULL;
     struct producer_append append = {
-        .id = p->by_id->id,
-        .epoch = p->by_id->epoch,
+        .id = first->id,
+        .epoch = first->epoch,
         .first_sequence = last->last_sequence == INT32_MAX ? 0 : last->last_sequence + 1,
         .record_count = 1,
         .first_offset = last->last_offset + 1,

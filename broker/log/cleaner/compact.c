@@ -24,7 +24,7 @@
 #include "broker/log/format/batch_rewrite.h"
 #include "common/base/assert.h"
 
-enum { WRITE_BYTES = 1 << 20, GROUP_BYTES_MAX = 1900 << 20 };
+enum { WRITE_BYTES = 1 << 20, GROUP_BYTES_MAX = 1900 << 20, BATCH_GROWTH_BYTES_MAX = 100 << 20 };
 
 void compaction_free(struct compaction *c)
 {
@@ -33,7 +33,7 @@ void compaction_free(struct compaction *c)
     }
     mem_free(c->path);
     mem_free(c->sources);
-    mem_free(c->producers);
+    producer_table_free(&c->producers);
     epochs_free(&c->epochs);
     offset_map_free(&c->map);
     env_file_unref(c->from);
@@ -273,25 +273,16 @@ static bool begins_leader_epoch(const struct compaction *c, const struct batch *
  * kept so that followers can advance to the end of that range. */
 static bool must_keep_header(const struct compaction *c, const struct batch *batch)
 {
-    size_t low = 0;
-    size_t high = c->producer_count;
     if (batch_next_offset(batch) == c->sources[c->source_count - 1].end_offset) {
         return true;
     }
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        if (c->producers[mid].id < batch->producer_id) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    const struct compaction_producer *producer = &c->producers[low];
-    if (low == c->producer_count || producer->id != batch->producer_id) {
+    const struct producer *producer = producer_table_find(&c->producers, batch->producer_id);
+    if (producer == NULL) {
         return false;
     }
-    return producer->last_offset >= 0
-               ? producer->last_offset == batch_last_offset(batch)
+    /* If the producer has no batch in its epoch, the header of its marker keeps the epoch. */
+    return producer->count > 0
+               ? producer->batches[producer->count - 1].last_offset == batch_last_offset(batch)
                : (batch->attributes & BATCH_CONTROL) && producer->epoch == batch->producer_epoch;
 }
 
@@ -368,6 +359,14 @@ static void append_placeholder(struct compaction *c, const struct batch *batch)
     batch_write_header(c->pending.data + start, &header);
 }
 
+/* The cleaner's compression may be far weaker than the producer's, and followers have to fetch the
+ * result. */
+static int32_t rewritten_bytes_max(const struct batch *batch)
+{
+    int64_t bytes = (int64_t)batch->size + BATCH_GROWTH_BYTES_MAX;
+    return bytes < GROUP_BYTES_MAX ? (int32_t)bytes : GROUP_BYTES_MAX;
+}
+
 static enum err copy_batch(struct compaction *c, struct env_fs *fs,
                            const struct scanned_batch *found, struct err_text *text)
 {
@@ -397,7 +396,7 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
         struct batch_rewrite how = {.codec = batch_codec(&found->batch),
                                     .size_hint = filter.decompressed_bytes,
                                     .delete_horizon_ms = horizon,
-                                    .max_bytes = GROUP_BYTES_MAX,
+                                    .max_bytes = rewritten_bytes_max(&found->batch),
                                     .keep = keep_record,
                                     .ctx = &filter};
         if (!batch_rewrite(found->bytes, &found->batch, &how, &c->pending)) {
@@ -420,9 +419,9 @@ static bool begin_group(struct compaction *c)
     while (c->group_end < c->source_count && c->sources[c->group_end].base_offset < c->map_end) {
         const struct compaction_source *source = &c->sources[c->group_end];
         size += source->size;
-        bool fits = size <= max_bytes &&
+        bool fits = size <= max_bytes && source->base_offset != c->snapshot_offset &&
                     source->end_offset - c->sources[c->group].base_offset <= INT32_MAX &&
-                    size / (c->index_interval_bytes + 1) < max_entries;
+                    size / ((int64_t)c->index_interval_bytes + 1) < max_entries;
         if (c->group_end > c->group && !fits) {
             break;
         }
@@ -587,7 +586,8 @@ static enum err drop_source(struct compaction *c, struct env_fs *fs, int64_t bas
 static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     int64_t base = c->sources[c->group].base_offset;
-    bool has_later_snapshot = has_snapshot(c, fs, c->sources[c->group_end - 1].end_offset);
+    int64_t end = c->sources[c->group_end - 1].end_offset;
+    bool has_later_snapshot = end <= c->snapshot_offset || has_snapshot(c, fs, end);
     enum err e = rename_all(c, fs, base, ".cleaned", ".swap", text);
     c->swap_committed = c->swap_committed || e == ERR_NONE;
     if (e == ERR_NONE) {
@@ -637,6 +637,9 @@ enum err compaction_step(struct compaction *c, struct env_fs *fs, int64_t budget
     ASSERT(c->phase != COMPACTION_DONE && budget_bytes > 0);
     enum err e = ERR_NONE;
     c->step_bytes = 0;
+    if (c->txns.aborts == NULL) {
+        txn_tracker_init(&c->txns, &c->aborted);
+    }
     switch (c->phase) {
     case COMPACTION_MAP:
         e = map_step(c, fs, budget_bytes, text);

@@ -13,16 +13,6 @@ struct compaction_source {
     int64_t size;
 };
 
-/* A producer's last offset. Compaction keeps that batch's header to preserve the sequence
- * number. */
-struct compaction_producer {
-    int64_t id;
-    /* -1 if the producer has no batch in its epoch. The header of its marker then keeps the epoch.
-     */
-    int64_t last_offset;
-    int16_t epoch;
-};
-
 enum compaction_phase {
     COMPACTION_MAP,
     COMPACTION_COPY,
@@ -48,8 +38,9 @@ struct compaction {
     struct compaction_source *sources; /* the cleanable segments */
     size_t source_count;
     size_t source_capacity;
-    struct compaction_producer *producers; /* sorted by producer ID */
-    size_t producer_count;
+    struct producer_table producers;
+    /* The offset of the newest producer snapshot if rolls have skipped others; otherwise -1. */
+    int64_t snapshot_offset;
     struct txns aborted; /* the log's aborted transactions */
     /* The progress of the compaction, carried from one step to the next. */
     enum compaction_phase phase;

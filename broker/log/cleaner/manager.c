@@ -10,13 +10,14 @@
  *
  * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
  * (recover.c). The cleaner therefore has that checkpoint written before it compacts past it. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "broker/log/cleaner/compact.h"
 #include "broker/log/repair/damage_list.h"
 #include "common/base/assert.h"
 
+/* A log that has waited for this many other compactions goes before dirtier logs. */
+enum { OVERTAKEN_MAX = 8 };
 enum { STEP_BYTES = 1 << 20, SWAP_RETRY_MS = 1000, MIN_BACKOFF_MS = 10 };
 
 struct log_cleaner_config log_cleaner_config_default(void)
@@ -188,29 +189,6 @@ void cleaner_discard(struct log *log)
     }
 }
 
-static int by_id(const void *a, const void *b)
-{
-    int64_t x = ((const struct compaction_producer *)a)->id;
-    int64_t y = ((const struct compaction_producer *)b)->id;
-    return x < y ? -1 : x > y;
-}
-
-static void copy_producers(struct compaction *c, const struct log *log)
-{
-    const struct producer *producer = NULL;
-    const struct producer *next = NULL;
-    c->producers = mem_array(producers_count(&log->producers) + 1, sizeof *c->producers);
-    HASH_ITER(hh, log->producers.by_id, producer, next)
-    {
-        c->producers[c->producer_count++] = (struct compaction_producer){
-            .id = producer->id,
-            .last_offset =
-                producer->count > 0 ? producer->batches[producer->count - 1].last_offset : -1,
-            .epoch = producer->epoch};
-    }
-    qsort(c->producers, c->producer_count, sizeof *c->producers, by_id);
-}
-
 static void start_compaction(struct log *log, const struct cleanable_range *d)
 {
     struct log_dir *dir = log->dir;
@@ -234,20 +212,24 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
                                        .end_offset = segment->end_offset,
                                        .size = segment->size};
     }
-    copy_producers(c, log);
+    c->producers = producer_table_share(&log->producers.table);
+    c->snapshot_offset = snapshot_newest_if_sparse(log);
     for (size_t i = 0; i < log->epochs.count; i++) {
         *MEM_PUSH(c->epochs.entries, c->epochs.count, c->epochs.capacity) = log->epochs.entries[i];
     }
-    for (size_t i = 0; i < log->producers.aborted.count; i++) {
-        txns_add(&c->aborted, &log->producers.aborted.items[i]);
+    const struct txns *aborted = &log->producers.aborted;
+    if (aborted->count > 0) {
+        c->aborted = (struct txns){mem_dup(aborted->items, aborted->count * sizeof *aborted->items),
+                                   aborted->count, aborted->count};
     }
-    txn_tracker_init(&c->txns, &c->aborted);
     offset_map_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
     c->phase = COMPACTION_MAP;
     log_activate(log)->cleaning.compaction = c;
     log_activate(log)->cleaning.cancelled = false;
     log_activate(log)->cleaning.state = CLEANING_PAUSED;
     dir->cleaner.log = log;
+    dir->cleaner.started++;
+    log->entry->due_since = 0;
     submit_step(log);
 }
 
@@ -316,6 +298,7 @@ static void end_swap(struct log *log)
     c->summary.flushed = true;
     struct segment *segment = segment_from_summary(&c->summary, old->created_ms);
     segment->modified_ms = log->segments[first + count - 1]->modified_ms;
+    segment->snapshot = log->segments[first + count - 1]->snapshot;
     segment->end_offset = end_offset;
     for (size_t i = 0; i < count; i++) {
         struct segment *gone = log->segments[first + i];
@@ -488,9 +471,17 @@ static int64_t pause_ms(const struct log_dir *dir)
                                                            : MIN_BACKOFF_MS;
 }
 
-/* Returns the dirtiest log that is due for compaction, or NULL. Only segments below the recovery
- * point are considered: the value in the checkpoint file if `checkpointed` is true, and otherwise
- * the current in-memory value. */
+/* Returns the number of compactions that a due log has waited for, or 0 if they are few. Without
+ * this priority, logs that are always dirty or never get cleaner would starve all others. */
+static uint64_t starvation(const struct log *log)
+{
+    uint64_t overtaken = log->dir->cleaner.started + 1 - log->entry->due_since;
+    return overtaken >= OVERTAKEN_MAX ? overtaken : 0;
+}
+
+/* Returns the next log to compact, normally the dirtiest one that is due, or NULL. Only segments
+ * below the recovery point are considered: the value in the checkpoint file if `checkpointed` is
+ * true, and otherwise the current in-memory value. */
 static struct log *select_log(struct log_dir *dir, bool checkpointed,
                               struct cleanable_range *best_range)
 {
@@ -509,8 +500,13 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed,
         struct log_view view = log_view_of(log);
         bool due = dirty_ratio(&d) > log->config->min_cleanable_dirty_ratio ||
                    policy_compaction_overdue(&view, d.dirty_offset);
-        if (d.dirty_bytes > 0 && due &&
-            (best == NULL || dirty_ratio(&d) > dirty_ratio(best_range))) {
+        if (d.dirty_bytes == 0 || !due) {
+            entry->due_since = checkpointed ? entry->due_since : 0;
+            continue;
+        }
+        entry->due_since = entry->due_since == 0 ? dir->cleaner.started + 1 : entry->due_since;
+        if (best == NULL || starvation(log) > starvation(best) ||
+            (starvation(log) == starvation(best) && dirty_ratio(&d) > dirty_ratio(best_range))) {
             best = log;
             *best_range = d;
         }

@@ -6,7 +6,6 @@ struct tracked_abort {
     int64_t producer_id;
     int64_t first_offset;
     int64_t last_offset;
-    bool is_empty;
 };
 
 struct producer_with_data {
@@ -33,7 +32,7 @@ void txn_tracker_init(struct txn_tracker *tracker, const struct txns *aborted)
     for (size_t i = 0; i < aborted->count; i++) {
         const struct txn *txn = &aborted->items[i];
         tracker->aborts[i] =
-            (struct tracked_abort){txn->producer_id, txn->first_offset, txn->last_offset, false};
+            (struct tracked_abort){txn->producer_id, txn->first_offset, txn->last_offset};
     }
     qsort(tracker->aborts, aborted->count, sizeof *tracker->aborts, compare_aborts);
 }
@@ -48,12 +47,13 @@ void txn_tracker_free(struct txn_tracker *tracker)
         producer = next;
     }
     mem_free(tracker->aborts);
+    txns_free(&tracker->empty);
 }
 
 static struct tracked_abort *find_abort(const struct txn_tracker *tracker, int64_t producer_id,
                                         int64_t offset)
 {
-    struct tracked_abort key = {producer_id, offset, offset, false};
+    struct tracked_abort key = {producer_id, offset, offset};
     return bsearch(&key, tracker->aborts, tracker->abort_count, sizeof key, compare_aborts);
 }
 
@@ -85,20 +85,28 @@ bool txn_tracker_visit(struct txn_tracker *tracker, const struct batch *batch)
     }
     struct tracked_abort *aborted = find_abort(tracker, batch->producer_id, batch->base_offset);
     if (aborted != NULL && aborted->last_offset == batch->base_offset) {
-        aborted->is_empty = true;
+        txns_add(&tracker->empty, &(struct txn){.producer_id = aborted->producer_id,
+                                                .first_offset = aborted->first_offset,
+                                                .last_offset = aborted->last_offset});
     }
     return true;
 }
 
 void txn_tracker_prune(const struct txn_tracker *tracker, struct txns *aborted)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < aborted->count; i++) {
-        const struct txn *txn = &aborted->items[i];
-        const struct tracked_abort *tracked =
-            find_abort(tracker, txn->producer_id, txn->last_offset);
-        if (tracked == NULL || !tracked->is_empty) {
-            aborted->items[kept++] = *txn;
+    const struct txns *empty = &tracker->empty;
+    if (empty->count == 0) {
+        return;
+    }
+    size_t kept = txns_count_below(aborted, empty->items[0].last_offset);
+    size_t next = 0;
+    for (size_t i = kept; i < aborted->count; i++) {
+        int64_t offset = aborted->items[i].last_offset;
+        while (next < empty->count && empty->items[next].last_offset < offset) {
+            next++;
+        }
+        if (next == empty->count || empty->items[next].last_offset != offset) {
+            aborted->items[kept++] = aborted->items[i];
         }
     }
     aborted->count = kept;

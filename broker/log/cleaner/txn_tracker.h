@@ -8,6 +8,7 @@
 struct txn_tracker {
     struct tracked_abort *aborts; /* Sorted by producer ID and offset. */
     size_t abort_count;
+    struct txns empty;                    /* The aborted transactions that had no batches left. */
     struct producer_with_data *with_data; /* The producers with a batch since their last marker. */
 };
 

@@ -244,6 +244,6 @@ void segment_free(struct segment *segment)
 {
     file_cache_evict(segment);
     index_free(&segment->index);
-    bytes_free(&segment->snapshot);
+    producer_table_free(&segment->producers);
     mem_free(segment);
 }

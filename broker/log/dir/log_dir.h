@@ -7,6 +7,7 @@
 #include "broker/log/log.h"
 #include "broker/log/segment.h"
 #include "common/base/intern.h"
+#include "common/base/logger_limit.h"
 
 enum {
     LOG_PATH_MAX = 4096,
@@ -41,6 +42,8 @@ struct dir_entry {
     struct manifest_entry *manifest;
     size_t manifest_count;
     size_t manifest_capacity;
+    /* dir_cleaner.started + 1 from when the log became due for compaction; 0 if it is not due. */
+    uint64_t due_since;
     struct log *log;
     UT_hash_handle hh;
     char name[]; /* TOPIC-PARTITION */
@@ -93,6 +96,9 @@ struct dir_appends {
     int64_t last_unsynced_ms; /* when a log with flush.messages above 1 last had batches to write */
     struct list spare_batches; /* unused instances of struct pending_batch */
     int spare_count;
+    /* The time by which the past rolls of small segments are within their permitted rate. */
+    int64_t small_rolls_paid_ms;
+    struct logger_limit small_roll_warning;
 };
 
 struct disk_space {
@@ -131,11 +137,17 @@ struct dir_cleaner {
     struct log *log;        /* the log being compacted, or NULL */
     struct env_timer timer; /* armed while the cleaner is enabled and running */
     struct env_timer step_timer;
+    uint64_t started; /* the number of compactions */
     /* Sequence number of the recovery point checkpoint that the cleaner is waiting for, or 0. */
     uint64_t checkpoint;
     struct env_queue *queue;   /* job queue for compaction; created on first use */
     struct list delayed_reads; /* reads that wait for a compacted segment to be swapped in */
     struct env_post resume_post;
+};
+
+struct dir_expiry {
+    struct list logs; /* the logs whose producers are being checked for expiry */
+    struct env_timer timer;
 };
 
 enum dir_close_state {
@@ -214,6 +226,7 @@ struct log_dir {
     struct disk_space space;
     struct dir_checkpoints checkpoints;
     struct dir_cleaner cleaner;
+    struct dir_expiry expiry;
     struct scrubber *scrubber; /* NULL until it is first enabled */
     struct dir_close close;
     struct dir_loads loads;

@@ -10,6 +10,7 @@
 
 #include "broker/env/env.h"
 #include "broker/log/format/meta_properties.h"
+#include "broker/log/format/producer_table.h"
 #include "common/base/arena.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"
@@ -19,9 +20,8 @@
 enum {
     LOG_NAME_MAX = 320, /* buffer size for a partition directory's name */
 
-    PRODUCER_BATCHES = 5, /* Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN */
     CHECKPOINT_LIMIT_BYTES = 64 << 20,
-    SNAPSHOT_LIMIT_BYTES = 256 << 20
+    SNAPSHOT_LIMIT_BYTES = INT32_MAX /* the most that Kafka can read */
 };
 
 #define PARTITION_METADATA_FILE "partition.metadata"
@@ -180,6 +180,8 @@ struct txns {
 void txns_free(struct txns *t);
 /* Inserts a transaction, unless one with the same marker offset is present. */
 void txns_add(struct txns *t, const struct txn *txn);
+/* Returns the number of transactions whose marker offset is below `offset`. */
+size_t txns_count_below(const struct txns *t, int64_t offset);
 /* Keeps only the transactions whose marker offset is in [from, to). */
 void txns_keep(struct txns *t, int64_t from, int64_t to);
 /* Appends the transactions whose marker offset is in [from, to) to `out`, in .txnindex format. */
@@ -200,31 +202,6 @@ enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset
 enum err txns_write_or_remove(struct env_fs *fs, const char *log_path, int64_t base_offset,
                               const struct bytes *content, struct err_text *text);
 
-struct producer_batch {
-    int16_t epoch;
-    int32_t first_sequence;
-    int32_t last_sequence;
-    int64_t first_offset;
-    int64_t last_offset;
-    int64_t timestamp;
-};
-
-struct producer {
-    int64_t id;
-    int16_t epoch;
-    int16_t count;
-    bool has_older_batches;    /* the log may hold batches of this producer that `batches` lacks */
-    int32_t coordinator_epoch; /* epoch in the producer's last transaction marker, or -1 */
-    /* The offset of the producer's last transaction marker; -1 if none, INT64_MAX if unknown. */
-    int64_t marker_offset;
-    int64_t txn_first_offset; /* -1 if no transaction is open */
-    int64_t last_timestamp;
-    int64_t last_active_ms;
-    bool active; /* the producer has appended since the last expiry check */
-    struct producer_batch batches[PRODUCER_BATCHES]; /* the latest batches, oldest first */
-    UT_hash_handle hh;
-};
-
 /* Describes producer state that was replayed across damaged batches. Such state is never saved. */
 struct producers_damage {
     bool found;
@@ -233,7 +210,7 @@ struct producers_damage {
 };
 
 struct producers {
-    struct producer *by_id; /* hash table (uthash) */
+    struct producer_table table;
     struct {
         int64_t *first_offsets; /* in ascending order */
         size_t count;
@@ -261,8 +238,6 @@ struct producer_append {
 };
 
 void producers_free(struct producers *p);
-/* Sets the first offset of the producer's open transaction. A negative offset means none. */
-void producers_set_txn(struct producers *p, struct producer *producer, int64_t first_offset);
 /* Checks a batch's producer epoch and sequence. Returns NONE, INVALID_PRODUCER_EPOCH,
  * INVALID_TXN_STATE or OUT_OF_ORDER_SEQUENCE_NUMBER. Sets *duplicate if it repeats one of the
  * retained batches. */
@@ -272,12 +247,17 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
  * again has no effect. */
 void producers_update(struct producers *p, const struct producer_append *append);
 /* Rolls the producer state back for a log truncation to `end_offset`. Returns false if the cached
- * batches do not reach back far enough; the caller must then rebuild the state from the log. */
+ * batches do not reach back far enough, or if too many producers are affected to do this on the
+ * event loop. The caller must then rebuild the state from the log. */
 bool producers_truncate(struct producers *p, int64_t end_offset);
 /* Removes the producers that have not appended for `keep_ms` by the broker's clock. The timer
  * restarts when the log is opened. Kafka uses record timestamps instead, which can expire an active
- * producer that sends old records. */
-void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms);
+ * producer that sends old records.
+ *
+ * Visits at most *pages pages, starting at the producer *next_id, and advances both. Returns true
+ * once it has passed the last producer. */
+bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t *next_id,
+                      size_t *pages);
 /* Forgets the completed transactions whose markers are below the high watermark. */
 void producers_on_high_watermark(struct producers *p, int64_t high_watermark);
 /* Returns the first offset of the oldest transaction that is open or whose marker is not yet
@@ -292,7 +272,14 @@ bool producers_contain(const struct producers *p, int64_t id);
 size_t producers_count(const struct producers *p);
 void producers_swap(struct producers *a, struct producers *b);
 /* Appends a snapshot file's content to `out`, or nothing if p->damage.found is set. */
-void producers_snapshot(struct producers *p, struct bytes *out);
+void producers_snapshot(const struct producers *p, struct bytes *out);
+/* Writes the snapshot file for `offset`, and syncs it if `sync` is set. The caller syncs the
+ * directory. */
+enum err producer_table_write(const struct producer_table *table, struct env_fs *fs,
+                              const char *log_path, int64_t offset, bool sync,
+                              struct err_text *text);
+/* Returns an upper bound on the size of the snapshot file, in bytes. */
+int64_t producers_snapshot_max_bytes(const struct producers *p);
 enum err producers_restore(struct producers *p, const void *data, size_t size,
                            struct err_text *text);
 /* Returns the fields of `batch` that affect producer state. `data` holds the encoded batch, and may

@@ -180,7 +180,7 @@ enum err producers_replay(struct producers *p, struct env_fs *fs, const char *pa
                           const int64_t *bases, size_t base_count, int64_t end_offset,
                           struct err_text *text)
 {
-    ASSERT(base_count > 0 && p->by_id == NULL);
+    ASSERT(base_count > 0 && p->table.count == 0);
     struct replay_log log = {fs, path, bases, base_count, bases[0], end_offset, text};
     int64_t at = bases[0];
     enum err e = advance_to_segment(&log, p, &at, base_count - 1, end_offset);
@@ -258,7 +258,7 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
                            int64_t start_offset, int64_t end_offset, struct rebuilt_files *rebuilt,
                            struct err_text *text)
 {
-    ASSERT((snapshot >= 0 || p->by_id == NULL) && start_offset <= end_offset);
+    ASSERT((snapshot >= 0 || p->table.count == 0) && start_offset <= end_offset);
     struct replay_log log = {fs, path, bases, base_count, start_offset, end_offset, text};
     enum txn_index_state *states = mem_zalloc((base_count + 1) * sizeof *states);
     enum err e = ERR_NONE;

@@ -4,19 +4,15 @@
  * batches after a restart. Barnabas stores every retained batch, oldest first. Kafka can read such
  * a file, because a producer's later entries replace the earlier ones. */
 #include <endian.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "broker/log/format/format.h"
+#include "broker/log/format/segment_file.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 
 enum { VERSION = 1, CRC_AT = 2, COUNT_AT = 6, ENTRIES_AT = 10, ENTRY_BYTES = 46 };
-
-static int by_id(struct producer *a, struct producer *b)
-{
-    return a->id < b->id ? -1 : a->id > b->id;
-}
 
 static void put_entry(const struct producer *producer, const struct producer_batch *batch,
                       bool newest, struct wire_out *out)
@@ -31,23 +27,18 @@ static void put_entry(const struct producer *producer, const struct producer_bat
     wire_put_i64(out, newest ? producer->txn_first_offset : -1);
 }
 
-void producers_snapshot(struct producers *p, struct bytes *out)
+static void encode(const struct producer_table *table, struct bytes *out)
 {
     static const struct producer_batch none = {
         .last_sequence = -1, .first_offset = -1, .last_offset = -1};
-    if (p->damage.found) {
-        return;
-    }
     size_t start = out->size;
     uint32_t count = 0;
     struct wire_out writer = {.bytes = *out};
     wire_put_i16(&writer, VERSION);
     wire_put_i32(&writer, 0);
     wire_put_i32(&writer, 0);
-    /* Sort by producer ID, so that the output is deterministic. */
-    HASH_SORT(p->by_id, by_id);
-    for (const struct producer *producer = p->by_id; producer != NULL;
-         producer = producer->hh.next) {
+    struct producer_iterator iterator = {0};
+    for (const struct producer *producer; (producer = producer_table_next(table, &iterator));) {
         for (int i = 0; i < producer->count; i++) {
             put_entry(producer, &producer->batches[i], i == producer->count - 1, &writer);
         }
@@ -66,17 +57,39 @@ void producers_snapshot(struct producers *p, struct bytes *out)
     memcpy(head + CRC_AT, &crc, sizeof crc);
 }
 
+void producers_snapshot(const struct producers *p, struct bytes *out)
+{
+    if (!p->damage.found) {
+        encode(&p->table, out);
+    }
+}
+
+enum err producer_table_write(const struct producer_table *table, struct env_fs *fs,
+                              const char *log_path, int64_t offset, bool sync,
+                              struct err_text *text)
+{
+    struct bytes content = {0};
+    char *path = segment_path(log_path, offset, ".snapshot");
+    encode(table, &content);
+    enum err e = file_put(fs, path, content.data, content.size, sync, text);
+    mem_free(path);
+    bytes_free(&content);
+    return e;
+}
+
+int64_t producers_snapshot_max_bytes(const struct producers *p)
+{
+    return ENTRIES_AT + (int64_t)p->table.count * PRODUCER_BATCHES * ENTRY_BYTES;
+}
+
 static void restore_entry(struct producers *p, struct wire_in *in)
 {
     int64_t id = wire_get_i64(in);
-    struct producer *known = NULL;
-    HASH_FIND(hh, p->by_id, &id, sizeof id, known);
-    struct producer *producer = known != NULL ? known : mem_zalloc(sizeof *producer);
+    struct producer *producer = producer_table_edit(&p->table, id, -1);
     int16_t epoch = wire_get_i16(in);
-    if (known == NULL || epoch != producer->epoch) {
+    if (epoch != producer->epoch) {
         producer->count = 0;
     }
-    producer->id = id;
     producer->epoch = epoch;
     int32_t last_sequence = wire_get_i32(in);
     int64_t last_offset = wire_get_i64(in);
@@ -85,7 +98,7 @@ static void restore_entry(struct producers *p, struct wire_in *in)
     producer->active = true;
     producer->coordinator_epoch = wire_get_i32(in);
     producer->marker_offset = producer->coordinator_epoch >= 0 ? INT64_MAX : -1;
-    int64_t txn_first_offset = wire_get_i64(in);
+    producer->txn_first_offset = wire_get_i64(in);
     producer->has_older_batches = true;
     if (producer->count == PRODUCER_BATCHES) {
         memmove(producer->batches, producer->batches + 1,
@@ -102,17 +115,36 @@ static void restore_entry(struct producers *p, struct wire_in *in)
             .last_offset = last_offset,
             .timestamp = producer->last_timestamp};
     }
-    if (known == NULL) {
-        producer->txn_first_offset = -1;
-        HASH_ADD(hh, p->by_id, id, sizeof producer->id, producer);
+    bool is_bounded = producer->count > 0 && producer->marker_offset < 0 &&
+                      producer->txn_first_offset <= last_offset;
+    (void)producer_table_edit(&p->table, id, is_bounded ? last_offset : INT64_MAX);
+}
+
+static int compare_offsets(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a;
+    int64_t y = *(const int64_t *)b;
+    return (x > y) - (x < y);
+}
+
+static void list_open_txns(struct producers *p)
+{
+    struct producer_iterator iterator = {0};
+    for (const struct producer *producer; (producer = producer_table_next(&p->table, &iterator));) {
+        if (producer->txn_first_offset >= 0) {
+            *MEM_PUSH(p->open.first_offsets, p->open.count, p->open.capacity) =
+                producer->txn_first_offset;
+        }
     }
-    producers_set_txn(p, producer, txn_first_offset);
+    if (p->open.count > 1) {
+        qsort(p->open.first_offsets, p->open.count, sizeof(int64_t), compare_offsets);
+    }
 }
 
 enum err producers_restore(struct producers *p, const void *data, size_t size,
                            struct err_text *text)
 {
-    ASSERT(p->by_id == NULL);
+    ASSERT(p->table.count == 0);
     struct wire_in in = wire_in_of(data, size);
     if (size < ENTRIES_AT) {
         err_set(text, "producer snapshot of %zu bytes is shorter than its header", size);
@@ -144,5 +176,6 @@ enum err producers_restore(struct producers *p, const void *data, size_t size,
         }
         restore_entry(p, &in);
     }
+    list_open_txns(p);
     return ERR_NONE;
 }

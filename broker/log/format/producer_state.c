@@ -13,12 +13,8 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
-static struct producer *find(const struct producers *p, int64_t id)
-{
-    struct producer *found = NULL;
-    HASH_FIND(hh, p->by_id, &id, sizeof id, found);
-    return found;
-}
+/* A truncation that affects more pages leaves the work to the job that rebuilds the state. */
+enum { TRUNCATE_PAGES_MAX = 256 };
 
 /* Returns the number of open transactions that begin before `offset`. */
 static size_t count_open_before(const struct producers *p, int64_t offset)
@@ -35,7 +31,8 @@ static size_t count_open_before(const struct producers *p, int64_t offset)
     return low;
 }
 
-void producers_set_txn(struct producers *p, struct producer *producer, int64_t first_offset)
+/* Sets the first offset of the producer's open transaction. A negative offset means none. */
+static void set_txn(struct producers *p, struct producer *producer, int64_t first_offset)
 {
     if (producer->txn_first_offset >= 0) {
         size_t index = count_open_before(p, producer->txn_first_offset);
@@ -54,22 +51,9 @@ void producers_set_txn(struct producers *p, struct producer *producer, int64_t f
     producer->txn_first_offset = first_offset;
 }
 
-static void drop(struct producers *p, struct producer *producer)
-{
-    producers_set_txn(p, producer, -1);
-    HASH_DEL(p->by_id, producer);
-    mem_free(producer);
-}
-
 void producers_free(struct producers *p)
 {
-    struct producer *producer = NULL;
-    struct producer *next = NULL;
-    HASH_ITER(hh, p->by_id, producer, next)
-    {
-        drop(p, producer);
-    }
-    ASSERT(p->by_id == NULL && p->open.count == 0);
+    producer_table_free(&p->table);
     mem_free(p->open.first_offsets);
     txns_free(&p->aborted);
     txns_free(&p->ended);
@@ -78,12 +62,12 @@ void producers_free(struct producers *p)
 
 bool producers_contain(const struct producers *p, int64_t id)
 {
-    return find(p, id) != NULL;
+    return producer_table_find(&p->table, id) != NULL;
 }
 
 size_t producers_count(const struct producers *p)
 {
-    return HASH_COUNT(p->by_id);
+    return p->table.count;
 }
 
 void producers_swap(struct producers *a, struct producers *b)
@@ -114,7 +98,7 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
 {
     *duplicate = NULL;
     ASSERT(append->id >= 0);
-    const struct producer *known = find(p, append->id);
+    const struct producer *known = producer_table_find(&p->table, append->id);
     if (append->control || append->from_coordinator) {
         return known != NULL && append->epoch < known->epoch ? KAFKA_INVALID_PRODUCER_EPOCH
                                                              : KAFKA_NONE;
@@ -145,21 +129,6 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
     int32_t expected =
         known->count == 0 ? 0 : sequence_add(known->batches[known->count - 1].last_sequence, 1);
     return append->first_sequence == expected ? in_order : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
-}
-
-static struct producer *find_or_add(struct producers *p, const struct producer_append *append)
-{
-    struct producer *producer = find(p, append->id);
-    if (producer == NULL) {
-        producer = mem_zalloc(sizeof *producer);
-        producer->id = append->id;
-        producer->epoch = append->epoch;
-        producer->coordinator_epoch = -1;
-        producer->marker_offset = -1;
-        producer->txn_first_offset = -1;
-        HASH_ADD(hh, p->by_id, id, sizeof producer->id, producer);
-    }
-    return producer;
 }
 
 static int64_t first_open(const struct producers *p, int64_t limit)
@@ -211,7 +180,7 @@ static void end_txn(struct producers *p, struct producer *producer,
                       .last_offset = marker->last_offset};
     bool was_open =
         producer->txn_first_offset >= 0 && producer->txn_first_offset <= marker->last_offset;
-    producers_set_txn(p, producer, -1);
+    set_txn(p, producer, -1);
     producer->marker_offset = marker->last_offset;
     producer->coordinator_epoch = marker->coordinator_epoch;
     /* The `batches` array does not store transaction markers, so it no longer holds everything that
@@ -229,7 +198,9 @@ static void end_txn(struct producers *p, struct producer *producer,
 void producers_update(struct producers *p, const struct producer_append *append)
 {
     ASSERT(append->id >= 0);
-    struct producer *producer = find_or_add(p, append);
+    /* A marker can leave its producer without batches, and any truncation then affects it. */
+    struct producer *producer = producer_table_edit(
+        &p->table, append->id, append->control ? INT64_MAX : append->last_offset);
     producer->active = true;
     if (producer->count > 0 &&
         producer->batches[producer->count - 1].last_offset >= append->last_offset) {
@@ -246,7 +217,7 @@ void producers_update(struct producers *p, const struct producer_append *append)
         return;
     }
     if (append->transactional && producer->txn_first_offset < 0) {
-        producers_set_txn(p, producer, append->first_offset);
+        set_txn(p, producer, append->first_offset);
     }
     if (producer->count == PRODUCER_BATCHES) {
         memmove(producer->batches, producer->batches + 1,
@@ -263,53 +234,84 @@ void producers_update(struct producers *p, const struct producer_append *append)
                                 .timestamp = append->timestamp};
 }
 
-bool producers_truncate(struct producers *p, int64_t end_offset)
+struct truncation {
+    struct producers *producers;
+    int64_t end_offset;
+    bool complete;
+};
+
+static bool truncate_producer(void *ctx, struct producer *producer)
 {
-    bool complete = true;
-    txns_keep(&p->aborted, 0, end_offset);
-    txns_keep(&p->ended, 0, end_offset);
-    struct producer *producer = NULL;
-    struct producer *next = NULL;
-    HASH_ITER(hh, p->by_id, producer, next)
-    {
-        int16_t before = producer->count;
-        while (producer->count > 0 &&
-               producer->batches[producer->count - 1].last_offset >= end_offset) {
-            producer->count--;
-        }
-        if (producer->txn_first_offset >= end_offset) {
-            producers_set_txn(p, producer, -1);
-        }
-        /* Truncating a transaction marker reopens its transaction, so the producer state must then
-         * be rebuilt from the log. */
-        complete = complete && producer->marker_offset < end_offset;
-        if (producer->count == before && (before > 0 || !producer->has_older_batches)) {
-            continue;
-        }
-        if (producer->count > 0) {
-            const struct producer_batch *last = &producer->batches[producer->count - 1];
-            producer->epoch = last->epoch;
-            producer->last_timestamp = last->timestamp;
-        } else {
-            complete = complete && !producer->has_older_batches;
-            drop(p, producer);
-        }
+    struct truncation *t = ctx;
+    int16_t before = producer->count;
+    while (producer->count > 0 &&
+           producer->batches[producer->count - 1].last_offset >= t->end_offset) {
+        producer->count--;
     }
-    return complete;
+    if (producer->txn_first_offset >= t->end_offset) {
+        set_txn(t->producers, producer, -1);
+    }
+    /* Truncating a transaction marker reopens its transaction, so the producer state must then be
+     * rebuilt from the log. */
+    t->complete = t->complete && producer->marker_offset < t->end_offset;
+    if (producer->count == before && (before > 0 || !producer->has_older_batches)) {
+        return true;
+    }
+    if (producer->count == 0) {
+        t->complete = t->complete && !producer->has_older_batches;
+        set_txn(t->producers, producer, -1);
+        return false;
+    }
+    const struct producer_batch *last = &producer->batches[producer->count - 1];
+    producer->epoch = last->epoch;
+    producer->last_timestamp = last->timestamp;
+    return true;
 }
 
-void producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms)
+bool producers_truncate(struct producers *p, int64_t end_offset)
 {
-    struct producer *producer = NULL;
-    struct producer *next = NULL;
-    HASH_ITER(hh, p->by_id, producer, next)
-    {
-        producer->last_active_ms = producer->active ? now_ms : producer->last_active_ms;
-        producer->active = false;
-        if (producer->txn_first_offset < 0 && now_ms - producer->last_active_ms >= keep_ms) {
-            drop(p, producer);
+    struct truncation t = {.producers = p, .end_offset = end_offset, .complete = true};
+    txns_keep(&p->aborted, 0, end_offset);
+    txns_keep(&p->ended, 0, end_offset);
+    int visited = 0;
+    for (size_t i = 0; t.complete && i < p->table.page_count;) {
+        if (p->table.pages[i].max_offset < end_offset) {
+            i++;
+        } else if (++visited > TRUNCATE_PAGES_MAX) {
+            return false;
+        } else {
+            i = producer_table_filter_page(&p->table, i, truncate_producer, &t);
         }
     }
+    return t.complete;
+}
+
+struct expiry {
+    int64_t now_ms;
+    int64_t keep_ms;
+};
+
+static bool is_unexpired(void *ctx, struct producer *producer)
+{
+    const struct expiry *expiry = ctx;
+    producer->last_active_ms = producer->active ? expiry->now_ms : producer->last_active_ms;
+    producer->active = false;
+    return producer->txn_first_offset >= 0 ||
+           expiry->now_ms - producer->last_active_ms < expiry->keep_ms;
+}
+
+bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t *next_id,
+                      size_t *pages)
+{
+    struct expiry expiry = {now_ms, keep_ms};
+    size_t i = producer_table_page_of(&p->table, *next_id);
+    for (; i<p->table.page_count && * pages> 0; (*pages)--) {
+        i = producer_table_filter_page(&p->table, i, is_unexpired, &expiry);
+    }
+    if (i < p->table.page_count) {
+        *next_id = p->table.pages[i].first_id;
+    }
+    return i == p->table.page_count;
 }
 
 /* Parses an EndTransactionMarker. The key holds the type (commit or abort); the value holds an

@@ -37,15 +37,28 @@ void txns_add(struct txns *t, const struct txn *txn)
     t->items[at] = *txn;
 }
 
-void txns_keep(struct txns *t, int64_t from, int64_t to)
+size_t txns_count_below(const struct txns *t, int64_t offset)
 {
-    size_t kept = 0;
-    for (size_t i = 0; i < t->count; i++) {
-        if (t->items[i].last_offset >= from && t->items[i].last_offset < to) {
-            t->items[kept++] = t->items[i];
+    size_t low = 0;
+    for (size_t high = t->count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (t->items[middle].last_offset < offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
         }
     }
-    t->count = kept;
+    return low;
+}
+
+void txns_keep(struct txns *t, int64_t from, int64_t to)
+{
+    size_t first = txns_count_below(t, from);
+    size_t end = txns_count_below(t, to);
+    t->count = end > first ? end - first : 0;
+    if (first > 0 && t->count > 0) {
+        memmove(t->items, t->items + first, t->count * sizeof *t->items);
+    }
 }
 
 static int64_t get(const uint8_t *at)
@@ -58,15 +71,13 @@ static int64_t get(const uint8_t *at)
 void txns_encode(const struct txns *t, int64_t from, int64_t to, struct bytes *out)
 {
     struct wire_out writer = {.bytes = *out};
-    for (size_t i = 0; i < t->count; i++) {
+    for (size_t i = txns_count_below(t, from); i < t->count && t->items[i].last_offset < to; i++) {
         const struct txn *txn = &t->items[i];
-        if (txn->last_offset >= from && txn->last_offset < to) {
-            wire_put_i16(&writer, VERSION);
-            wire_put_i64(&writer, txn->producer_id);
-            wire_put_i64(&writer, txn->first_offset);
-            wire_put_i64(&writer, txn->last_offset);
-            wire_put_i64(&writer, txn->stable_offset);
-        }
+        wire_put_i16(&writer, VERSION);
+        wire_put_i64(&writer, txn->producer_id);
+        wire_put_i64(&writer, txn->first_offset);
+        wire_put_i64(&writer, txn->last_offset);
+        wire_put_i64(&writer, txn->stable_offset);
     }
     *out = writer.bytes;
 }

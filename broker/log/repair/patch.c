@@ -205,11 +205,10 @@ void patch_add_empty_batches(struct patch *patch, const struct epochs *epochs)
 static void add_abort_marker(struct patch *patch, const struct epochs *epochs,
                              const struct producers *producers, const struct txn *txn)
 {
-    const struct producer *producer = NULL;
+    const struct producer *producer = producer_table_find(&producers->table, txn->producer_id);
     struct txn_marker marker = {.producer_id = txn->producer_id, .timestamp_ms = -1};
     struct bytes bytes = {0};
     struct batch batch;
-    HASH_FIND(hh, producers->by_id, &txn->producer_id, sizeof txn->producer_id, producer);
     if (producer != NULL && producer->epoch >= 0) {
         marker.producer_epoch = producer->epoch;
         marker.coordinator_epoch = producer->coordinator_epoch;

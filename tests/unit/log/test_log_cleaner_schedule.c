@@ -82,6 +82,33 @@ static void test_no_backoff_between_logs(void **state)
     fixture_free(fx);
 }
 
+static void test_always_dirty_log_starves_no_other(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_keyed_log(true);
+    struct log *first = fx->log;
+    add_segment(fx, "abcdefgh", 0);
+    assert_true(fixture_run(fx, ONE_BACKOFF_MS));
+    add_segment(fx, "a", 0);
+    fx->completed = false;
+    fx->log = log_open(fx->dir, "second", 0, &fx->topic_id, &fx->config, ENV_WORKER_APPEND,
+                       ENV_WORKER_COMMIT, first->owner.events, first->opening.done, fx);
+    assert_true(fixture_wait(fx));
+    add_segment(fx, "bb", 0);
+    for (int ms = 0; ms < 2 * ONE_BACKOFF_MS; ms++) {
+        fx->log->entry->first_dirty_offset = 0; /* The log never gets cleaner. */
+        assert_true(fixture_run(fx, 1));
+        if (first->entry->first_dirty_offset == 9) {
+            break;
+        }
+    }
+    assert_int_equal(first->entry->first_dirty_offset, 9);
+    assert_in_range(fx->dir->cleaner.started, 5, 11);
+    fixture_crash(fx, SIM_KILL);
+    log_free(first);
+    fixture_free(fx);
+}
+
 /* Compaction removes every record from the first segment. After a power loss, recovery must not
  * mistake the missing offsets for lost data. */
 static void test_power_loss_at_every_operation(void **state)
@@ -115,6 +142,7 @@ int main(void)
         cmocka_unit_test(test_compacts_within_one_backoff_of_the_max_lag),
         cmocka_unit_test(test_uncleanable_segment_makes_the_log_overdue),
         cmocka_unit_test(test_no_backoff_between_logs),
+        cmocka_unit_test(test_always_dirty_log_starves_no_other),
         cmocka_unit_test(test_power_loss_at_every_operation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -206,6 +206,11 @@ static int16_t check(struct producers *p, struct producer_append a, bool *duplic
     return error;
 }
 
+static void expire(struct producers *p, int64_t now_ms, int64_t keep_ms)
+{
+    assert_true(producers_expire(p, now_ms, keep_ms, &(int64_t){0}, &(size_t){1}));
+}
+
 static void update(struct producers *p, struct producer_append a)
 {
     producers_update(p, &a);
@@ -243,22 +248,22 @@ static void test_producer_rules(void **state)
     /* A producer expires exactly at the timeout, unless it has an open transaction
      * (ProducerStateManager.isProducerExpired). Expiry uses the broker's clock, not record
      * timestamps. */
-    producers_expire(&p, 90000, 500);
+    expire(&p, 90000, 500);
     assert_int_equal(producers_count(&p), 2);
     update(&p, batch_of(1, 3, 14, 1, 22));
-    producers_expire(&p, 90100, 500);
-    producers_expire(&p, 90499, 500);
+    expire(&p, 90100, 500);
+    expire(&p, 90499, 500);
     assert_int_equal(producers_count(&p), 2);
-    producers_expire(&p, 90500, 500);
+    expire(&p, 90500, 500);
     assert_false(producers_contain(&p, 2));
     assert_int_equal(producers_count(&p), 1);
-    producers_expire(&p, 90600, 500);
+    expire(&p, 90600, 500);
     assert_int_equal(producers_count(&p), 0);
     struct producer_append open = batch_of(3, 0, 0, 1, 30);
     open.transactional = true;
     update(&p, open);
-    producers_expire(&p, 91000, 500);
-    producers_expire(&p, 99000, 500);
+    expire(&p, 91000, 500);
+    expire(&p, 99000, 500);
     assert_int_equal(producers_count(&p), 1);
     producers_free(&p);
 }
@@ -462,12 +467,12 @@ static void test_restart_resets_expiry(void **state)
     bool duplicate = false;
     update(&p, batch_of(1, 0, INT32_MAX - 1, 5, 0)); /* The sequence wraps to 0. */
     snapshot_and_restore(&p);
-    producers_expire(&p, 90000, 500);
+    expire(&p, 90000, 500);
     assert_int_equal(check(&p, batch_of(1, 0, INT32_MAX - 1, 5, 5), &duplicate), KAFKA_NONE);
     assert_true(duplicate);
     assert_int_equal(check(&p, batch_of(1, 0, 3, 5, 5), &duplicate), KAFKA_NONE);
     assert_false(duplicate);
-    producers_expire(&p, 90500, 500);
+    expire(&p, 90500, 500);
     assert_int_equal(producers_count(&p), 0);
     producers_free(&p);
 }

@@ -1,0 +1,219 @@
+/* A page is allocated at its exact size, because most logs have only a few producers. */
+#include "broker/log/format/producer_table.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+static size_t page_bytes(int count)
+{
+    return sizeof(struct producer_page) + (size_t)count * sizeof(struct producer);
+}
+
+static struct producer_page *page_new(const struct producer *items, int count)
+{
+    struct producer_page *page = mem_alloc(page_bytes(count));
+    page->references = 1;
+    page->count = count;
+    memcpy(page->items, items, (size_t)count * sizeof *items);
+    return page;
+}
+
+static void page_unref(struct producer_page *page)
+{
+    if (--page->references == 0) {
+        mem_free(page);
+    }
+}
+
+static struct producer_page *unshare_page(struct producer_page_entry *entry)
+{
+    if (entry->page->references > 1) {
+        entry->page->references--;
+        entry->page = page_new(entry->page->items, entry->page->count);
+    }
+    return entry->page;
+}
+
+static struct producer_page *resize_page(struct producer_page_entry *entry, int count)
+{
+    ASSERT(count > 0 && count <= PRODUCERS_PER_PAGE);
+    entry->page = mem_realloc(unshare_page(entry), page_bytes(count));
+    entry->page->count = count;
+    return entry->page;
+}
+
+static void insert_page(struct producer_table *table, size_t index, struct producer_page *page,
+                        int64_t max_offset)
+{
+    (void)MEM_PUSH(table->pages, table->page_count, table->page_capacity);
+    struct producer_page_entry *entry = &table->pages[index];
+    memmove(entry + 1, entry, (table->page_count - 1 - index) * sizeof *entry);
+    *entry = (struct producer_page_entry){page->items[0].id, max_offset, page};
+}
+
+static void remove_page(struct producer_table *table, size_t index)
+{
+    struct producer_page_entry *entry = &table->pages[index];
+    page_unref(entry->page);
+    table->page_count--;
+    memmove(entry, entry + 1, (table->page_count - index) * sizeof *entry);
+}
+
+void producer_table_free(struct producer_table *table)
+{
+    for (size_t i = 0; i < table->page_count; i++) {
+        page_unref(table->pages[i].page);
+    }
+    mem_free(table->pages);
+    *table = (struct producer_table){0};
+}
+
+struct producer_table producer_table_share(const struct producer_table *table)
+{
+    if (table->page_count == 0) {
+        return (struct producer_table){0};
+    }
+    for (size_t i = 0; i < table->page_count; i++) {
+        table->pages[i].page->references++;
+    }
+    return (struct producer_table){mem_dup(table->pages, table->page_count * sizeof *table->pages),
+                                   table->page_count, table->page_count, table->count};
+}
+
+const struct producer *producer_table_next(const struct producer_table *table,
+                                           struct producer_iterator *iterator)
+{
+    if (iterator->page >= table->page_count) {
+        return NULL;
+    }
+    const struct producer_page *page = table->pages[iterator->page].page;
+    const struct producer *producer = &page->items[iterator->item++];
+    if (iterator->item == page->count) {
+        *iterator = (struct producer_iterator){.page = iterator->page + 1};
+    }
+    return producer;
+}
+
+size_t producer_table_page_of(const struct producer_table *table, int64_t id)
+{
+    size_t low = 0;
+    for (size_t high = table->page_count; low + 1 < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (table->pages[middle].first_id <= id) {
+            low = middle;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* Sets *at to the position that `id` has or would get, and returns true if it is present. */
+static bool search_page(const struct producer_page *page, int64_t id, int *at)
+{
+    int low = 0;
+    for (int high = page->count; low < high;) {
+        int middle = low + (high - low) / 2;
+        if (page->items[middle].id < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    *at = low;
+    return low < page->count && page->items[low].id == id;
+}
+
+const struct producer *producer_table_find(const struct producer_table *table, int64_t id)
+{
+    if (table->page_count == 0) {
+        return NULL;
+    }
+    const struct producer_page *page = table->pages[producer_table_page_of(table, id)].page;
+    int at = 0;
+    return search_page(page, id, &at) ? &page->items[at] : NULL;
+}
+
+static void add_producer(struct producer_table *table, int64_t id)
+{
+    enum { HALF = PRODUCERS_PER_PAGE / 2 };
+    const struct producer added = {
+        .id = id, .coordinator_epoch = -1, .marker_offset = -1, .txn_first_offset = -1};
+    if (table->count++ == 0) {
+        insert_page(table, 0, page_new(&added, 1), -1);
+        return;
+    }
+    size_t index = producer_table_page_of(table, id);
+    const struct producer_page *full = table->pages[index].page;
+    if (full->count == PRODUCERS_PER_PAGE) {
+        insert_page(table, index + 1, page_new(full->items + HALF, HALF),
+                    table->pages[index].max_offset);
+        (void)resize_page(&table->pages[index], HALF);
+        index += id > table->pages[index + 1].first_id;
+    }
+    struct producer_page_entry *entry = &table->pages[index];
+    int at = 0;
+    (void)search_page(entry->page, id, &at);
+    struct producer_page *page = resize_page(entry, entry->page->count + 1);
+    memmove(page->items + at + 1, page->items + at, (size_t)(page->count - 1 - at) * sizeof added);
+    page->items[at] = added;
+    entry->first_id = page->items[0].id;
+}
+
+struct producer *producer_table_edit(struct producer_table *table, int64_t id, int64_t max_offset)
+{
+    size_t index = producer_table_page_of(table, id);
+    int at = 0;
+    if (table->page_count == 0 || !search_page(table->pages[index].page, id, &at)) {
+        add_producer(table, id);
+        index = producer_table_page_of(table, id);
+        (void)search_page(table->pages[index].page, id, &at);
+    }
+    struct producer_page_entry *entry = &table->pages[index];
+    entry->max_offset = max_offset > entry->max_offset ? max_offset : entry->max_offset;
+    return &unshare_page(entry)->items[at];
+}
+
+static void merge_into_previous(struct producer_table *table, size_t index)
+{
+    struct producer_page_entry *previous = &table->pages[index - 1];
+    const struct producer_page_entry *entry = &table->pages[index];
+    int at = previous->page->count;
+    struct producer_page *page = resize_page(previous, at + entry->page->count);
+    memcpy(page->items + at, entry->page->items, (size_t)entry->page->count * sizeof *page->items);
+    if (entry->max_offset > previous->max_offset) {
+        previous->max_offset = entry->max_offset;
+    }
+    remove_page(table, index);
+}
+
+size_t producer_table_filter_page(struct producer_table *table, size_t index,
+                                  bool (*keep)(void *ctx, struct producer *producer), void *ctx)
+{
+    ASSERT(index < table->page_count);
+    struct producer_page_entry *entry = &table->pages[index];
+    struct producer_page *page = unshare_page(entry);
+    int kept = 0;
+    for (int i = 0; i < page->count; i++) {
+        if (keep(ctx, &page->items[i]) && kept++ != i) {
+            page->items[kept - 1] = page->items[i];
+        }
+    }
+    table->count -= (size_t)(page->count - kept);
+    if (kept == 0) {
+        remove_page(table, index);
+        return index;
+    }
+    entry->first_id = page->items[0].id;
+    if (kept < page->count) {
+        (void)resize_page(entry, kept);
+    }
+    /* Without merging, the number of pages could approach the number of producers. */
+    if (index > 0 && table->pages[index - 1].page->count + kept <= PRODUCERS_PER_PAGE / 2) {
+        merge_into_previous(table, index);
+        return index;
+    }
+    return index + 1;
+}

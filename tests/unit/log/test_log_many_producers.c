@@ -1,0 +1,258 @@
+/* Tests the bounds on the work and the files that many producers and frequent rolls can cause. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/log/log_internal.h"
+#include "tests/unit/log/keyed_log_fixture.h"
+#include "tests/unit/log/txn_batches.h"
+
+enum { PRODUCERS = 300 };
+
+static void add_producer(struct producers *p, int64_t id, int64_t offset)
+{
+    producers_update(
+        p, &(struct producer_append){
+               .id = id, .record_count = 1, .first_offset = offset, .last_offset = offset});
+}
+
+static void assert_table_holds(const struct producer_table *table, const int64_t *offsets,
+                               int64_t ids)
+{
+    struct producer_iterator iterator = {0};
+    size_t count = 0;
+    for (int64_t id = 0; id < ids; id++) {
+        const struct producer *found = producer_table_find(table, id);
+        assert_int_equal(found != NULL ? found->batches[found->count - 1].last_offset : 0,
+                         offsets[id]);
+        if (found != NULL) {
+            assert_ptr_equal(producer_table_next(table, &iterator), found);
+            count++;
+        }
+    }
+    assert_null(producer_table_next(table, &iterator));
+    assert_int_equal(table->count, count);
+}
+
+static void test_shared_table_ignores_later_changes(void **state)
+{
+    (void)state;
+    enum { IDS = 2000 };
+    static int64_t offsets[IDS], shared_offsets[IDS];
+    struct rng rng;
+    rng_seed(&rng, 1);
+    struct producers p = {0};
+    int64_t offset = 0;
+    for (int64_t round = 0; round < 20; round++) {
+        struct producer_table shared = producer_table_share(&p.table);
+        memcpy(shared_offsets, offsets, sizeof offsets);
+        memset(offsets, 0, sizeof offsets); /* Only the producers of this round survive. */
+        for (int i = round % 2 == 0 ? IDS : 50; i > 0; i--) {
+            int64_t id = (int64_t)rng_below(&rng, IDS);
+            offsets[id] = ++offset;
+            add_producer(&p, id, offset);
+        }
+        int64_t next_id = 0;
+        while (!producers_expire(&p, round * 10, 10, &next_id, &(size_t){3})) {
+        }
+        assert_table_holds(&p.table, offsets, IDS);
+        assert_table_holds(&shared, shared_offsets, IDS);
+        assert_true(p.table.page_count <= 1 + p.table.count / (PRODUCERS_PER_PAGE / 4));
+        producer_table_free(&shared);
+    }
+    producers_free(&p);
+}
+
+static void test_truncation_visits_only_affected_pages(void **state)
+{
+    (void)state;
+    enum { COUNT = 20000 };
+    struct producers p = {0};
+    for (int64_t id = 0; id < COUNT; id++) {
+        add_producer(&p, id, id);
+    }
+    assert_true(producers_truncate(&p, COUNT - 100));
+    assert_int_equal(producers_count(&p), COUNT - 100);
+    assert_false(producers_truncate(&p, 0));
+    assert_true(producers_count(&p) > COUNT / 2);
+    producers_free(&p);
+}
+
+struct files {
+    const char *suffix;
+    size_t count;
+    size_t bytes;
+};
+
+static void add_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct files *files = ctx;
+    (void)data;
+    if (strcmp(path + strlen(path) - strlen(files->suffix), files->suffix) == 0) {
+        files->count++;
+        files->bytes += size;
+    }
+}
+
+static struct files files_named(const struct log_fixture *fx, const char *suffix)
+{
+    struct files files = {.suffix = suffix};
+    sim_disk_walk(fx->node, "/data/logs/topic-3", add_file, &files);
+    return files;
+}
+
+static void append_from(struct log_fixture *fx, int64_t first_id, int count, int repeats)
+{
+    for (int i = 0; i < count * repeats; i++) {
+        assert_int_equal(txn_append(fx->log, first_id + i % count, TXN_NONE, env_wall_ms(fx->env)),
+                         ERR_NONE);
+    }
+}
+
+static void settle(struct log_fixture *fx)
+{
+    assert_true(fixture_wait_durable(fx));
+    log_set_high_watermark(fx->log, log_end(fx->log));
+    assert_true(fixture_run(fx, 100000));
+}
+
+static struct log_fixture *open_with_producers(int32_t segment_bytes)
+{
+    struct log_fixture *fx = open_keyed_log(false);
+    fx->config.segment_bytes = segment_bytes;
+    log_configure(fx->log, &fx->config);
+    assert_int_equal(txn_append(fx->log, PRODUCERS, TXN_DATA, env_wall_ms(fx->env)), ERR_NONE);
+    append_from(fx, 0, PRODUCERS, 1);
+    settle(fx);
+    return fx;
+}
+
+static void crash_and_check_producers(struct log_fixture *fx, int64_t txn_first_offset)
+{
+    fixture_crash(fx, SIM_POWER);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_int_equal(log_producers(fx->log, NULL), PRODUCERS + 1);
+    assert_int_equal(log_find_producer(fx->log, 7).last_sequence, 8);
+    assert_int_equal(log_find_producer(fx->log, PRODUCERS).txn_first_offset, txn_first_offset);
+}
+
+static void test_snapshots_are_smaller_than_the_log(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_with_producers(4096);
+    append_from(fx, 0, 1, 4000);
+    int pending = 0;
+    for (size_t i = 0; i < fx->log->segment_count; i++) {
+        pending += fx->log->segments[i]->snapshot == SNAPSHOT_PENDING;
+    }
+    assert_int_equal(pending, 1);
+    settle(fx);
+    assert_true(files_named(fx, ".log").count > 50);
+    assert_in_range(files_named(fx, ".snapshot").bytes, 1, log_bytes(fx->log));
+    crash_and_check_producers(fx, 0);
+    fixture_free(fx);
+}
+
+/* The active segment is in turn not empty, just rolled, and empty after a flushed segment. */
+static void test_deletion_waits_for_a_snapshot(void **state)
+{
+    (void)state;
+    for (int variant = 0; variant < 3; variant++) {
+        struct log_fixture *fx = open_with_producers(4096);
+        append_from(fx, 0, 1, 100);
+        settle(fx);
+        log_advance_start(fx->log, PRODUCERS + 90);
+        settle(fx);
+        assert_int_equal(fx->log->segments[0]->base_offset, 0);
+        if (variant > 0) {
+            log_roll(fx->log);
+        }
+        if (variant > 1) {
+            settle(fx);
+        }
+        for (int check = 0; check < 2; check++) {
+            log_apply_retention(fx->log, log_end(fx->log));
+            settle(fx);
+        }
+        assert_true(fx->log->segments[0]->base_offset > PRODUCERS);
+        crash_and_check_producers(fx, 0);
+        fixture_free(fx);
+    }
+}
+
+static void test_compaction_removes_superseded_snapshots(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_with_producers(1 << 20);
+    assert_int_equal(txn_append(fx->log, PRODUCERS, TXN_COMMIT, env_wall_ms(fx->env)), ERR_NONE);
+    fx->config.compacted = true;
+    fx->config.cleanup_delete = false;
+    log_configure(fx->log, &fx->config);
+    for (int round = 0; round < 20; round++) {
+        append_from(fx, 0, 1, 300);
+        log_roll(fx->log);
+        settle(fx);
+        assert_true(files_named(fx, ".snapshot").count <= 2);
+    }
+    assert_true(files_named(fx, ".snapshot").count > 0);
+    assert_true(files_named(fx, ".log").count <= 3);
+    crash_and_check_producers(fx, -1);
+    fixture_free(fx);
+}
+
+static void test_expiry_runs_in_steps(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_keyed_log(false);
+    append_from(fx, 0, 5000, 1);
+    settle(fx);
+    log_apply_retention(fx->log, 0);
+    assert_true(fixture_run(fx, 1000));
+    fx->config.producer_id_expiration_ms = 500;
+    log_configure(fx->log, &fx->config);
+    append_from(fx, 9, 1, 1);
+    log_apply_retention(fx->log, 0);
+    assert_true(fixture_run(fx, 2));
+    assert_in_range(log_producers(fx->log, NULL), 1000, 4999);
+    assert_true(fixture_run(fx, 100));
+    assert_int_equal(log_producers(fx->log, NULL), 1);
+    fixture_free(fx);
+}
+
+static void test_small_rolls_are_limited(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_keyed_log(false);
+    fx->config.segment_index_bytes = 24;
+    fx->config.index_interval_bytes = 0;
+    log_configure(fx->log, &fx->config);
+    append_from(fx, 0, 1, 500);
+    assert_int_equal(fx->log->segment_count, 100);
+    assert_int_equal(log_active_segment(fx->log)->index.offset_count, 1);
+    settle(fx);
+    /* The directory has ten rolls of its burst left. */
+    fx->dir->appends.small_rolls_paid_ms = env_now_ms(fx->env) + INT64_C(1990) * 100;
+    append_from(fx, 0, 1, 500);
+    assert_int_equal(fx->log->segment_count, 110);
+    assert_true(fixture_run(fx, 500));
+    append_from(fx, 0, 1, 500);
+    assert_in_range(fx->log->segment_count, 114, 115);
+    fixture_free(fx);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_shared_table_ignores_later_changes),
+        cmocka_unit_test(test_truncation_visits_only_affected_pages),
+        cmocka_unit_test(test_snapshots_are_smaller_than_the_log),
+        cmocka_unit_test(test_deletion_waits_for_a_snapshot),
+        cmocka_unit_test(test_compaction_removes_superseded_snapshots),
+        cmocka_unit_test(test_expiry_runs_in_steps),
+        cmocka_unit_test(test_small_rolls_are_limited),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
