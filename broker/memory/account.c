@@ -21,6 +21,7 @@ enum pool_id {
     POOL_OVERDRAFTS,
     POOL_BACKLOG,
     POOL_CONNECTIONS,
+    POOL_STATE_GROWTH,
     POOL_STATE,
     POOL_COUNT
 };
@@ -38,6 +39,8 @@ static const struct use_spec {
     [MEMORY_DELAYED_REQUESTS] = {"delayed_requests", "delayed requests", POOL_BACKLOG},
     [MEMORY_RESPONSES] = {"responses", "unread responses", POOL_BACKLOG},
     [MEMORY_CONNECTIONS] = {"connections", "connections", POOL_CONNECTIONS},
+    [MEMORY_STATE_GROWTH] = {"state_growth", "existing members and transactions",
+                             POOL_STATE_GROWTH},
     [MEMORY_FETCH_SESSIONS] = {"fetch_sessions", "fetch sessions", POOL_STATE},
     [MEMORY_GROUPS] = {"groups", "groups", POOL_STATE},
     [MEMORY_MEMBERS] = {"members", "group members", POOL_STATE},
@@ -308,7 +311,8 @@ static void set_limits(struct memory_budget *budget, struct memory_limits limits
     set_pool_limit(budget, POOL_OVERDRAFTS, requests / 16 * 2, 0);
     set_pool_limit(budget, POOL_BACKLOG, backlog, BACKLOG_MIN_BYTES);
     set_pool_limit(budget, POOL_CONNECTIONS, total / 8, CONNECTIONS_MIN_BYTES);
-    set_pool_limit(budget, POOL_STATE, total - requests - backlog - total / 8, 0);
+    set_pool_limit(budget, POOL_STATE_GROWTH, total / 16, 0);
+    set_pool_limit(budget, POOL_STATE, total - requests - backlog - total / 8 - total / 16, 0);
 }
 
 void memory_budget_configure(struct env *env, struct memory_limits limits)

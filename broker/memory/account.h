@@ -34,6 +34,8 @@ enum memory_use {
     MEMORY_DELAYED_REQUESTS,
     MEMORY_RESPONSES,
     MEMORY_CONNECTIONS,
+    /* What existing members and transactions need when the limit on state is reached. */
+    MEMORY_STATE_GROWTH,
     /* The remaining uses are state. They have one limit together, which traffic does not affect. */
     MEMORY_FETCH_SESSIONS,
     MEMORY_GROUPS,

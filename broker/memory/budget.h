@@ -3,7 +3,8 @@
  * The budget is divided into pools, so that one kind of use cannot starve another: a client whose
  * groups fill its share can still connect, produce and fetch. A quarter of the budget, or
  * queued.max.request.bytes if that is less, is for requests. Up to an eighth is for the backlog of
- * delayed requests and unread responses, an eighth for connections, and the rest for state.
+ * delayed requests and unread responses, an eighth for connections, and the rest for state. A
+ * sixteenth of the budget is held back from state for MEMORY_STATE_GROWTH.
  *
  * A principal's share is divided in the same proportions. An eighth of each pool is reserved for
  * accounts that use little of it, whatever the others and the unowned data hold. */

@@ -1,5 +1,6 @@
 /* The transaction protocol. Unless stated, the expected values were observed on one node of Apache
  * Kafka 4.4.0 with transaction.version 2. */
+#include "broker/memory/budget.h"
 #include "tests/broker/transaction_fixture.h"
 
 enum { LATEST = -1, MAX_TIMESTAMP = -3 };
@@ -237,6 +238,53 @@ static void test_marker_fencing(void **state)
     txn_fixture_free(f);
 }
 
+static int16_t init_numbered_id(struct txn_fixture *f, int number)
+{
+    struct init_producer_id_request r = {.transactional_id =
+                                             wire_str(arena_printf(&f->arena, "id-%0500d", number)),
+                                         .transaction_timeout_ms = f->timeout_ms,
+                                         .producer_id = -1,
+                                         .producer_epoch = -1};
+    const struct init_producer_id_response *out =
+        call_leader(f, "__transaction_state", WIRE_INIT_PRODUCER_ID, 5, &r);
+    return out->error_code;
+}
+
+/* Kafka has no such limit. Its Java client (4.3.1) and librdkafka 2.15 retry both errors. */
+static void test_memory_share(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    struct env *env = sim_node_env(f->cluster->servers[0].node);
+    struct memory_limits limits = {.budget_bytes = 4000000, .share_bytes = 40000};
+    assert_int_equal(commit_offset(f, 5, 0, -1, 6), KAFKA_NONE);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_NONE);
+    int64_t before = memory_budget_usage(env, MEMORY_TRANSACTIONAL_IDS).bytes;
+    for (int i = 0; i < 40; i++) {
+        assert_int_equal(init_numbered_id(f, i), KAFKA_NONE);
+    }
+    assert_in_range(memory_budget_usage(env, MEMORY_TRANSACTIONAL_IDS).bytes - before, 40 * 650,
+                    40 * 900);
+    memory_budget_configure(env, limits);
+    assert_int_equal(init_numbered_id(f, 40), KAFKA_THROTTLING_QUOTA_EXCEEDED);
+    assert_int_equal(init_numbered_id(f, 0), KAFKA_NONE);
+    assert_int_equal(produce(f, 12, 1, 0), KAFKA_NONE);
+    assert_int_equal(commit_offset(f, 5, 1, -1, 7), KAFKA_NONE);
+    assert_true(memory_budget_usage(env, MEMORY_STATE_GROWTH).bytes > 0);
+
+    /* Each commit is kept until the transaction ends, so their number has a limit too. */
+    int16_t error = KAFKA_NONE;
+    for (int i = 0; i < 100 && error == KAFKA_NONE; i++) {
+        error = commit_offset(f, 5, 1, -1, 7);
+    }
+    assert_int_equal(error, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(end_txn(f, 5, 1, COMMIT), KAFKA_NONE);
+    assert_string_equal(txn_state(f), "CompleteCommit");
+    assert_int_equal(stable_offset(f), 7);
+    assert_int_equal(memory_budget_usage(env, MEMORY_STATE_GROWTH).bytes, 0);
+    txn_fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +299,7 @@ int main(void)
         cmocka_unit_test(test_delete_records_in_open_transaction),
         cmocka_unit_test(test_offsets),
         cmocka_unit_test(test_marker_fencing),
+        cmocka_unit_test(test_memory_share),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@ static struct group_summary summarize(const struct group *base)
     const struct classic_group *group = base->membership;
     bool empty = group->state == GROUP_EMPTY;
     ASSERT(group->state != GROUP_DEAD && (!empty || group->member_count == 0));
-    bool idle = empty && list_empty(&group->pending_members);
+    bool idle = empty && group->pending_members == NULL;
     return (struct group_summary){
         .state = names[group->state],
         .protocol_type = group->protocol_type != NULL ? group->protocol_type : "",
@@ -110,10 +110,11 @@ static void free_membership(struct group *base, int16_t error)
         group_respond_sync(member, error);
         member_free(member);
     }
-    LIST_FOREACH(node, &group->pending_members) {
-        pending_free(CONTAINER_OF(node, struct pending_member, node));
+    while (group->pending_members != NULL) {
+        pending_free(group->pending_members);
     }
-    ASSERT(group->member_count == 0 && group->protocols == NULL);
+    ASSERT(group->member_count == 0 && group->protocols == NULL && group->member_bytes == 0);
+    coordinator_charge_resize(&base->membership_charge, 0);
     ASSERT(group->members_by_id == NULL && group->members_by_instance == NULL);
     env_timer_cancel(group->shard->service->env, &group->rebalance);
     mem_free(group->protocol_type);
@@ -145,15 +146,29 @@ struct classic_group *classic_group_create(struct group_shard *shard, struct wir
     group->state = GROUP_EMPTY;
     group->state_timestamp_ms = env_wall_ms(shard->service->env);
     list_init(&group->members);
-    list_init(&group->pending_members);
     group_set_membership(group->base, &classic_group_type, group);
+    classic_group_recharge(group);
     return group;
+}
+
+void classic_group_recharge(struct classic_group *group)
+{
+    int64_t strings = coordinator_string_bytes(group->protocol_type) +
+                      coordinator_string_bytes(group->protocol_name) +
+                      coordinator_string_bytes(group->leader_id);
+    int64_t tables = coordinator_table_bytes(group->members_by_id) +
+                     coordinator_table_bytes(group->members_by_instance) +
+                     coordinator_table_bytes(group->protocols) +
+                     coordinator_table_bytes(group->pending_members);
+    coordinator_charge_resize(&group->base->membership_charge, memory_block_bytes(sizeof *group) +
+                                                                   strings + tables +
+                                                                   group->member_bytes);
 }
 
 void classic_group_free_if_unused(struct classic_group *group)
 {
     bool stored = group->generation > 0 || group->protocol_type != NULL;
-    if (!stored && group->state == GROUP_EMPTY && list_empty(&group->pending_members)) {
+    if (!stored && group->state == GROUP_EMPTY && group->pending_members == NULL) {
         group_drop_membership(group->base);
     }
 }

@@ -44,16 +44,17 @@ struct member {
     struct coordinator_call *join; /* The JoinGroup request that waits for the other members. */
     struct coordinator_call *sync; /* The SyncGroup request that waits for the assignment. */
     struct env_timer session;
+    int64_t charged_bytes;
     UT_hash_handle hh;
     UT_hash_handle hh_instance; /* Entry in the group's hash table of static members. */
 };
 
 /* A member ID that was issued with MEMBER_ID_REQUIRED but has not joined yet (KIP-394). */
 struct pending_member {
-    struct list node;
     struct classic_group *group;
-    char *id;
     struct env_timer expiry;
+    UT_hash_handle hh;
+    char id[];
 };
 
 struct protocol_count;
@@ -74,7 +75,8 @@ struct classic_group {
     int32_t member_count;
     /* For each protocol name, the number of members that support it. */
     struct protocol_count *protocols;
-    struct list pending_members;
+    struct pending_member *pending_members; /* Keyed by member ID. */
+    int64_t member_bytes; /* The memory of `members`, `protocols` and `pending_members`. */
     /* The rebalance timer. It limits the wait for the members' JoinGroup requests, and then for
      * their SyncGroup requests. */
     struct env_timer rebalance;
@@ -93,6 +95,8 @@ struct classic_group *classic_group_create(struct group_shard *shard, struct wir
 /* Frees a group that is empty and has no record in __consumer_offsets. Such a group is left behind
  * by a client that never finishes joining. */
 void classic_group_free_if_unused(struct classic_group *group);
+/* Brings the group's memory charge up to date. */
+void classic_group_recharge(struct classic_group *group);
 void classic_record_add(struct coordinator_batch *batch, struct wire_str group_id,
                         const struct group_metadata_value *value);
 bool classic_record_replay(struct group_shard *shard, struct coordinator_record *record);
@@ -106,15 +110,23 @@ struct group_write {
     void *extra;
 };
 
+/* A member ID is a prefix of limited size and a UUID, so that it always fits in a string. */
+enum { MEMBER_ID_PREFIX_MAX_BYTES = 1024, MEMBER_ID_SUFFIX_BYTES = 37 };
+
 struct member *member_find(struct classic_group *group, struct wire_str id);
 struct member *member_find_instance(struct classic_group *group, struct wire_str instance_id);
 struct member *member_add(struct classic_group *group, const char *id, const char *instance_id);
 void member_rename(struct member *member, const char *id);
 /* Frees a member. Its pending JoinGroup and SyncGroup requests must already have been completed. */
 void member_free(struct member *member);
+/* The functions that set protocols or the assignment also charge the member's other fields. */
 void member_set_protocols(struct member *member, const struct join_group_request *request);
 void member_set_protocol(struct member *member, const char *name, const uint8_t *metadata,
                          int32_t size);
+/* Returns the memory that a JoinGroup request adds, or slightly more. `member` is NULL for a new
+ * member, and `group` for a new group. */
+int64_t member_join_bytes(const struct classic_group *group, const struct member *member,
+                          const struct coordinator_call *call);
 bool member_protocols_equal(const struct member *member, const struct join_group_request *request);
 const struct member_protocol *member_protocol(const struct member *member, const char *name);
 void member_set_assignment(struct member *member, const uint8_t *data, int32_t size);

@@ -20,7 +20,9 @@
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
 
-enum { PROTOCOLS_MAX = 64, ALL_ABSENT_MIN_MS = 1000 };
+enum { PROTOCOLS_MAX = 64, ALL_ABSENT_MIN_MS = 1000, WARNING_INTERVAL_MS = 10000 };
+/* The group's record holds only the selected protocol. Kafka Connect's workers offer three. */
+enum { FULL_SIZE_PROTOCOLS_MAX = 4 };
 
 static void set_text(char **slot, const char *text)
 {
@@ -53,6 +55,7 @@ void group_set_state(struct classic_group *group, enum group_state state)
     ASSERT(!group->storing_assignment && !group->delaying_first_join);
     group->state = state;
     group->state_timestamp_ms = env_wall_ms(group->shard->service->env);
+    classic_group_recharge(group);
 }
 
 void group_fill_join_error(struct coordinator_call *call, int16_t error, const char *member_id)
@@ -198,7 +201,7 @@ static bool all_members_joined(const struct classic_group *group)
             return false;
         }
     }
-    return list_empty(&group->pending_members);
+    return group->pending_members == NULL;
 }
 
 /* Keeps the current leader if it has rejoined, and otherwise picks the oldest member that has. An
@@ -349,10 +352,10 @@ static void update_member(struct member *member, struct coordinator_call *call)
     member->session_timeout_ms = request->session_timeout_ms;
     member->rebalance_timeout_ms =
         call->api_version >= 1 ? request->rebalance_timeout_ms : request->session_timeout_ms;
-    member_set_protocols(member, request);
     mem_free(member->client_id);
     member->client_id = coordinator_strdup(call->client_id);
     set_text(&member->client_host, arena_printf(call->arena, "/%s", call->client_host));
+    member_set_protocols(member, request);
 }
 
 /* Adds the member to the rebalance and delays its JoinGroup response. */
@@ -381,18 +384,16 @@ static void join_and_wait(struct member *member, struct coordinator_call *call, 
 static char *new_member_id(struct groups *service, struct coordinator_call *call,
                            const char *instance_id)
 {
-    /* A member ID starts with the instance ID or client ID. Limit that prefix, so that the member
-     * ID always fits in a protocol string. */
-    enum { PREFIX_MAX = 1024 };
     struct uuid id = env_random_uuid(service->env);
     const uint8_t *b = id.bytes;
     const char *prefix = instance_id != NULL        ? instance_id
                          : call->client_id.size > 0 ? wire_str_dup(call->arena, call->client_id)
                                                     : "";
-    return arena_printf(
-        call->arena, "%.*s-%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x",
-        (int)utf8_prefix_size(prefix, strlen(prefix), PREFIX_MAX), prefix, b[0], b[1], b[2], b[3],
-        b[4], b[5], b[6], b[7], b[8], b[9], b[10], b[11], b[12], b[13], b[14], b[15]);
+    return arena_printf(call->arena,
+                        "%.*s-%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x",
+                        (int)utf8_prefix_size(prefix, strlen(prefix), MEMBER_ID_PREFIX_MAX_BYTES),
+                        prefix, b[0], b[1], b[2], b[3], b[4], b[5], b[6], b[7], b[8], b[9], b[10],
+                        b[11], b[12], b[13], b[14], b[15]);
 }
 
 static void add_member(struct classic_group *group, struct coordinator_call *call,
@@ -530,15 +531,98 @@ static int16_t check_join(struct groups *service, const struct join_group_reques
     return KAFKA_NONE;
 }
 
+/* No rebalance could complete with metadata that the group's record cannot hold. */
+static int16_t check_metadata_size(struct group_shard *shard, const struct coordinator_call *call)
+{
+    const struct join_group_request *request = call->request;
+    int64_t limit = (int64_t)coordinator_max_batch_bytes(&shard->base);
+    int64_t total = 0;
+    bool fits = true;
+    for (int32_t i = 0; i < request->protocols.count; i++) {
+        int64_t size = (int64_t)request->protocols.items[i].name.size +
+                       request->protocols.items[i].metadata.size;
+        total += size;
+        fits = fits && size <= limit && total <= FULL_SIZE_PROTOCOLS_MAX * limit;
+    }
+    struct env *env = shard->service->env;
+    if (!fits && logger_limit_is_first(&shard->service->size_warnings, env_now_ms(env),
+                                       WARNING_INTERVAL_MS)) {
+        logger_warn(
+            env_logger(env),
+            "group %.*s: rejected a member at %s, whose %lld bytes of protocol metadata are "
+            "too large to store; raise max.message.bytes of __consumer_offsets",
+            request->group_id.size, request->group_id.data, call->client_host, (long long)total);
+    }
+    return fits ? KAFKA_NONE : KAFKA_MESSAGE_TOO_LARGE;
+}
+
+/* As in Kafka, a pending member ID reserves no place. Their number has the same limit, however. */
+static bool is_full(struct classic_group *group, const struct coordinator_call *call)
+{
+    const struct join_group_request *request = call->request;
+    int32_t max_size = group->shard->service->config.max_size;
+    bool needs_id = call->api_version >= 4 && request->member_id.size <= 0 &&
+                    request->group_instance_id.size < 0;
+    return (group->member_count >= max_size && member_find(group, request->member_id) == NULL) ||
+           (needs_id && HASH_COUNT(group->pending_members) >= (unsigned)max_size);
+}
+
+/* Returns GROUP_MAX_SIZE_REACHED if a new member's client has no memory left. An existing member
+ * gets an error that it retries. `group` may be NULL. */
+static int16_t admit_member(struct group_shard *shard, struct classic_group *group,
+                            const struct coordinator_call *call)
+{
+    const struct join_group_request *request = call->request;
+    struct member *member = NULL;
+    if (group != NULL) {
+        member = request->group_instance_id.size >= 0
+                     ? member_find_instance(group, request->group_instance_id)
+                     : member_find(group, request->member_id);
+        if (member == NULL && request->member_id.size > 0 &&
+            pending_find(group, request->member_id) == NULL) {
+            return KAFKA_NONE; /* The request fails with UNKNOWN_MEMBER_ID. */
+        }
+    }
+    if (group_admit(shard, request->group_id, call->account, MEMORY_MEMBERS,
+                    member_join_bytes(group, member, call),
+                    member != NULL ? ADMIT_GROWTH : ADMIT_NEW)) {
+        return KAFKA_NONE;
+    }
+    return member != NULL ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_GROUP_MAX_SIZE_REACHED;
+}
+
+/* Creates a classic group in place of an empty group of another type, or of none. */
+static int16_t create_group(struct group_shard *shard, const struct coordinator_call *call,
+                            struct classic_group **group)
+{
+    const struct join_group_request *request = call->request;
+    const struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    int16_t error;
+    if (consumers != NULL) { /* An empty group changes its type under any migration policy. */
+        struct coordinator_batch batch = coordinator_batch_of(&shard->base);
+        consumer_write_group_tombstones(consumers->base, &batch);
+        error = coordinator_append(&batch);
+    } else {
+        error = imported_group_release(shard, request->group_id);
+    }
+    if (error == KAFKA_NONE) {
+        *group = classic_group_create(shard, request->group_id);
+        coordinator_charge_adopt(&(*group)->base->charge, &shard->base, call->account);
+        coordinator_charge_adopt(&(*group)->base->membership_charge, &shard->base, call->account);
+    }
+    return error;
+}
+
 /* Rejects a JoinGroup request with GROUP_MAX_SIZE_REACHED. A member ID already issued to the client
  * is revoked, so that no rebalance waits for it. */
 static void reject_from_full_group(struct classic_group *group, struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
-    struct pending_member *pending = pending_find(group, request->member_id);
+    struct pending_member *pending = group != NULL ? pending_find(group, request->member_id) : NULL;
     if (pending != NULL) {
         pending_free(pending);
         group_try_complete_join(group);
+        classic_group_free_if_unused(group);
     }
     group_fill_join_error(call, KAFKA_GROUP_MAX_SIZE_REACHED, "");
     coordinator_call_done(call);
@@ -550,7 +634,7 @@ void group_join(struct groups *service, struct coordinator_call *call)
     int16_t error = check_join(service, request);
     struct group_shard *shard =
         error == KAFKA_NONE ? groups_find_shard(service, request->group_id, &error) : NULL;
-    if (shard == NULL) {
+    if (shard == NULL || (error = check_metadata_size(shard, call)) != KAFKA_NONE) {
         reject_join(call, error);
         return;
     }
@@ -565,8 +649,7 @@ void group_join(struct groups *service, struct coordinator_call *call)
         reject_join(call, KAFKA_UNKNOWN_MEMBER_ID);
         return;
     }
-    if (group != NULL && group->member_count >= service->config.max_size &&
-        member_find(group, request->member_id) == NULL) {
+    if (group != NULL && is_full(group, call)) {
         reject_from_full_group(group, call);
         return;
     }
@@ -575,21 +658,15 @@ void group_join(struct groups *service, struct coordinator_call *call)
         reject_join(call, KAFKA_INCONSISTENT_GROUP_PROTOCOL);
         return;
     }
-    if (consumers != NULL) { /* An empty group changes its type under any migration policy. */
-        struct coordinator_batch batch = coordinator_batch_of(&shard->base);
-        consumer_write_group_tombstones(consumers->base, &batch);
-        error = coordinator_append(&batch);
-    } else {
-        error = imported_group_release(shard, request->group_id);
+    error = admit_member(shard, group, call);
+    if (error == KAFKA_NONE && group == NULL) {
+        error = create_group(shard, call, &group);
     }
-    if (error != KAFKA_NONE) {
+    if (error == KAFKA_GROUP_MAX_SIZE_REACHED) {
+        reject_from_full_group(group, call);
+    } else if (error != KAFKA_NONE) {
         reject_join(call, error);
-        return;
-    }
-    if (group == NULL) {
-        group = classic_group_create(shard, request->group_id);
-    }
-    if (unknown) {
+    } else if (unknown) {
         join_new(service, group, call);
     } else {
         join_known(group, call);

@@ -5,6 +5,44 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
+static void charge_group(struct classic_group *group, int64_t bytes)
+{
+    group->member_bytes += bytes;
+    classic_group_recharge(group);
+}
+
+static int64_t text_bytes(struct wire_str text)
+{
+    return memory_block_bytes(text.size > 0 ? (size_t)text.size + 1 : 1);
+}
+
+static int64_t data_bytes(int32_t size)
+{
+    return memory_block_bytes(size > 0 ? (size_t)size : 0);
+}
+
+/* Returns the memory of the fields that each JoinGroup request replaces. */
+static int64_t join_field_bytes(const struct member *member)
+{
+    int64_t bytes = coordinator_string_bytes(member->client_id) +
+                    coordinator_string_bytes(member->client_host) +
+                    memory_block_bytes((size_t)member->protocol_count * sizeof *member->protocols);
+    for (int32_t i = 0; i < member->protocol_count; i++) {
+        bytes += coordinator_string_bytes(member->protocols[i].name) +
+                 data_bytes(member->protocols[i].metadata_size);
+    }
+    return bytes;
+}
+
+static void recharge_member(struct member *member)
+{
+    int64_t bytes = coordinator_item_bytes(sizeof *member) + coordinator_string_bytes(member->id) +
+                    coordinator_string_bytes(member->instance_id) + join_field_bytes(member) +
+                    data_bytes(member->assignment_size);
+    charge_group(member->group, bytes - member->charged_bytes);
+    member->charged_bytes = bytes;
+}
+
 struct member *member_find(struct classic_group *group, struct wire_str id)
 {
     struct member *member = NULL;
@@ -98,6 +136,11 @@ static struct protocol_count *find_protocol_count(const struct classic_group *gr
     return count;
 }
 
+static int64_t protocol_count_bytes(struct wire_str name)
+{
+    return coordinator_item_bytes(sizeof(struct protocol_count)) + text_bytes(name);
+}
+
 /* Returns false if the protocol's name also appears earlier in the member's list. */
 static bool is_first_occurrence(const struct member *member, int32_t i)
 {
@@ -117,6 +160,7 @@ static void count_protocols(struct member *member)
             count = mem_zalloc(sizeof *count);
             count->name = mem_strdup(name);
             HASH_ADD_KEYPTR(hh, group->protocols, count->name, (unsigned)strlen(name), count);
+            group->member_bytes += protocol_count_bytes(wire_str(name));
         }
         count->members++;
         ASSERT(count->members <= group->member_count);
@@ -135,6 +179,7 @@ static void discount_protocols(const struct member *member)
         ASSERT(count != NULL && count->members > 0);
         if (--count->members == 0) {
             HASH_DEL(group->protocols, count);
+            group->member_bytes -= protocol_count_bytes(wire_str(name));
             mem_free(count->name);
             mem_free(count);
         }
@@ -169,6 +214,7 @@ void member_free(struct member *member)
         mem_free(member->instance_id);
     }
     unset_id(member);
+    charge_group(member->group, -member->charged_bytes);
     mem_free(member);
 }
 
@@ -186,6 +232,7 @@ void member_set_protocols(struct member *member, const struct join_group_request
         member->protocols[i].metadata_size = size;
     }
     count_protocols(member);
+    recharge_member(member);
 }
 
 void member_set_protocol(struct member *member, const char *name, const uint8_t *metadata,
@@ -198,6 +245,42 @@ void member_set_protocol(struct member *member, const char *name, const uint8_t 
     member->protocols[0].metadata = mem_dup(metadata, (size_t)size);
     member->protocols[0].metadata_size = size;
     count_protocols(member);
+    recharge_member(member);
+}
+
+static int64_t new_member_bytes(const struct classic_group *group,
+                                const struct coordinator_call *call)
+{
+    const struct join_group_request *request = call->request;
+    struct wire_str instance_id = request->group_instance_id;
+    int32_t prefix = instance_id.size >= 0 ? instance_id.size : call->client_id.size;
+    prefix = prefix < MEMBER_ID_PREFIX_MAX_BYTES ? prefix : MEMBER_ID_PREFIX_MAX_BYTES;
+    int64_t id_bytes = data_bytes(prefix + MEMBER_ID_SUFFIX_BYTES + 1);
+    int64_t bytes = coordinator_item_bytes(sizeof(struct member)) + id_bytes +
+                    text_bytes(instance_id) + data_bytes(0);
+    if (group == NULL || group->member_count == 0) {
+        bytes += memory_block_bytes(sizeof *group) + INT64_C(3) * MEMORY_HASH_TABLE_BYTES +
+                 text_bytes(request->protocol_type) + id_bytes;
+    }
+    return bytes;
+}
+
+int64_t member_join_bytes(const struct classic_group *group, const struct member *member,
+                          const struct coordinator_call *call)
+{
+    const struct join_group_request *request = call->request;
+    int64_t bytes =
+        text_bytes(call->client_id) + memory_block_bytes(strlen(call->client_host) + 2) +
+        memory_block_bytes((size_t)request->protocols.count * sizeof(struct member_protocol));
+    for (int32_t i = 0; i < request->protocols.count; i++) {
+        struct wire_str name = request->protocols.items[i].name;
+        bytes += text_bytes(name) + data_bytes(request->protocols.items[i].metadata.size);
+        if (group == NULL || name.size <= 0 ||
+            find_protocol_count(group, name.data, (size_t)name.size) == NULL) {
+            bytes += protocol_count_bytes(name);
+        }
+    }
+    return bytes + (member != NULL ? -join_field_bytes(member) : new_member_bytes(group, call));
 }
 
 bool member_protocols_equal(const struct member *member, const struct join_group_request *request)
@@ -233,6 +316,7 @@ void member_set_assignment(struct member *member, const uint8_t *data, int32_t s
     mem_free(member->assignment);
     member->assignment_size = size > 0 ? size : 0;
     member->assignment = mem_dup(data, (size_t)member->assignment_size);
+    recharge_member(member);
 }
 
 void member_renew_session(struct member *member)
@@ -243,13 +327,16 @@ void member_renew_session(struct member *member)
 
 struct pending_member *pending_find(struct classic_group *group, struct wire_str id)
 {
-    LIST_FOREACH(node, &group->pending_members) {
-        struct pending_member *pending = CONTAINER_OF(node, struct pending_member, node);
-        if (wire_str_is(id, pending->id)) {
-            return pending;
-        }
+    struct pending_member *pending = NULL;
+    if (id.size > 0) {
+        HASH_FIND(hh, group->pending_members, id.data, (unsigned)id.size, pending);
     }
-    return NULL;
+    return pending;
+}
+
+static size_t pending_size(const char *id)
+{
+    return sizeof(struct pending_member) + strlen(id) + 1;
 }
 
 static void on_pending_expired(struct env_timer *timer)
@@ -263,20 +350,21 @@ static void on_pending_expired(struct env_timer *timer)
 
 void pending_add(struct classic_group *group, const char *id, int32_t timeout_ms)
 {
-    struct pending_member *pending = mem_zalloc(sizeof *pending);
+    struct pending_member *pending = mem_zalloc(pending_size(id));
     pending->group = group;
-    pending->id = mem_strdup(id);
+    memcpy(pending->id, id, strlen(id) + 1);
     pending->expiry.fire = on_pending_expired;
-    list_push(&group->pending_members, &pending->node);
+    HASH_ADD_KEYPTR(hh, group->pending_members, pending->id, (unsigned)strlen(id), pending);
+    charge_group(group, coordinator_item_bytes(pending_size(id)));
     struct env *env = group->shard->service->env;
     env_timer_after(env, &pending->expiry, timeout_ms);
 }
 
 void pending_free(struct pending_member *pending)
 {
-    list_remove(&pending->node);
+    HASH_DEL(pending->group->pending_members, pending);
+    charge_group(pending->group, -coordinator_item_bytes(pending_size(pending->id)));
     env_timer_cancel(pending->group->shard->service->env, &pending->expiry);
-    mem_free(pending->id);
     mem_free(pending);
 }
 

@@ -119,6 +119,7 @@ static void load_group(struct classic_group *group, const struct group_metadata_
     if (from->current_state_timestamp >= 0) {
         group->state_timestamp_ms = from->current_state_timestamp;
     }
+    classic_group_recharge(group);
 }
 
 bool classic_record_replay(struct group_shard *shard, struct coordinator_record *record)

@@ -52,6 +52,14 @@ void group_respond_sync(struct member *member, int16_t error)
     coordinator_call_done(call);
 }
 
+static void fail_assignment(struct classic_group *group, int16_t error)
+{
+    LIST_FOREACH(node, &group->members) {
+        group_respond_sync(CONTAINER_OF(node, struct member, node), error);
+    }
+    group_rebalance(group, "the assignment could not be stored");
+}
+
 static void on_assignment_stored(struct group_write *write, int16_t error)
 {
     struct group_shard *shard = write->shard;
@@ -75,11 +83,7 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
     logger_warn(env_logger(shard->service->env),
                 "group %s: cannot write the assignment to __consumer_offsets: %s", group->id,
                 kafka_error_name(error));
-    LIST_FOREACH(node, &group->members) {
-        struct member *member = CONTAINER_OF(node, struct member, node);
-        group_respond_sync(member, error);
-    }
-    group_rebalance(group, "the assignment could not be stored");
+    fail_assignment(group, error);
 }
 
 static void store_assignment(struct classic_group *group, const struct sync_group_request *request)
@@ -98,6 +102,24 @@ static void store_assignment(struct classic_group *group, const struct sync_grou
     group->storing_assignment = true;
     int32_t *generation = mem_dup(&group->generation, sizeof *generation);
     group_store_state(group, on_assignment_stored, generation);
+}
+
+static bool admit_assignment(struct classic_group *group, const struct coordinator_call *call)
+{
+    const struct sync_group_request *request = call->request;
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < request->assignments.count; i++) {
+        int32_t size = request->assignments.items[i].assignment.size;
+        bytes += size > 0 ? size : 0;
+    }
+    if (bytes > (int64_t)coordinator_max_batch_bytes(&group->shard->base)) {
+        return true; /* The write fails at once, which discards the assignment. */
+    }
+    LIST_FOREACH(node, &group->members) {
+        bytes -= CONTAINER_OF(node, struct member, node)->assignment_size;
+    }
+    return group_admit(group->shard, request->group_id, call->account, MEMORY_MEMBERS, bytes,
+                       ADMIT_GROWTH);
 }
 
 static int16_t check_sync(struct classic_group *group, const struct sync_group_request *request,
@@ -166,8 +188,13 @@ void group_sync(struct groups *service, struct coordinator_call *call)
         return;
     }
     ASSERT(group->state == GROUP_COMPLETING_REBALANCE && group->leader_id != NULL);
-    if (strcmp(member->id, group->leader_id) == 0 && !group->storing_assignment) {
+    if (strcmp(member->id, group->leader_id) != 0 || group->storing_assignment) {
+        return;
+    }
+    if (admit_assignment(group, call)) {
         store_assignment(group, request);
+    } else {
+        fail_assignment(group, KAFKA_COORDINATOR_NOT_AVAILABLE);
     }
 }
 

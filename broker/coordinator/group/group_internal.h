@@ -66,7 +66,9 @@ struct group {
     const struct group_type *type;
     void *membership; /* The type's own state. */
     struct group_offsets offsets;
-    uint64_t visited_by; /* See mark_visited. */
+    struct coordinator_charge charge;            /* For this struct and the ID. */
+    struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
+    uint64_t visited_by;                         /* See mark_visited. */
     UT_hash_handle hh;
 };
 
@@ -154,6 +156,10 @@ const struct image_topic *groups_find_topic(const struct groups *service, struct
 struct group *group_find(struct group_shard *shard, struct wire_str id);
 /* A new group has simple_group_type. */
 struct group *group_get_or_create(struct group_shard *shard, struct wire_str id);
+/* Returns true if a group's offsets (MEMORY_OFFSETS) or membership (MEMORY_MEMBERS) may grow by
+ * `bytes`, as coordinator_admit does. If the group does not exist, its own size is added. */
+bool group_admit(struct group_shard *shard, struct wire_str id, struct memory_account *account,
+                 enum memory_use use, int64_t bytes, enum admission admission);
 /* Replaces the membership. Requests that the old one has delayed get REBALANCE_IN_PROGRESS. */
 void group_set_membership(struct group *group, const struct group_type *type, void *membership);
 /* Frees the membership, and the group too unless it has offsets. */

@@ -96,6 +96,27 @@ struct group *group_find(struct group_shard *shard, struct wire_str id)
     return group;
 }
 
+static int64_t group_bytes(size_t id_size)
+{
+    return coordinator_item_bytes(sizeof(struct group)) + memory_block_bytes(id_size + 1);
+}
+
+bool group_admit(struct group_shard *shard, struct wire_str id, struct memory_account *account,
+                 enum memory_use use, int64_t bytes, enum admission admission)
+{
+    struct group *group = group_find(shard, id);
+    if (group == NULL) {
+        return memory_admit(account, MEMORY_GROUPS, bytes + group_bytes((size_t)id.size));
+    }
+    struct coordinator_charge *charge =
+        use == MEMORY_OFFSETS ? &group->offsets.charge : &group->membership_charge;
+    if (!coordinator_admit(charge, &shard->base, account, bytes, admission)) {
+        return false;
+    }
+    coordinator_charge_adopt(&group->charge, &shard->base, account);
+    return true;
+}
+
 struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
 {
     struct group *group = group_find(shard, id);
@@ -105,6 +126,10 @@ struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
         group->shard = shard;
         group->type = &simple_group_type;
         HASH_ADD_KEYPTR(hh, shard->groups, group->id, (unsigned)id.size, group);
+        coordinator_charge_init(&group->charge, &shard->base, MEMORY_GROUPS);
+        coordinator_charge_init(&group->membership_charge, &shard->base, MEMORY_MEMBERS);
+        coordinator_charge_init(&group->offsets.charge, &shard->base, MEMORY_OFFSETS);
+        coordinator_charge_add(&group->charge, group_bytes((size_t)id.size));
     }
     return group;
 }
@@ -133,6 +158,9 @@ void group_free(struct group *group, int16_t error)
         group->type->free(group, error);
     }
     offsets_free(&group->offsets);
+    coordinator_charge_end(&group->membership_charge);
+    coordinator_charge_add(&group->charge, -group_bytes(group->hh.keylen));
+    coordinator_charge_end(&group->charge);
     shard_scan_skip(&group->shard->scan, group, &group->hh);
     HASH_DEL(group->shard->groups, group);
     group->shard->last_found = NULL;

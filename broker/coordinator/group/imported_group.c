@@ -63,12 +63,18 @@ static void add_tombstones(const struct group *group, struct coordinator_batch *
     }
 }
 
+static int64_t fixed_bytes(void)
+{
+    return memory_block_bytes(sizeof(struct imported_group)) + MEMORY_HASH_TABLE_BYTES;
+}
+
 static void free_membership(struct group *group, int16_t error)
 {
     struct imported_group *imported = group->membership;
     (void)error;
     multiset_free(&imported->member_ids);
     mem_free(imported);
+    coordinator_charge_resize(&group->membership_charge, 0);
 }
 
 /* The type is listed as classic, because clients can describe it only with DescribeGroups. */
@@ -105,6 +111,7 @@ bool imported_group_replay(struct group_shard *shard, struct coordinator_record 
         created->protocol = of_share ? &share : &streams;
         group = group_get_or_create(shard, group_id);
         group_set_membership(group, &imported_group_type, created);
+        coordinator_charge_add(&group->membership_charge, fixed_bytes());
     }
     if (of_member) {
         struct imported_group *imported = group->membership;
@@ -112,6 +119,8 @@ bool imported_group_replay(struct group_shard *shard, struct coordinator_record 
         bool known = multiset_count(imported->member_ids, id.data, (size_t)id.size) > 0;
         if (known == record->tombstone) {
             multiset_adjust(&imported->member_ids, id.data, (size_t)id.size, known ? -1 : 1);
+            coordinator_charge_add(&group->membership_charge,
+                                   (known ? -1 : 1) * multiset_entry_bytes((size_t)id.size));
         }
     } else if (record->tombstone) {
         group_drop_membership(group);

@@ -62,6 +62,9 @@ struct commit {
     struct group *group;
     struct coordinator_batch batch;
     int16_t error; /* The error of the request as a whole. */
+    struct memory_account *account;
+    int64_t admitted_bytes;
+    const struct image_topic *admitted_topic; /* The topic of the last new offset. */
 };
 
 static void begin_commit(struct commit *commit)
@@ -72,6 +75,7 @@ static void begin_commit(struct commit *commit)
         return;
     }
     commit->batch = coordinator_batch_of(&shard->base);
+    commit->batch.account = commit->account;
     commit->group = group_find(shard, commit->group_id);
     if (commit->group != NULL) {
         commit->error = commit->group->type->check_commit(commit->group, &commit->committer);
@@ -86,6 +90,31 @@ static const struct image_topic *find_topic(const struct commit *commit, struct 
     const struct image *image = commit->service->image;
     return commit->uses_topic_ids && image != NULL ? image_topic_by_id(image, id)
                                                    : groups_find_topic(commit->service, name);
+}
+
+/* A member must be able to commit the partitions that it is assigned. */
+static bool admit_offset(struct commit *commit, const struct offset_commit_key *key,
+                         const struct image_topic *topic, struct wire_str metadata)
+{
+    const struct group_offsets *offsets = commit->group != NULL ? &commit->group->offsets : NULL;
+    const struct committed_offset *offset =
+        offsets != NULL ? offsets_find(offsets, key->topic, key->partition) : NULL;
+    int64_t bytes = offsets_commit_bytes(offset, metadata, commit->committer.transactional);
+    if (bytes <= 0) {
+        return true;
+    }
+    if (offset == NULL && topic != commit->admitted_topic) {
+        bytes += offsets_new_topic_bytes(offsets, key->topic);
+    }
+    bool is_new = offset == NULL && commit->committer.generation < 0;
+    if (!group_admit(group_shard_of(commit->batch.shard), commit->group_id, commit->account,
+                     MEMORY_OFFSETS, commit->admitted_bytes + bytes,
+                     is_new ? ADMIT_NEW : ADMIT_GROWTH)) {
+        return false;
+    }
+    commit->admitted_bytes += bytes;
+    commit->admitted_topic = topic;
+    return true;
 }
 
 /* Adds one partition's offset to the batch, and returns the partition's own error. */
@@ -115,6 +144,12 @@ static int16_t add_offset(struct commit *commit, const struct image_topic *topic
     }
     int64_t now_ms = env_wall_ms(commit->service->env);
     struct offset_commit_key key = {commit->group_id, wire_str(topic->name), partition};
+    if (commit->error == KAFKA_NONE && !admit_offset(commit, &key, topic, metadata)) {
+        if (!commit->committer.transactional) {
+            return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+        }
+        commit->error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* The other error is fatal to Java. */
+    }
     struct offset_commit_value value = {
         .offset = offset,
         .leader_epoch = leader_epoch,
@@ -131,6 +166,11 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
                           void (*fail)(struct coordinator_call *call, int16_t error))
 {
     int16_t error = commit->error;
+    if (error == KAFKA_NONE && commit->group != NULL) {
+        coordinator_charge_adopt(&commit->group->charge, commit->batch.shard, commit->account);
+        coordinator_charge_adopt(&commit->group->offsets.charge, commit->batch.shard,
+                                 commit->account);
+    }
     if (error == KAFKA_NONE) {
         error = coordinator_append(&commit->batch);
     }
@@ -194,7 +234,8 @@ void group_offset_commit(struct groups *service, struct coordinator_call *call)
                                           false},
                             .uses_topic_ids = call->api_version >= 10,
                             .has_group_errors = call->api_version >= 9,
-                            .retention_ms = request->retention_time_ms};
+                            .retention_ms = request->retention_time_ms,
+                            .account = call->account};
     wire_defaults(&wire_offset_commit_response, response);
     begin_commit(&commit);
     ADD_OFFSETS(&commit, call->arena, request, response)
@@ -218,7 +259,8 @@ void group_txn_offset_commit(struct groups *service, struct coordinator_call *ca
                                           true},
                             .uses_topic_ids = call->api_version >= 6,
                             .has_group_errors = call->api_version >= 6,
-                            .retention_ms = -1};
+                            .retention_ms = -1,
+                            .account = call->account};
     wire_defaults(&wire_txn_offset_commit_response, response);
     begin_commit(&commit);
     if (call->rejection != KAFKA_NONE) {

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "broker/coordinator/runtime/coordinator.h"
 #include "common/base/assert.h"
 
 struct open_txn {
@@ -23,6 +22,33 @@ struct pending_commit {
     bool superseded;    /* A newer commit has already taken effect. */
     struct offset_value value;
 };
+
+/* An array of pointers is three quarters full on average, and its smallest block has 32 bytes. */
+enum { SLOT_BYTES = 12, ARRAY_BYTES = 24 };
+
+static int64_t topic_bytes(int32_t name_size)
+{
+    return memory_block_bytes(sizeof(struct topic_offsets) + (size_t)name_size + 1) + SLOT_BYTES +
+           ARRAY_BYTES;
+}
+
+static int64_t partition_bytes(void)
+{
+    return memory_block_bytes(sizeof(struct committed_offset)) + SLOT_BYTES;
+}
+
+static int64_t pending_bytes(void)
+{
+    return memory_block_bytes(sizeof(struct pending_commit));
+}
+
+static void free_metadata(struct group_offsets *offsets, char *metadata)
+{
+    if (metadata != NULL) {
+        coordinator_charge_add(&offsets->charge, -coordinator_string_bytes(metadata));
+        mem_free(metadata);
+    }
+}
 
 /* Inserts into an array of pointers whose capacity is at least the next power of two. */
 static void *insert_at(void *array, int32_t *count, int32_t index, void *item)
@@ -100,6 +126,25 @@ struct committed_offset *offsets_find(const struct group_offsets *offsets, struc
     return found != NULL ? find_partition(found, partition, &index) : NULL;
 }
 
+int64_t offsets_commit_bytes(const struct committed_offset *offset, struct wire_str metadata,
+                             bool transactional)
+{
+    int64_t bytes = (offset == NULL ? partition_bytes() : 0) +
+                    (metadata.size > 0 ? memory_block_bytes((size_t)metadata.size + 1) : 0);
+    if (transactional) {
+        return bytes + pending_bytes();
+    }
+    return bytes > 0 && offset != NULL ? bytes - coordinator_string_bytes(offset->value.metadata)
+                                       : bytes;
+}
+
+int64_t offsets_new_topic_bytes(const struct group_offsets *offsets, struct wire_str topic)
+{
+    int32_t index;
+    bool exists = offsets != NULL && find_topic(offsets, topic, &index) != NULL;
+    return exists ? 0 : topic_bytes(topic.size);
+}
+
 const struct committed_offset *offsets_after(const struct group_offsets *offsets,
                                              struct wire_str *topic, int32_t partition)
 {
@@ -132,11 +177,13 @@ static struct topic_offsets *get_or_create_topic(struct group_offsets *offsets,
         topic->name_size = name.size;
         memcpy(topic->name, name.data, (size_t)name.size);
         offsets->topics = insert_at(offsets->topics, &offsets->count, index, topic);
+        coordinator_charge_add(&offsets->charge, topic_bytes(name.size));
     }
     return topic;
 }
 
-static struct committed_offset *get_or_create_partition(struct topic_offsets *topic,
+static struct committed_offset *get_or_create_partition(struct group_offsets *offsets,
+                                                        struct topic_offsets *topic,
                                                         int32_t partition)
 {
     int32_t index;
@@ -146,29 +193,35 @@ static struct committed_offset *get_or_create_partition(struct topic_offsets *to
         *offset = (struct committed_offset){.partition = partition,
                                             .value = {.offset = -1, .leader_epoch = -1}};
         topic->partitions = insert_at(topic->partitions, &topic->count, index, offset);
+        coordinator_charge_add(&offsets->charge, partition_bytes());
     }
     return offset;
 }
 
-static struct offset_value copy_value(const struct offset_commit_value *from)
+static struct offset_value copy_value(struct group_offsets *offsets,
+                                      const struct offset_commit_value *from)
 {
-    return (struct offset_value){
-        .offset = from->offset,
-        .commit_timestamp_ms = from->commit_timestamp,
-        .expires_ms = from->expire_timestamp,
-        .metadata = from->metadata.size > 0 ? coordinator_strdup(from->metadata) : NULL,
-        .topic_id = from->topic_id,
-        .leader_epoch = from->leader_epoch};
+    char *metadata = NULL;
+    if (from->metadata.size > 0) {
+        metadata = coordinator_strdup(from->metadata);
+        coordinator_charge_add(&offsets->charge, coordinator_string_bytes(metadata));
+    }
+    return (struct offset_value){.offset = from->offset,
+                                 .commit_timestamp_ms = from->commit_timestamp,
+                                 .expires_ms = from->expire_timestamp,
+                                 .metadata = metadata,
+                                 .topic_id = from->topic_id,
+                                 .leader_epoch = from->leader_epoch};
 }
 
 /* Takes ownership of `value`, which supersedes `older` and all pending commits before it. */
-static void set_value(struct committed_offset *offset, struct offset_value value,
-                      struct pending_commit *older)
+static void set_value(struct group_offsets *offsets, struct committed_offset *offset,
+                      struct offset_value value, struct pending_commit *older)
 {
     for (; older != NULL && !older->superseded; older = older->older) {
         older->superseded = true;
     }
-    mem_free(offset->value.metadata);
+    free_metadata(offsets, offset->value.metadata);
     offset->value = value;
     offset->has_value = true;
 }
@@ -177,8 +230,8 @@ void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *
                  const struct offset_commit_value *value)
 {
     struct committed_offset *offset =
-        get_or_create_partition(get_or_create_topic(offsets, key->topic), key->partition);
-    set_value(offset, copy_value(value), offset->pending);
+        get_or_create_partition(offsets, get_or_create_topic(offsets, key->topic), key->partition);
+    set_value(offsets, offset, copy_value(offsets, value), offset->pending);
 }
 
 static struct open_txn *find_txn(struct pending_offsets *pending, int64_t producer_id)
@@ -194,14 +247,15 @@ void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *
                          int64_t log_offset)
 {
     struct topic_offsets *topic = get_or_create_topic(offsets, key->topic);
-    struct committed_offset *offset = get_or_create_partition(topic, key->partition);
+    struct committed_offset *offset = get_or_create_partition(offsets, topic, key->partition);
     struct pending_commit *commit = mem_alloc(sizeof *commit);
     *commit = (struct pending_commit){.older = offset->pending,
                                       .offsets = offsets,
                                       .topic = topic,
                                       .offset = offset,
                                       .log_offset = log_offset,
-                                      .value = copy_value(value)};
+                                      .value = copy_value(offsets, value)};
+    coordinator_charge_add(&offsets->charge, pending_bytes());
     if (commit->older != NULL) {
         ASSERT(commit->older->newer == NULL && commit->older->offset == offset);
         commit->older->newer = commit;
@@ -230,7 +284,8 @@ static void free_commit(struct pending_commit *commit)
     }
     *(commit->newer != NULL ? &commit->newer->older : &commit->offset->pending) = commit->older;
     list_remove(&commit->node);
-    mem_free(commit->value.metadata);
+    free_metadata(commit->offsets, commit->value.metadata);
+    coordinator_charge_add(&commit->offsets->charge, -pending_bytes());
     mem_free(commit);
 }
 
@@ -243,10 +298,12 @@ static void remove_offset(struct group_offsets *offsets, int32_t topic_index, in
         free_commit(commit);
     }
     ASSERT(offset->pending == NULL);
-    mem_free(offset->value.metadata);
+    free_metadata(offsets, offset->value.metadata);
+    coordinator_charge_add(&offsets->charge, -partition_bytes());
     mem_free(offset);
     remove_at(topic->partitions, &topic->count, index);
     if (topic->count == 0) {
+        coordinator_charge_add(&offsets->charge, -topic_bytes(topic->name_size));
         mem_free(topic->partitions);
         mem_free(topic);
         remove_at(offsets->topics, &offsets->count, topic_index);
@@ -269,6 +326,7 @@ void offsets_free(struct group_offsets *offsets)
         remove_offset(offsets, offsets->count - 1, offsets->topics[offsets->count - 1]->count - 1);
     }
     mem_free(offsets->topics);
+    coordinator_charge_end(&offsets->charge);
 }
 
 void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_id, bool committed,
@@ -303,7 +361,7 @@ void pending_offsets_advance(struct pending_offsets *pending, int64_t high_water
             break;
         }
         if (!commit->superseded) {
-            set_value(commit->offset, commit->value, commit->older);
+            set_value(commit->offsets, commit->offset, commit->value, commit->older);
             commit->value.metadata = NULL;
         }
         ASSERT(commit->offset->has_value);

@@ -10,6 +10,7 @@
 #ifndef BROKER_COORDINATOR_GROUP_OFFSET_STORE_H
 #define BROKER_COORDINATOR_GROUP_OFFSET_STORE_H
 
+#include "broker/coordinator/runtime/charge.h"
 #include "common/base/list.h"
 #include "common/wire/messages.h"
 
@@ -40,10 +41,11 @@ struct topic_offsets {
     char name[];
 };
 
-/* The offsets of one group. A zeroed struct is empty. */
+/* The offsets of one group. Zero the struct and start its charge. */
 struct group_offsets {
     struct topic_offsets **topics; /* Sorted by name. */
     int32_t count;
+    struct coordinator_charge charge; /* Includes the pending commits. */
 };
 
 /* The pending commits of all groups of one shard. */
@@ -70,6 +72,12 @@ void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *
 /* Removes a partition's offset and its pending commits, if it has any. */
 void offsets_remove(struct group_offsets *offsets, struct wire_str topic, int32_t partition);
 void offsets_free(struct group_offsets *offsets);
+/* Returns the memory that a commit adds until its transaction ends, or for good if it has none.
+ * `offset` is the result of offsets_find. */
+int64_t offsets_commit_bytes(const struct committed_offset *offset, struct wire_str metadata,
+                             bool transactional);
+/* Returns the memory that the first offset of a topic adds besides. `offsets` may be NULL. */
+int64_t offsets_new_topic_bytes(const struct group_offsets *offsets, struct wire_str topic);
 
 /* Applies the producer's transaction marker at `log_offset`. */
 void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_id, bool committed,

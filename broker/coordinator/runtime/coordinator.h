@@ -97,6 +97,7 @@ struct coordinator_shard {
     struct list turns;
     struct list jobs;
     struct shard_load *load;
+    struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
     UT_hash_handle hh;
 };
 
@@ -124,6 +125,8 @@ struct coordinator_batch {
     struct batch_builder builder;
     /* Set this if the state already reflects the records, so that they are not replayed. */
     bool already_applied;
+    /* Pays for the state that the records create (charge.h). NULL leaves it without an owner. */
+    struct memory_account *account;
     bool encoding_failed;
     struct wire_out scratch;
 };
@@ -139,6 +142,8 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
                            const struct wire_message *key_schema, const void *key,
                            const struct wire_message *value_schema, int16_t value_version,
                            const void *value);
+/* Returns the topic's max.message.bytes. */
+size_t coordinator_max_batch_bytes(const struct coordinator_shard *shard);
 /* Returns true if a change that need not be atomic should continue in another batch. */
 bool coordinator_batch_is_full(const struct coordinator_batch *batch);
 /* Drops the records, and leaves the batch empty. */

@@ -19,8 +19,8 @@ void coordinator_batch_set_producer(struct coordinator_batch *batch, int64_t pro
     batch->builder.base_sequence = 0;
 }
 
-/* Returns the topic's max.message.bytes. If the log has failed, the append fails in any case. */
-static size_t max_batch_bytes(const struct coordinator_shard *shard)
+/* If the log has failed, an append fails in any case. */
+size_t coordinator_max_batch_bytes(const struct coordinator_shard *shard)
 {
     const struct log *log = shard->state == SHARD_ACTIVE ? replica_log(shard->replica) : NULL;
     return log != NULL ? (size_t)log_configuration(log)->max_message_bytes : FULL_BATCH_BYTES;
@@ -34,7 +34,7 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
     /* Every record repeats its group ID, so the records can be far larger than their request. A
      * batch stops growing once the log is certain to reject it. */
     if (batch->builder.count > 0 &&
-        batch_builder_size(&batch->builder) > max_batch_bytes(batch->shard)) {
+        batch_builder_size(&batch->builder) > coordinator_max_batch_bytes(batch->shard)) {
         batch->encoding_failed = true;
         return;
     }
@@ -57,7 +57,7 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
 bool coordinator_batch_is_full(const struct coordinator_batch *batch)
 {
     size_t size = batch_builder_size(&batch->builder);
-    return size >= FULL_BATCH_BYTES || size >= max_batch_bytes(batch->shard) / 2;
+    return size >= FULL_BATCH_BYTES || size >= coordinator_max_batch_bytes(batch->shard) / 2;
 }
 
 void coordinator_batch_discard(struct coordinator_batch *batch)
@@ -113,7 +113,12 @@ static int16_t append_and_replay(struct coordinator_batch *batch)
     (void)replica_append(shard->replica, buf, 0, buf->size, -1, &append);
     replica_append_cancel(&append); /* Callers wait with coordinator_await. */
     if (append.error == KAFKA_NONE && !batch->already_applied) {
+        /* The records may delete the state that holds the caller's reference. */
+        struct memory_account *outer = shard->replay_account;
+        shard->replay_account = memory_account_ref(batch->account);
         coordinator_replay_appended(shard, buf);
+        memory_account_unref(shard->replay_account);
+        shard->replay_account = outer;
     }
     buf_unref(buf);
     return coordinator_error(append.error);

@@ -21,8 +21,9 @@ static int16_t check_producer(const struct transaction *txn, int64_t producer_id
     return txn->state.producer_epoch == producer_epoch ? KAFKA_NONE : KAFKA_PRODUCER_FENCED;
 }
 
-/* Adds partitions, and begins the transaction if necessary. */
-static int16_t add_topics(struct transaction *txn,
+/* Adds partitions, and begins the transaction if necessary. `account` is NULL if the request comes
+ * from a partition's leader, so that the owner of the transactional ID pays. */
+static int16_t add_topics(struct transaction *txn, struct memory_account *account,
                           const struct add_partitions_to_txn_request_topic *topics,
                           int32_t topic_count, int16_t version)
 {
@@ -50,7 +51,10 @@ static int16_t add_topics(struct transaction *txn,
     state.client_transaction_version = version;
     int16_t error = KAFKA_NONE;
     if (begins || all.count > txn->partitions.count) {
-        error = txn_write(txn->shard, wire_str(txn->id), state, all);
+        int64_t bytes = txn_bytes(0, all) - txn_bytes(0, txn->partitions);
+        error = coordinator_admit(&txn->charge, &txn->shard->base, account, bytes, ADMIT_GROWTH)
+                    ? txn_write(txn->shard, wire_str(txn->id), state, all)
+                    : KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
     mem_free(items);
     return error;
@@ -125,8 +129,9 @@ static void add_or_verify(struct transactions *service, struct coordinator_call 
     if (error == KAFKA_NONE && in->verify_only) {
         fail_partitions(out, KAFKA_TRANSACTION_ABORTABLE, txn->partitions);
     } else if (error == KAFKA_NONE) {
-        error = add_topics(txn, in->topics.items, in->topics.count,
-                           call->api_version >= BROKER_VERSION ? TXN_VERSION_2 : 0);
+        bool from_broker = call->api_version >= BROKER_VERSION;
+        error = add_topics(txn, from_broker ? NULL : call->account, in->topics.items,
+                           in->topics.count, from_broker ? TXN_VERSION_2 : 0);
     }
     if (error != KAFKA_NONE) {
         fail_transaction(out, txn_client_error(call, 2, error));
@@ -172,7 +177,8 @@ void txn_add_partitions(struct transactions *service, struct coordinator_call *c
     coordinator_call_done(call);
 }
 
-static int16_t add_group_partition(struct transaction *txn, struct wire_str group_id)
+static int16_t add_group_partition(struct transaction *txn, struct memory_account *account,
+                                   struct wire_str group_id)
 {
     const struct transactions_config *config = &txn->shard->service->config;
     const struct coordinator *groups = config->group_coordinator;
@@ -186,7 +192,7 @@ static int16_t add_group_partition(struct transaction *txn, struct wire_str grou
     int32_t partition = coordinator_partition_for(group_id, count);
     struct add_partitions_to_txn_request_topic topic = {
         .name = wire_str(groups->machine->topic), .partitions = {.items = &partition, .count = 1}};
-    return add_topics(txn, &topic, 1, 0);
+    return add_topics(txn, account, &topic, 1, 0);
 }
 
 void txn_add_offsets(struct transactions *service, struct coordinator_call *call)
@@ -201,8 +207,9 @@ void txn_add_offsets(struct transactions *service, struct coordinator_call *call
     }
     if (shard != NULL) {
         int16_t error = check_producer(txn, request->producer_id, request->producer_epoch);
-        response->error_code = error != KAFKA_NONE ? txn_client_error(call, 2, error)
-                                                   : add_group_partition(txn, request->group_id);
+        response->error_code = error != KAFKA_NONE
+                                   ? txn_client_error(call, 2, error)
+                                   : add_group_partition(txn, call->account, request->group_id);
         coordinator_call_await(call, &shard->base, &response->error_code);
     }
     coordinator_call_done(call);

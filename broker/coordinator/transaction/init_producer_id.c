@@ -63,6 +63,11 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
 {
     const struct init_producer_id_request *request = call->request;
     struct init_producer_id_response *response = call->response;
+    struct wire_str id = request->transactional_id;
+    if (txn == NULL && !memory_admit(call->account, MEMORY_TRANSACTIONAL_IDS,
+                                     txn_bytes((size_t)id.size, (struct txn_partitions){0}))) {
+        return KAFKA_THROTTLING_QUOTA_EXCEEDED; /* Producers retry until their own timeout. */
+    }
     bool was_ongoing = txn != NULL && txn->state.transaction_status == TXN_ONGOING;
     int16_t error = txn != NULL ? assign_next_epoch(txn, request, response)
                                 : assign_new_id(shard->service, response);
@@ -83,7 +88,11 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
                                           .transaction_timeout_ms = request->transaction_timeout_ms,
                                           .transaction_status = TXN_EMPTY,
                                           .transaction_start_timestamp_ms = -1};
-    error = txn_write(shard, request->transactional_id, state, (struct txn_partitions){0});
+    error = txn_write(shard, id, state, (struct txn_partitions){0});
+    struct transaction *stored = error == KAFKA_NONE ? txn_find(shard, id) : NULL;
+    if (stored != NULL) {
+        coordinator_charge_adopt(&stored->charge, &shard->base, call->account);
+    }
     if (error == KAFKA_NONE && txn != NULL) {
         txn->previous_epoch = request->producer_epoch;
     }

@@ -6,6 +6,7 @@
 #ifndef BROKER_COORDINATOR_TRANSACTION_TRANSACTION_INTERNAL_H
 #define BROKER_COORDINATOR_TRANSACTION_TRANSACTION_INTERNAL_H
 
+#include "broker/coordinator/runtime/charge.h"
 #include "broker/coordinator/transaction/broker_channel.h"
 #include "broker/coordinator/transaction/transaction.h"
 #include "common/base/logger_limit.h"
@@ -76,6 +77,7 @@ struct transaction {
     int64_t deadline_ms;               /* When an ongoing transaction times out (monotonic). */
     struct txn_completion *completion; /* Not NULL while markers are being sent. */
     uint64_t described_by;             /* Detects a repeated ID in DescribeTransactions. */
+    struct coordinator_charge charge;
     UT_hash_handle hh;
     char id[];
 };
@@ -99,6 +101,8 @@ struct txn_shard *txn_find_shard(struct transactions *service, struct wire_str i
 /* Returns NULL if the ID is unknown or `shard` is NULL. */
 struct transaction *txn_find(struct txn_shard *shard, struct wire_str id);
 void txn_free(struct transaction *txn);
+/* Returns the memory of a transactional ID with these sorted partitions. */
+int64_t txn_bytes(size_t id_size, struct txn_partitions partitions);
 bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record *record);
 /* Appends and replays the new state of a transactional ID. Returns a Kafka error code. */
 int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,

@@ -110,10 +110,25 @@ struct transaction *txn_find(struct txn_shard *shard, struct wire_str id)
     return txn;
 }
 
+int64_t txn_bytes(size_t id_size, struct txn_partitions partitions)
+{
+    size_t size = (size_t)partitions.count * sizeof *partitions.items;
+    for (int32_t i = 0; i < partitions.count; i++) {
+        struct wire_str topic = partitions.items[i].topic;
+        if (i == 0 || !wire_str_equal(partitions.items[i - 1].topic, topic)) {
+            size += (size_t)topic.size;
+        }
+    }
+    return coordinator_item_bytes(sizeof(struct transaction) + id_size + 1) +
+           (size > 0 ? memory_block_bytes(size) : 0);
+}
+
 void txn_free(struct transaction *txn)
 {
     ASSERT(txn->completion == NULL);
     shard_scan_skip(&txn->shard->scan, txn, &txn->hh);
+    coordinator_charge_add(&txn->charge, -txn_bytes(txn->hh.keylen, txn->partitions));
+    coordinator_charge_end(&txn->charge);
     HASH_DEL(txn->shard->txns, txn);
     mem_free(txn->partitions.items);
     mem_free(txn);
@@ -156,6 +171,7 @@ bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record
         txn->previous_epoch = -1;
         memcpy(txn->id, id.data, (size_t)id.size);
         HASH_ADD_KEYPTR(hh, shard->txns, txn->id, (unsigned)id.size, txn);
+        coordinator_charge_init(&txn->charge, base, MEMORY_TRANSACTIONAL_IDS);
     }
     if (base->state == SHARD_LOADING || txn->state.transaction_status != TXN_ONGOING) {
         txn->deadline_ms = deadline_of(shard->service->env, &value);
@@ -168,6 +184,7 @@ bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record
     }
     mem_free(txn->partitions.items);
     txn->partitions = copy_partitions(&value);
+    coordinator_charge_resize(&txn->charge, txn_bytes((size_t)id.size, txn->partitions));
     txn->log_offset = record->log_offset;
     txn->state = value;
     txn->state.transaction_partitions.items = NULL;

@@ -4,6 +4,8 @@
 
 static const int32_t local_only[] = {LOCAL_BROKER};
 
+struct memory_account *client_account;
+
 struct groups_config quick_config(void)
 {
     struct groups_config config = groups_config_default();
@@ -67,6 +69,7 @@ struct test_call *call_new(struct fixture *f, int16_t key, int16_t version)
         .arena = &a->arena,
         .client_id = wire_str("client"),
         .client_host = "10.0.0.9",
+        .account = client_account,
         .done = on_done,
         .ctx = a,
     };

@@ -20,6 +20,9 @@ struct groups_config quick_config(void);
 void reload_coordinator(struct fixture *f);
 struct uuid topic_id_of(struct fixture *f, const char *name);
 
+/* The memory account that new requests carry. It is NULL unless a test sets it. */
+extern struct memory_account *client_account;
+
 /* Creates a coordinator request for API `key` with default field values. Free it with call_free. */
 struct test_call *call_new(struct fixture *f, int16_t key, int16_t version);
 void *request_of(struct test_call *a);

@@ -12,7 +12,7 @@
 
 enum { MIB = 1 << 20 };
 
-/* State gets 32 MiB of this budget: 16 MiB for each principal, and a reserve of 4 MiB. */
+/* State gets 28 MiB of this budget: 14 MiB for each principal, and a reserve of 3.5 MiB. */
 static const struct memory_limits LIMITS = {.budget_bytes = 64 << 20, .share_bytes = 32 << 20};
 
 /* Adds to the charge for as long as that is admitted, and returns its size in whole MiB. */
@@ -33,12 +33,13 @@ static void a_full_share_affects_only_the_state_of_its_principal(void **state)
     memory_budget_configure(&env, LIMITS);
     struct memory_account *alice = memory_account_of(&env, "User:alice", "10.0.0.1");
     struct memory_account *bob = memory_account_of(&env, "User:bob", "10.0.0.1");
-    assert_int_equal(fill(&charges[0], alice), 16);
+    assert_int_equal(fill(&charges[0], alice), 14);
     assert_false(memory_has_room(alice, MEMORY_OFFSETS, 4096));
     assert_true(memory_admit(alice, MEMORY_OFFSETS, 0));
     assert_true(memory_admit(alice, MEMORY_PRODUCE_REQUESTS, MIB));
     assert_true(memory_admit(alice, MEMORY_CONNECTIONS, 4096));
-    assert_int_equal(fill(&charges[1], bob), 12);
+    assert_true(memory_admit(alice, MEMORY_STATE_GROWTH, MIB));
+    assert_in_range(fill(&charges[1], bob), 10, 11);
     assert_int_equal(memory_budget_usage(&env, MEMORY_GROUPS).refusals, 2);
 
     memory_budget_configure(&env, (struct memory_limits){.budget_bytes = 128 << 20});
@@ -66,7 +67,7 @@ static void the_reserve_survives_loaded_data_and_is_bounded(void **state)
         fill(&charges[i], account);
         memory_account_unref(account);
     }
-    assert_in_range(charges[15].bytes, 240 << 10, 256 << 10);
+    assert_in_range(charges[12].bytes, 240 << 10, 256 << 10);
     assert_in_range(memory_budget_usage(&env, MEMORY_GROUPS).bytes, 3 << 20, 4 << 20);
     for (int i = 0; i < 40; i++) {
         memory_charge_release(&charges[i]);

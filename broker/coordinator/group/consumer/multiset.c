@@ -1,5 +1,6 @@
 #include "broker/coordinator/group/consumer/multiset.h"
 
+#include "broker/coordinator/runtime/charge.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -32,6 +33,11 @@ bool multiset_adjust(struct multiset **set, const void *key, size_t size, int de
     HASH_DEL(*set, entry);
     mem_free(entry);
     return true;
+}
+
+int64_t multiset_entry_bytes(size_t size)
+{
+    return coordinator_item_bytes(sizeof(struct multiset) + size + 1);
 }
 
 void multiset_free(struct multiset **set)

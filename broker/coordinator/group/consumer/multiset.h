@@ -18,5 +18,7 @@ int32_t multiset_count(const struct multiset *set, const void *key, size_t size)
  * key's first or last occurrence. */
 bool multiset_adjust(struct multiset **set, const void *key, size_t size, int delta);
 void multiset_free(struct multiset **set);
+/* Returns the memory that the first occurrence of a key of `size` bytes adds. */
+int64_t multiset_entry_bytes(size_t size);
 
 #endif

@@ -112,6 +112,8 @@ def join(s, group, member):
         # Kafka and Barnabas admit different members to a full group during a rebalance (see
         # broker/docs/compatibility.md), so join with an invalid group id instead.
         group = Group('')
+    if len(group.pending) >= GROUP_MAX_SIZE and not member.id:
+        group = Group('')  # Only Barnabas limits the number of pending member ids.
     if not member.protocols or s.chance(0.2):
         member.protocols = pick_protocols(s)
     body = dict(identify(s, group, member), SessionTimeoutMs=MAX_SESSION_TIMEOUT_MS, RebalanceTimeoutMs=MAX_SESSION_TIMEOUT_MS,
