@@ -194,7 +194,8 @@ void request_yield(struct request *request, void (*resume)(struct request *reque
 void request_submit_job(struct request *request, struct client_job *job);
 
 /* Encodes `response` and queues it for sending to the client. The request must not be used
- * afterwards. If the response exceeds the maximum frame size, the connection is closed instead.
+ * afterwards. If the response cannot be encoded or exceeds the maximum frame size, the connection
+ * is closed instead.
  *
  * To send fetched records without copying them, set the `splice` pointer of the response's records
  * field to a struct api_range. */

@@ -90,28 +90,40 @@ static void drop_ranges(const struct wire_out *out)
     }
 }
 
-static void encode_response(const struct wire_request_header *header, int16_t version,
-                            const void *response, struct wire_out *out)
+/* Returns false, after logging the handler's bug, if the version cannot represent the response. */
+static bool encode_response(const struct request *request, const struct wire_request_header *header,
+                            int16_t version, const void *response, struct wire_out *out)
 {
+    const struct wire_api *api = wire_api_of(header->api_key);
     wire_put_response_header(out, header->api_key, header->api_version, header->correlation_id);
-    enum err error = wire_encode(wire_api_of(header->api_key)->response, version, response, out);
-    ASSERT(error == ERR_NONE);
+    const char *field = wire_encode_fields(api->response, version, response, out);
+    if (field != NULL) {
+        logger_error(env_logger(request->api->env),
+                     "cannot encode the %s response for %.200s: version %d cannot represent the "
+                     "value of its field %s",
+                     api->name, request->context.principal->text, version, field);
+    }
+    return field == NULL;
 }
 
-static void encode_in_envelope(const struct request *request, const void *response,
+/* All clients of the forwarding broker share this connection. An embedded response that cannot be
+ * sent therefore fails only its Envelope. */
+static bool encode_in_envelope(const struct request *request, const void *response,
                                struct wire_out *out)
 {
     struct wire_out embedded = {0};
-    encode_response(&request->header, request->encode_version, response, &embedded);
-    ASSERT(embedded.splice_count == 0);
     struct envelope_response envelope = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR,
                                          .response_data = {NULL, -1}};
-    if (embedded.bytes.size <= EMBEDDED_RESPONSE_MAX_BYTES) {
+    if (encode_response(request, &request->header, request->encode_version, response, &embedded) &&
+        embedded.bytes.size <= EMBEDDED_RESPONSE_MAX_BYTES) {
         envelope = (struct envelope_response){
             .response_data = {embedded.bytes.data, (int32_t)embedded.bytes.size}};
     }
-    encode_response(request->envelope, request->envelope->api_version, &envelope, out);
+    ASSERT(embedded.splice_count == 0); /* Fetch is never forwarded. */
+    bool encoded =
+        encode_response(request, request->envelope, request->envelope->api_version, &envelope, out);
     wire_out_free(&embedded);
+    return encoded;
 }
 
 /* Marks a request as finished, which prevents a call to the handler's `cancel`. */
@@ -129,18 +141,18 @@ void request_respond(struct request *request, const void *response)
     request_metrics_errors(request, response);
     response = throttling_finish(request, response);
     wire_put_i32(&out, 0);
-    if (request->envelope != NULL) {
-        encode_in_envelope(request, response, &out);
-    } else {
-        encode_response(&request->header, request->encode_version, response, &out);
-    }
+    bool encoded =
+        request->envelope != NULL
+            ? encode_in_envelope(request, response, &out)
+            : encode_response(request, &request->header, request->encode_version, response, &out);
     int64_t size = (int64_t)out.bytes.size - BUF_HEADER_BYTES + out.spliced_bytes - 4;
     /* A response that returns a lot of stored data can overflow the int32 size prefix of the
      * frame. */
-    if (size > INT32_MAX) {
+    if (!encoded || size > INT32_MAX) {
         drop_ranges(&out);
         wire_out_free(&out);
-        request_close_connection(request, "the response exceeds the maximum frame size");
+        request_close_connection(request, encoded ? "the response exceeds the maximum frame size"
+                                                  : "the response cannot be encoded");
         return;
     }
     wire_patch_i32(&out, BUF_HEADER_BYTES, (int32_t)size);

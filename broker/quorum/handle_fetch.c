@@ -38,8 +38,10 @@ static void respond(struct quorum_pending *pending, int16_t error)
     partition->high_watermark = quorum_leader_watermark(quorum);
     partition->last_stable_offset = partition->high_watermark;
     partition->log_start_offset = quorum->log_ready ? log_start(quorum->log) : -1;
-    partition->current_leader.leader_id = quorum->election.leader_id;
-    partition->current_leader.leader_epoch = quorum->election.epoch;
+    if (pending->call->version >= 12) {
+        partition->current_leader.leader_id = quorum->election.leader_id;
+        partition->current_leader.leader_epoch = quorum->election.epoch;
+    }
     /* Include the leader's endpoint even on success, because the replica may know this node only as
      * a bootstrap server. */
     if (pending->call->version >= 17) {

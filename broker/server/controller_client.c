@@ -216,6 +216,25 @@ static void on_envelope(struct pending_call *pending, const struct envelope_resp
     }
 }
 
+/* The response frame is about to be freed, so this decodes a copy in the caller's arena. That can
+ * fail, because the decoder's memory limit depends on the size of its input. */
+static bool copy_response(struct api_call *call, const struct client_result *reply)
+{
+    const struct wire_message *message = wire_api_of(call->api_key)->response;
+    struct wire_out out = {0};
+    enum err error = wire_encode(message, reply->version, reply->response, &out);
+    if (error == ERR_NONE) {
+        struct wire_in in =
+            wire_in_of(arena_dup(call->arena, out.bytes.data, out.bytes.size), out.bytes.size);
+        error = wire_decode(message, reply->version, &in, call->response, call->arena);
+    }
+    wire_out_free(&out);
+    if (error != ERR_NONE) {
+        wire_defaults(message, call->response);
+    }
+    return error == ERR_NONE;
+}
+
 static void on_remote(void *ctx, const struct client_result *reply)
 {
     struct pending_call *pending = ctx;
@@ -238,17 +257,13 @@ static void on_remote(void *ctx, const struct client_result *reply)
         schedule_retry(pending);
         return;
     }
-    const struct wire_message *message = wire_api_of(outer->api_key)->response;
-    struct wire_out out = {0};
-    enum err error = wire_encode(message, reply->version, reply->response, &out);
-    ASSERT(error == ERR_NONE);
-    /* The response frame is about to be freed, so decode a copy in the caller's arena. */
-    uint8_t *bytes = arena_alloc(outer->arena, out.bytes.size + 1);
-    memcpy(bytes, out.bytes.data, out.bytes.size);
-    struct wire_in in = wire_in_of(bytes, out.bytes.size);
-    error = wire_decode(message, reply->version, &in, outer->response, outer->arena);
-    ASSERT(error == ERR_NONE);
-    wire_out_free(&out);
+    if (!copy_response(outer, reply)) {
+        logger_warn(env_logger(pending->broker->env),
+                    "controller %" PRId32 " sent a malformed %s response; retrying",
+                    pending->leader, wire_api_of(outer->api_key)->name);
+        schedule_retry(pending);
+        return;
+    }
     finish(pending, KAFKA_NONE);
 }
 

@@ -11,7 +11,7 @@ struct encoder {
     struct wire_out *out;
     int16_t version;
     bool flexible;
-    enum err error;
+    const struct wire_field *failed; /* The first field that cannot be encoded, or NULL. */
 };
 
 static void put_struct(struct encoder *e, const struct wire_struct *type, const void *from);
@@ -27,10 +27,10 @@ static void put_length(struct encoder *e, int32_t size, bool compact, size_t wid
     }
 }
 
-static void fail_unsupported(struct encoder *e)
+static void fail_unsupported(struct encoder *e, const struct wire_field *f)
 {
-    if (e->error == ERR_NONE) {
-        e->error = ERR_UNSUPPORTED;
+    if (e->failed == NULL) {
+        e->failed = f;
     }
 }
 
@@ -38,14 +38,13 @@ static void put_bytes_of(struct encoder *e, const struct wire_field *f, const vo
                          int32_t size, size_t width)
 {
     bool compact = e->flexible && !(f->flags & WIRE_OLD_STRING);
-    ASSERT(size >= -1 && (size <= 0 || data != NULL));
     /* In a nullable array, only the array itself may be null, not its elements. */
     if (size < 0 && ((f->flags & WIRE_ARRAY) || !wire_field_is_nullable(f, e->version))) {
-        fail_unsupported(e);
+        fail_unsupported(e, f);
         return;
     }
-    if (width == 2 && size > INT16_MAX) {
-        fail_unsupported(e);
+    if (size < -1 || (size > 0 && data == NULL) || (width == 2 && size > INT16_MAX)) {
+        fail_unsupported(e, f);
         return;
     }
     put_length(e, size < 0 ? -1 : size, compact, width);
@@ -127,9 +126,9 @@ static void put_field(struct encoder *e, const struct wire_field *f, const void 
 {
     if (f->flags & WIRE_ARRAY) {
         const struct wire_array *array = at;
-        ASSERT(array->count >= -1 && (array->count <= 0 || array->items != NULL));
-        if (array->count < 0 && !wire_field_is_nullable(f, e->version)) {
-            fail_unsupported(e);
+        if (array->count < (wire_field_is_nullable(f, e->version) ? -1 : 0) ||
+            (array->count > 0 && array->items == NULL)) {
+            fail_unsupported(e, f);
             return;
         }
         put_length(e, array->count < 0 ? -1 : array->count, e->flexible, 4);
@@ -140,7 +139,7 @@ static void put_field(struct encoder *e, const struct wire_field *f, const void 
     } else if (f->flags & WIRE_POINTER) {
         const void *target = *(const void *const *)at;
         if (target == NULL && !wire_field_is_nullable(f, e->version)) {
-            fail_unsupported(e);
+            fail_unsupported(e, f);
             return;
         }
         /* Kafka marks a null struct with -1, but with 0 inside a tagged field. */
@@ -243,14 +242,14 @@ static void put_tags(struct encoder *e, const struct wire_struct *type, const ui
             continue;
         }
         struct wire_out inner = {0};
-        struct encoder sub = {&inner, e->version, e->flexible, ERR_NONE};
+        struct encoder sub = {&inner, e->version, e->flexible, e->failed};
         put_field(&sub, f, from + f->offset);
         ASSERT(inner.splice_count == 0); /* tagged fields never hold zero-copy record data */
         wire_put_uvarint(e->out, (uint64_t)tag);
         wire_put_uvarint(e->out, inner.bytes.size);
         wire_put_raw(e->out, inner.bytes.data, inner.bytes.size);
         wire_out_free(&inner);
-        e->error = e->error == ERR_NONE ? sub.error : e->error;
+        e->failed = sub.failed;
         count--;
     }
 }
@@ -263,7 +262,7 @@ static void put_struct(struct encoder *e, const struct wire_struct *type, const 
         const struct wire_field *f = &type->fields[i];
         if (!wire_field_exists(f, e->version)) {
             if (!(f->flags & WIRE_IGNORABLE) && !wire_field_is_default(f, base + f->offset)) {
-                fail_unsupported(e);
+                fail_unsupported(e, f);
             }
         } else if (!wire_field_is_tagged(f, e->version)) {
             put_field(e, f, base + f->offset);
@@ -274,19 +273,26 @@ static void put_struct(struct encoder *e, const struct wire_struct *type, const 
     }
 }
 
+const char *wire_encode_fields(const struct wire_message *m, int16_t version, const void *msg,
+                               struct wire_out *out)
+{
+    ASSERT(version >= m->min && version <= m->max);
+    struct encoder e = {out, version, wire_message_flexible(m, version), NULL};
+    put_struct(&e, &m->body, msg);
+    return e.failed != NULL ? e.failed->name : NULL;
+}
+
 enum err wire_encode(const struct wire_message *m, int16_t version, const void *msg,
                      struct wire_out *out)
 {
-    ASSERT(version >= m->min && version <= m->max);
-    struct encoder e = {out, version, wire_message_flexible(m, version), ERR_NONE};
     size_t bytes_before = out->bytes.size;
     size_t splices_before = out->splice_count;
     int64_t spliced_before = out->spliced_bytes;
-    put_struct(&e, &m->body, msg);
-    if (e.error != ERR_NONE) {
-        out->bytes.size = bytes_before;
-        out->splice_count = splices_before;
-        out->spliced_bytes = spliced_before;
+    if (wire_encode_fields(m, version, msg, out) == NULL) {
+        return ERR_NONE;
     }
-    return e.error;
+    out->bytes.size = bytes_before;
+    out->splice_count = splices_before;
+    out->spliced_bytes = spliced_before;
+    return ERR_UNSUPPORTED;
 }

@@ -128,6 +128,10 @@ void wire_struct_defaults(const struct wire_struct *type, void *at);
  * bytes. `out` is unchanged on error. */
 enum err wire_encode(const struct wire_message *m, int16_t version, const void *msg,
                      struct wire_out *out);
+/* Like wire_encode, but returns NULL or the name of the first field that cannot be encoded. `out`
+ * then holds a malformed message, and lists its splices so that the caller can release them. */
+const char *wire_encode_fields(const struct wire_message *m, int16_t version, const void *msg,
+                               struct wire_out *out);
 
 /* Decoding allocates at most BYTES_PER_BYTE * input size + BYTES_EXTRA bytes. */
 enum { WIRE_DECODE_BYTES_PER_BYTE = 32, WIRE_DECODE_BYTES_EXTRA = 4096 };
