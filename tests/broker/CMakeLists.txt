@@ -36,3 +36,5 @@ unit_test(test_transaction_recovery SOURCES test_transaction_recovery.c transact
 unit_test(test_read_committed SOURCES test_read_committed.c single_broker_fixture.c ../unit/log/txn_batches.c USES server simenv)
 unit_test(test_alter_replica_log_dirs SOURCES test_alter_replica_log_dirs.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_unsupported_apis SOURCES test_unsupported_apis.c single_broker_fixture.c USES server simenv)
+set(generated_requests generated_requests.c populated_broker_fixture.c single_broker_fixture.c)
+unit_test(test_every_response SOURCES test_every_response.c ${generated_requests} USES server simenv)

@@ -2,41 +2,6 @@
  * the other test_client_apis files. */
 #include "tests/broker/single_broker_fixture.h"
 
-/* Sends every version of every API twice: once empty and once with sample content. */
-static void test_every_version(void **state)
-{
-    (void)state;
-    struct one_broker *b = one_broker_new(1, NULL);
-    struct raw_conn *c = raw_conn_new(b);
-    int count = 0;
-    const struct api_row *rows = api_table(&count);
-    for (int i = 0; i < count; i++) {
-        if ((rows[i].listeners & API_BROKER) == 0) {
-            continue; /* Skip controller-only APIs, which a client listener does not serve. */
-        }
-        const struct wire_api *api = wire_api_of(rows[i].key);
-        for (int16_t v = wire_message_min(api->request); v <= wire_message_max(api->request); v++) {
-            for (int filled = 0; filled < 2; filled++) {
-                struct arena arena = {0};
-                void *request = request_new(api->key, &arena);
-                if (api->key == WIRE_FETCH) {
-                    ((struct fetch_request *)request)->replica_id = -1;
-                }
-                if (api->key == WIRE_PRODUCE) {
-                    ((struct produce_request *)request)->acks = 1;
-                }
-                if (filled) {
-                    request_fill(b, api->key, v, request, &arena);
-                }
-                raw_conn_call(c, api->key, v, request, &arena);
-                arena_free(&arena);
-            }
-        }
-    }
-    raw_conn_free(c);
-    one_broker_free(b);
-}
-
 static void test_metadata(void **state)
 {
     (void)state;
@@ -287,7 +252,6 @@ static void test_stop_with_delayed_fetch(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_version),
         cmocka_unit_test(test_metadata),
         cmocka_unit_test(test_auto_create),
         cmocka_unit_test(test_describe_configs),
