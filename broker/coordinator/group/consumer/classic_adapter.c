@@ -53,7 +53,7 @@ static void downgrade_after_replacement(struct consumer_group *group, struct coo
     const struct join_group_request *request = call->request;
     struct join_group_response *response = call->response;
     struct group_shard *shard = group->base->shard;
-    const struct string_set nobody = {0};
+    const struct consumer_member_set nobody = {0};
     consumer_group_try_downgrade(group, &nobody,
                                  consumer_group_is_stable(group) ? NULL : replaced_id);
     const struct classic_group *classic = classic_group_find(shard, request->group_id);
@@ -218,14 +218,14 @@ void consumer_group_classic_heartbeat(struct consumer_group *group, struct coord
 
 /* An administrator can remove a member of either protocol, and a static one by its instance ID. */
 static int16_t select_leaving(const struct consumer_group *group, struct wire_str member_id,
-                              struct wire_str instance_id, struct string_set *leaving)
+                              struct wire_str instance_id, struct consumer_member_set *leaving)
 {
     struct consumer_member *member;
     int16_t error = consumer_member_identify(group, member_id, instance_id, &member);
     if (member == NULL || (error != KAFKA_NONE && member_id.size > 0)) {
         return error;
     }
-    string_set_add(leaving, wire_str(member->id));
+    consumer_member_set_add(leaving, member);
     return KAFKA_NONE;
 }
 
@@ -234,7 +234,7 @@ void consumer_group_classic_leave(struct consumer_group *group, struct coordinat
     const struct leave_group_request *request = call->request;
     struct leave_group_response *response = call->response;
     struct coordinator_shard *shard = &group->base->shard->base;
-    struct string_set leaving = {0};
+    struct consumer_member_set leaving = {0};
     if (call->api_version <= 2) {
         response->error_code = select_leaving(group, request->member_id, WIRE_STR_NULL, &leaving);
     }
@@ -249,7 +249,7 @@ void consumer_group_classic_leave(struct consumer_group *group, struct coordinat
         response->error_code =
             consumer_group_remove_members(group, &leaving, "was named in a LeaveGroup request");
     }
-    string_set_free(&leaving);
+    consumer_member_set_free(&leaving);
     coordinator_call_await(call, shard, &response->error_code);
     coordinator_call_done(call);
 }

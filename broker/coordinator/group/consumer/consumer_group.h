@@ -73,6 +73,7 @@ struct consumer_group {
     struct multiset *topics;    /* Subscribed topic names, including matches of `regexes`. */
     struct multiset *patterns;  /* Subscribed regular expressions. */
     struct multiset *assignors; /* The assignor names that members request. */
+    struct multiset *protocols; /* The protocol names that classic members support. */
     struct multiset *held;      /* Each struct partition_id that is assigned or being revoked. */
     int32_t classic_member_count;
     uint64_t hashed_version; /* groups.topics_version when the hash was last checked, or 0. */
@@ -148,9 +149,22 @@ const char *consumer_member_id_for(struct groups *service, struct coordinator_ca
 int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_id,
                               const char *member_id, const member_metadata *metadata,
                               struct consumer_member **member);
-/* Removes the members whose IDs are in `ids`, and logs `reason`. If only classic members remain,
- * the group may be converted, which frees `group`. */
-int16_t consumer_group_remove_members(struct consumer_group *group, const struct string_set *ids,
+
+/* Members of one group. A zeroed struct is empty. */
+struct consumer_member_set {
+    const struct consumer_member **members;
+    size_t count;
+    size_t capacity;
+    struct string_set ids;
+};
+
+/* Does nothing if the set already contains the member. */
+void consumer_member_set_add(struct consumer_member_set *set, const struct consumer_member *member);
+void consumer_member_set_free(struct consumer_member_set *set);
+/* Removes and frees the members, and logs `reason`. If only classic members remain, the group may
+ * be converted, which frees `group`. */
+int16_t consumer_group_remove_members(struct consumer_group *group,
+                                      const struct consumer_member_set *leaving,
                                       const char *reason);
 int16_t consumer_member_remove(struct consumer_member *member, const char *reason);
 void consumer_member_renew_session(struct consumer_member *member);

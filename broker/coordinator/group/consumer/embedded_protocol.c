@@ -117,10 +117,6 @@ const struct wire_bytes *embedded_subscription_for(const struct consumer_member 
 
 bool embedded_protocol_is_shared(const struct consumer_group *group, struct wire_str protocol)
 {
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        if (consumer_member_is_classic(m) && embedded_subscription_for(m, protocol) == NULL) {
-            return false;
-        }
-    }
-    return true;
+    return multiset_count(group->protocols, protocol.data, (size_t)protocol.size) ==
+           group->classic_member_count;
 }

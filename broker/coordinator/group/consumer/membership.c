@@ -136,22 +136,19 @@ int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_i
     return consumer_group_check_topics(group, raises_epoch);
 }
 
-static int16_t remove_members(struct consumer_group *group, const struct string_set *ids)
+static int16_t remove_members(struct consumer_group *group,
+                              const struct consumer_member_set *leaving)
 {
     struct consumer_batch batch = consumer_batch_of(group);
     struct multiset *dropped = NULL;
-    bool becomes_empty = true;
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        if (string_set_contains(ids, wire_str(m->id))) {
-            consumer_write_member_tombstones(&batch, m->id);
-            drop_pattern(&batch, m, &dropped);
-        } else {
-            becomes_empty = false;
-        }
+    for (size_t i = 0; i < leaving->count; i++) {
+        consumer_write_member_tombstones(&batch, leaving->members[i]->id);
+        drop_pattern(&batch, leaving->members[i], &dropped);
     }
     multiset_free(&dropped);
     consumer_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
-    if (becomes_empty) { /* The next member need not wait for the assignment interval. */
+    if (leaving->count == HASH_COUNT(group->members)) {
+        /* The next member need not wait for the assignment interval. */
         consumer_write_assignment_epoch(&batch, group->epoch + 1, 0);
     }
     int16_t error = consumer_append(&batch);
@@ -161,23 +158,35 @@ static int16_t remove_members(struct consumer_group *group, const struct string_
     return error;
 }
 
-int16_t consumer_group_remove_members(struct consumer_group *group, const struct string_set *ids,
-                                      const char *reason)
+void consumer_member_set_add(struct consumer_member_set *set, const struct consumer_member *member)
+{
+    if (string_set_add(&set->ids, wire_str(member->id))) {
+        set->members = mem_grow(set->members, set->count, &set->capacity,
+                                sizeof(const struct consumer_member *));
+        set->members[set->count++] = member;
+    }
+}
+
+void consumer_member_set_free(struct consumer_member_set *set)
+{
+    string_set_free(&set->ids);
+    mem_free(set->members);
+}
+
+int16_t consumer_group_remove_members(struct consumer_group *group,
+                                      const struct consumer_member_set *leaving, const char *reason)
 {
     const struct logger *logger = env_logger(group->service->env);
     struct arena arena = {0};
     const char *group_id = arena_strdup(&arena, group->base->id);
-    const char **removed = arena_array(&arena, HASH_COUNT(group->members), sizeof *removed);
-    size_t count = 0;
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        if (string_set_contains(ids, wire_str(m->id))) {
-            removed[count++] = arena_strdup(&arena, m->id);
-        }
+    const char **removed = arena_array(&arena, leaving->count, sizeof *removed);
+    for (size_t i = 0; i < leaving->count; i++) {
+        removed[i] = arena_strdup(&arena, leaving->members[i]->id);
     }
     /* The members must be removed even if the group is too large for a classic group's record. */
-    bool done = count == 0 || consumer_group_try_downgrade(group, ids, removed[0]);
-    int16_t error = done ? KAFKA_NONE : remove_members(group, ids);
-    for (size_t i = 0; error == KAFKA_NONE && i < count; i++) {
+    bool done = leaving->count == 0 || consumer_group_try_downgrade(group, leaving, removed[0]);
+    int16_t error = done ? KAFKA_NONE : remove_members(group, leaving);
+    for (size_t i = 0; error == KAFKA_NONE && i < leaving->count; i++) {
         logger_info(logger, "group %s: removed member %s, which %s", group_id, removed[i], reason);
     }
     arena_free(&arena);
@@ -186,10 +195,10 @@ int16_t consumer_group_remove_members(struct consumer_group *group, const struct
 
 int16_t consumer_member_remove(struct consumer_member *member, const char *reason)
 {
-    struct string_set ids = {0};
-    string_set_add(&ids, wire_str(member->id));
-    int16_t error = consumer_group_remove_members(member->group, &ids, reason);
-    string_set_free(&ids);
+    struct consumer_member_set leaving = {0};
+    consumer_member_set_add(&leaving, member);
+    int16_t error = consumer_group_remove_members(member->group, &leaving, reason);
+    consumer_member_set_free(&leaving);
     return error;
 }
 

@@ -183,18 +183,21 @@ static struct wire_str choose_protocol(const struct consumer_member *leader)
 
 /* Returns false if the remaining members cannot form a classic group. */
 static bool fill_classic_members(const struct consumer_group *group,
-                                 const struct string_set *leaving, struct arena *arena,
+                                 const struct consumer_member_set *leaving, struct arena *arena,
                                  struct group_metadata_value *value)
 {
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        if (!consumer_member_is_classic(m) && !string_set_contains(leaving, wire_str(m->id))) {
-            return false;
-        }
+    int64_t non_classic = (int64_t)HASH_COUNT(group->members) - group->classic_member_count;
+    for (size_t i = 0; i < leaving->count; i++) {
+        non_classic -= !consumer_member_is_classic(leaving->members[i]);
+    }
+    if (non_classic > 0 ||
+        (int64_t)(HASH_COUNT(group->members) - leaving->count) > group->service->config.max_size) {
+        return false;
     }
     value->members.items =
         arena_array(arena, HASH_COUNT(group->members) + 1, sizeof *value->members.items);
     for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        if (string_set_contains(leaving, wire_str(m->id))) {
+        if (string_set_contains(&leaving->ids, wire_str(m->id))) {
             continue;
         }
         if (value->members.count == 0) {
@@ -214,7 +217,7 @@ static bool fill_classic_members(const struct consumer_group *group,
             .subscription = *embedded_subscription_for(m, value->protocol),
             .assignment = embedded_assignment_encode(m, arena)};
     }
-    return value->members.count > 0 && value->members.count <= group->service->config.max_size;
+    return value->members.count > 0;
 }
 
 /* A classic group's record cannot say that a rebalance is due. As after any departure, the member
@@ -245,7 +248,8 @@ static void start_classic_group(struct classic_group *group, const char *departe
     }
 }
 
-bool consumer_group_try_downgrade(struct consumer_group *group, const struct string_set *leaving,
+bool consumer_group_try_downgrade(struct consumer_group *group,
+                                  const struct consumer_member_set *leaving,
                                   const char *departed_id)
 {
     struct group_shard *shard = group->base->shard;

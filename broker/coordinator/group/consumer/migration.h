@@ -16,7 +16,8 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
 /* Converts the group to a classic one without the members in `leaving`, if all others are classic
  * members and the policy allows it. Returns true if it did, which frees `group`. If `departed_id`
  * is not NULL, the classic group rebalances as if that member had just left it. */
-bool consumer_group_try_downgrade(struct consumer_group *group, const struct string_set *leaving,
+bool consumer_group_try_downgrade(struct consumer_group *group,
+                                  const struct consumer_member_set *leaving,
                                   const char *departed_id);
 
 /* classic_adapter.c: the classic APIs on a consumer group. Each function completes the call. */

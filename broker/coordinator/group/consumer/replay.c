@@ -1,7 +1,7 @@
 /* Applies the records of consumer groups. After compaction any record can be the first of its group
  * or member, so every value creates what it refers to, and a tombstone may find nothing to delete.
  */
-#include "broker/coordinator/group/consumer/consumer_group.h"
+#include "broker/coordinator/group/consumer/migration.h"
 #include "common/base/assert.h"
 
 /* A decoded record. `name` is a member ID or a regular expression. */
@@ -38,6 +38,19 @@ static void index_name(struct multiset **set, struct wire_str name, int delta)
     }
 }
 
+static void index_protocols(struct consumer_member *member, int delta)
+{
+    const classic_metadata *classic = member->metadata.classic_member_metadata;
+    for (int32_t i = 0; classic != NULL && i < classic->supported_protocols.count; i++) {
+        struct wire_str name = classic->supported_protocols.items[i].name;
+        /* A name that the member repeats counts once. */
+        if (embedded_subscription_for(member, name) ==
+            &classic->supported_protocols.items[i].metadata) {
+            multiset_adjust(&member->group->protocols, name.data, (size_t)name.size, delta);
+        }
+    }
+}
+
 static void index_metadata(struct consumer_member *member, int delta)
 {
     struct consumer_group *group = member->group;
@@ -46,6 +59,7 @@ static void index_metadata(struct consumer_member *member, int delta)
                  metadata->subscribed_topic_names.count, delta);
     index_name(&group->patterns, metadata->subscribed_topic_regex, delta);
     index_name(&group->assignors, metadata->server_assignor, delta);
+    index_protocols(member, delta);
     group->classic_member_count += consumer_member_is_classic(member) ? delta : 0;
     ASSERT(group->classic_member_count >= 0 &&
            (unsigned)group->classic_member_count <= HASH_COUNT(group->members));
@@ -116,7 +130,7 @@ void consumer_group_free(struct group *base, int16_t error)
     }
     ASSERT(group->topics == NULL && group->patterns == NULL && group->assignors == NULL);
     ASSERT(group->held == NULL && group->static_members == NULL);
-    ASSERT(group->classic_member_count == 0);
+    ASSERT(group->classic_member_count == 0 && group->protocols == NULL);
     mem_free(group);
 }
 
