@@ -19,6 +19,11 @@ const struct setting_def table_group[] = {
            CLUSTER,
            "The minimum time that the group coordinator waits before it recomputes the target "
            "assignment of a consumer group."),
+    NUMBER("group.consumer.assignor.inline.max.cost", INT, "5000", 0, 100000, "", IMPLEMENTED,
+           OURS | UNLISTED,
+           "The size up to which a consumer group's assignment is computed within a heartbeat. "
+           "Larger groups use a worker thread. Each partition and each subscription of a member "
+           "counts as 1, and each member and topic as 10."),
     TEXT("group.consumer.assignor.offload.enable", BOOL, "true", IGNORED, CLUSTER | HIDDEN,
          "Controls whether the group coordinator computes the assignments of consumer groups on a "
          "background thread."),

@@ -198,6 +198,7 @@ static struct consumer_groups_config consumer_groups_config(struct broker *broke
         .max_size = settings_int(values, "group.consumer.max.size"),
         .regex_refresh_interval_ms =
             settings_int(values, "group.consumer.regex.refresh.interval.ms"),
+        .inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost"),
         .timing_of = consumer_timing_of,
         .ctx = broker};
     struct setting_list protocols = settings_list(values, "group.coordinator.rebalance.protocols");

@@ -32,6 +32,7 @@ struct consumer_groups_config {
     bool allows_downgrade;
     int32_t max_size;
     int32_t regex_refresh_interval_ms;
+    int32_t inline_cost_max; /* group.consumer.assignor.inline.max.cost */
     /* Static strings "uniform" or "range", followed by NULL. The first is the default. */
     const char *assignors[CONSUMER_ASSIGNORS_MAX + 1];
     /* Returns the settings that can change at run time and for each group. */

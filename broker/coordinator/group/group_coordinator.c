@@ -28,6 +28,7 @@ struct groups_config groups_config_default(void)
                                                .allows_downgrade = true,
                                                .max_size = INT32_MAX,
                                                .regex_refresh_interval_ms = 600000,
+.inline_cost_max = 5000,
                                                .assignors = {"uniform", "range"},
                                                .timing_of = default_timing}};
 }

@@ -79,7 +79,7 @@ static int16_t join(struct consumer_group *group, struct coordinator_call *call,
     int16_t error =
         consumer_member_store(group->base->shard, request->group_id, id, &metadata, &member);
     if (error == KAFKA_NONE) {
-        error = consumer_group_update_target(group);
+        error = consumer_group_update_target(group, call);
     }
     if (error == KAFKA_NONE) {
         bool changed;
@@ -185,14 +185,14 @@ void consumer_group_classic_sync(struct consumer_group *group, struct coordinato
     coordinator_respond(call, &group->base->shard->base, group_fill_sync_error);
 }
 
-static int16_t heartbeat(struct consumer_member *member)
+static int16_t heartbeat(struct consumer_member *member, struct coordinator_call *call)
 {
     struct consumer_group *group = member->group;
     consumer_member_renew_session(member);
     if (group->classic_member_count == (int32_t)HASH_COUNT(group->members)) {
         /* No ConsumerGroupHeartbeat is going to compute the next assignment. */
         int16_t error = consumer_group_check_topics(group, false);
-        error = error != KAFKA_NONE ? error : consumer_group_update_target(group);
+        error = error != KAFKA_NONE ? error : consumer_group_update_target(group, call);
         if (error != KAFKA_NONE) {
             return error;
         }
@@ -211,7 +211,7 @@ void consumer_group_classic_heartbeat(struct consumer_group *group, struct coord
     struct consumer_member *member;
     int16_t error = check_member(group, request->member_id, request->group_instance_id,
                                  request->generation_id, &member);
-    response->error_code = error != KAFKA_NONE ? error : heartbeat(member);
+    response->error_code = error != KAFKA_NONE ? error : heartbeat(member, call);
     coordinator_call_await(call, &group->base->shard->base, &response->error_code);
     coordinator_call_done(call);
 }

@@ -7,8 +7,8 @@
  *   3. A member's epoch follows once it has revoked what is not in its target (reconciliation.c).
  *
  * Each step appends its own batch and leaves a valid group, so the next heartbeat resumes after a
- * failed append or a failover. Only replay.c changes stored state. An append may therefore replace
- * or free what a handler has read. Errors of type int16_t are Kafka error codes. */
+ * failed append or a failover. Except for a new target, only replay.c changes stored state. An
+ * append may therefore replace or free what a handler has read. Errors of type int16_t are Kafka error codes. */
 #ifndef BROKER_COORDINATOR_CONSUMER_CONSUMER_GROUP_H
 #define BROKER_COORDINATOR_CONSUMER_CONSUMER_GROUP_H
 
@@ -44,6 +44,10 @@ struct consumer_member {
     struct partition_set target;
     struct current_assignment current;
     bool subscription_changed; /* `current` may include topics that are no longer subscribed. */
+    /* These link the member to the last struct assignment_plan. The slot counts from 1, and is 0 if
+     * the member joined later. A static member's successor inherits the slot. */
+    bool arena_in_plan;
+    int32_t plan_slot;
     struct coordinator_timer session;
     /* Limits a revocation, or a classic member's wait before its next JoinGroup or SyncGroup. */
     struct coordinator_timer rebalance;
@@ -55,6 +59,7 @@ struct resolved_regex {
     struct wire_str pattern;
     struct consumer_group_regular_expression_value value; /* Its topics are sorted and unique. */
     struct arena arena;
+    bool arena_in_plan;
     UT_hash_handle hh;
 };
 
@@ -77,6 +82,9 @@ struct consumer_group {
     struct multiset *held;      /* Each struct partition_id that is assigned or being revoked. */
     int32_t classic_member_count;
     uint64_t hashed_version; /* groups.topics_version when the hash was last checked, or 0. */
+    struct assignment_job *job; /* NULL unless a worker is computing the hash and the target. */
+    int64_t next_job_ms;        /* The earliest monotonic time for the next job. */
+    bool job_was_too_large;
 };
 
 /* consumer_group.c */
@@ -107,6 +115,8 @@ static inline bool consumer_member_is_classic(const struct consumer_member *memb
 
 /* Ignores records of other group types. Returns false if the record is malformed. */
 bool consumer_record_replay(struct group_shard *shard, struct coordinator_record *record);
+/* Replaces the member's target, which is already in the log, and leaves `target` empty. */
+void consumer_member_take_target(struct consumer_member *member, struct partition_set *target);
 void consumer_group_free(struct group *base, int16_t error);
 
 /* records.c */
@@ -126,6 +136,8 @@ void consumer_write_metadata(struct consumer_batch *batch, const char *member_id
                              const member_metadata *metadata);
 void consumer_write_target(struct consumer_batch *batch, const char *member_id,
                            const struct partition_set *target);
+void consumer_write_target_value(struct consumer_batch *batch, const char *member_id,
+                                 const struct consumer_group_target_assignment_member_value *value);
 void consumer_write_current(struct consumer_batch *batch, const char *member_id,
                             const struct current_assignment *current);
 /* A NULL `value` gives a tombstone. */
@@ -182,12 +194,6 @@ struct resolved_regex *consumer_regex_find(const struct consumer_group *group,
                                            struct wire_str pattern);
 bool consumer_member_subscribes_to(const struct consumer_member *member,
                                    const struct uuid *topic_id);
-/* Sets *names to the sorted names of the subscribed topics that exist, and returns their number. */
-int32_t consumer_group_existing_topics(const struct consumer_group *group, struct arena *arena,
-                                       struct wire_str **names);
-/* Stores a new hash of the subscribed topics if they have changed. That also raises the group
- * epoch, unless the caller has just done so. */
-int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_raised);
 /* Resolves the member's regular expression, if that is due, to topics that the caller may describe.
  */
 int16_t consumer_member_resolve_regex(struct consumer_member *member,
@@ -199,8 +205,17 @@ int16_t consumer_member_resolve_regex(struct consumer_member *member,
  * Either may be null. */
 const char *consumer_group_assignor(const struct consumer_group *group, struct wire_str from,
                                     struct wire_str to);
-/* Computes a new target if the group epoch has risen and the assignment interval has passed. */
-int16_t consumer_group_update_target(struct consumer_group *group);
+/* Stores a new hash of the subscribed topics if they have changed. That also raises the group
+ * epoch, unless the caller has just done so. A large group leaves this to its next job. */
+int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_raised);
+/* Computes a new target if the group epoch has risen and the assignment interval has passed. For a
+ * large group, it only starts a job. The job is charged to the call's client, and outlives the call.
+ */
+int16_t consumer_group_update_target(struct consumer_group *group, struct coordinator_call *call);
+/* Frees the arena of a member or regular expression, once no job reads it. */
+void consumer_group_release_arena(struct consumer_group *group, struct arena *arena, bool *in_plan);
+/* Call this after freeing the members and regular expressions. */
+void consumer_group_cancel_job(struct consumer_group *group);
 
 /* reconciliation.c */
 

@@ -6,7 +6,7 @@
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/regex/regex.h"
 
-enum { DISABLED_WARNING_INTERVAL_MS = 60000 };
+enum { DISABLED_WARNING_INTERVAL_MS = 60000, JOB_POLL_INTERVAL_MS = 500 };
 
 struct heartbeat {
     struct groups *service;
@@ -216,6 +216,11 @@ static void fill_response(struct heartbeat *h, bool assignment_changed)
     struct consumer_group_heartbeat_response *response = h->response;
     response->member_epoch = h->member->current.epoch;
     response->heartbeat_interval_ms = consumer_group_timing(h->member->group).heartbeat_interval_ms;
+    const struct consumer_group *group = h->member->group;
+    if (group->job != NULL && group->assignment_epoch < group->epoch &&
+        response->heartbeat_interval_ms > JOB_POLL_INTERVAL_MS) {
+        response->heartbeat_interval_ms = JOB_POLL_INTERVAL_MS; /* A new target is imminent. */
+    }
     /* A member sends all fields when it joins, and when it may have missed a response. */
     bool is_full = r->rebalance_timeout_ms != -1 && h->owned != NULL &&
                    (r->subscribed_topic_names.count >= 0 || r->subscribed_topic_regex.size >= 0);
@@ -237,7 +242,7 @@ static int16_t advance(struct heartbeat *h)
         error = consumer_member_resolve_regex(member, h->call);
     }
     if (error == KAFKA_NONE) {
-        error = consumer_group_update_target(member->group);
+        error = consumer_group_update_target(member->group, h->call);
     }
     if (error == KAFKA_NONE) {
         error = consumer_member_reconcile(member, h->owned, &changed);

@@ -52,9 +52,10 @@ static bool needs_new_assignment(const struct consumer_group *group,
 {
     const member_metadata *before = &old->metadata;
     struct wire_str pattern = metadata->subscribed_topic_regex;
-    /* For a member without partitions, a new pattern matters only once it has been resolved. */
-    bool pattern_matters =
-        pattern.size <= 0 || old->target.count > 0 || consumer_regex_find(group, pattern) != NULL;
+    /* For a member without partitions, a new pattern matters only once it has been resolved. A job
+     * in progress may be giving it partitions. */
+    bool pattern_matters = pattern.size <= 0 || old->target.count > 0 || group->job != NULL ||
+                           consumer_regex_find(group, pattern) != NULL;
     return !has_same_topics(before, metadata) ||
            (pattern_matters && !wire_str_equal(before->subscribed_topic_regex, pattern)) ||
            consumer_group_assignor(group, WIRE_STR_NULL, WIRE_STR_NULL) !=
@@ -112,6 +113,7 @@ int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_i
     group = group != NULL ? group : &blank_group;
     const struct consumer_member *old = *member != NULL ? *member : &blank_member;
     bool is_new = old->id == NULL || strcmp(old->id, member_id) != 0;
+    int32_t plan_slot = old->plan_slot;
     bool raises_epoch = needs_new_assignment(group, old, metadata);
 
     struct consumer_batch batch = {coordinator_batch_of(&shard->base), group_id};
@@ -128,6 +130,8 @@ int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_i
     if (*member == NULL) {
         return KAFKA_UNKNOWN_SERVER_ERROR; /* The runtime has logged that the replay failed. */
     }
+    /* A replacement does not raise the epoch, so a job in progress must assign to the successor. */
+    (*member)->plan_slot = plan_slot;
     if (is_new) {
         logger_info(env_logger(shard->service->env), "group %s: member %s joined at group epoch %d",
                     group->base->id, member_id, group->epoch);

@@ -72,9 +72,15 @@ void consumer_write_target(struct consumer_batch *batch, const char *member_id,
     struct arena arena = {0};
     struct consumer_group_target_assignment_member_value value;
     PARTITION_SET_WRITE(target, &arena, value.topic_partitions);
-    add_named_record(batch, RECORD_CONSUMER_TARGET, wire_str(member_id),
-                     &wire_consumer_group_target_assignment_member_value, &value);
+    consumer_write_target_value(batch, member_id, &value);
     arena_free(&arena);
+}
+
+void consumer_write_target_value(struct consumer_batch *batch, const char *member_id,
+                                 const struct consumer_group_target_assignment_member_value *value)
+{
+    add_named_record(batch, RECORD_CONSUMER_TARGET, wire_str(member_id),
+                     &wire_consumer_group_target_assignment_member_value, value);
 }
 
 static int32_t

@@ -103,7 +103,7 @@ static void free_member(struct consumer_group *group, struct consumer_member *me
     index_metadata(member, -1);
     HASH_DEL(group->members, member);
     partition_set_free(&member->target);
-    arena_free(&member->arena);
+    consumer_group_release_arena(member->group, &member->arena, &member->arena_in_plan);
     mem_free(member->id);
     mem_free(member);
 }
@@ -113,7 +113,7 @@ static void free_regex(struct consumer_group *group, struct resolved_regex *rege
     if (regex != NULL) {
         index_topics(group, regex->value.topics.items, regex->value.topics.count, -1);
         HASH_DEL(group->regexes, regex);
-        arena_free(&regex->arena);
+        consumer_group_release_arena(group, &regex->arena, &regex->arena_in_plan);
         mem_free(regex);
     }
 }
@@ -128,6 +128,7 @@ void consumer_group_free(struct group *base, int16_t error)
     while (group->regexes != NULL) {
         free_regex(group, group->regexes);
     }
+    consumer_group_cancel_job(group);
     ASSERT(group->topics == NULL && group->patterns == NULL && group->assignors == NULL);
     ASSERT(group->held == NULL && group->static_members == NULL);
     ASSERT(group->classic_member_count == 0 && group->protocols == NULL);
@@ -188,7 +189,7 @@ static void apply_member(struct change *change)
         metadata->classic_member_metadata = NULL;
     }
     index_metadata(member, -1);
-    arena_free(&member->arena);
+    consumer_group_release_arena(member->group, &member->arena, &member->arena_in_plan);
     member->arena = change->arena;
     change->arena = (struct arena){0};
     member->metadata = *metadata;
@@ -196,11 +197,18 @@ static void apply_member(struct change *change)
     index_metadata(member, 1);
 }
 
+void consumer_member_take_target(struct consumer_member *member, struct partition_set *target)
+{
+    partition_set_free(&member->target);
+    member->target = *target;
+    *target = (struct partition_set){0};
+}
+
 static void apply_target(struct change *change)
 {
-    struct consumer_member *member = get_or_create_member(change);
-    partition_set_free(&member->target);
-    PARTITION_SET_READ(&member->target, change->value.target.topic_partitions);
+    struct partition_set target = {0};
+    PARTITION_SET_READ(&target, change->value.target.topic_partitions);
+    consumer_member_take_target(get_or_create_member(change), &target);
 }
 
 /* Records from before Kafka 4.3 have no assignment epochs, so the member epoch stands in. */

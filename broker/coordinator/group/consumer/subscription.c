@@ -1,6 +1,5 @@
-/* Subscribed topics: resolves regular expressions, and detects changes to the topics. */
+/* Subscribed topics: lists of names, and the resolution of regular expressions. */
 #include <stdlib.h>
-#include <xxhash.h>
 
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/regex/regex.h"
@@ -71,115 +70,6 @@ bool consumer_member_subscribes_to(const struct consumer_member *member,
     return contains(metadata->subscribed_topic_names.items, metadata->subscribed_topic_names.count,
                     name) ||
            (regex != NULL && contains(regex->value.topics.items, regex->value.topics.count, name));
-}
-
-int32_t consumer_group_existing_topics(const struct consumer_group *group, struct arena *arena,
-                                       struct wire_str **names)
-{
-    int32_t count = 0;
-    *names = arena_array(arena, HASH_COUNT(group->topics), sizeof **names);
-    for (const struct multiset *entry = group->topics; entry != NULL; entry = entry->hh.next) {
-        const struct image_topic *topic = groups_find_topic(group->service, wire_str(entry->key));
-        if (topic != NULL) {
-            (*names)[count++] = wire_str(topic->name);
-        }
-    }
-    return topic_names_sort(*names, count);
-}
-
-/* The metadata hash (KIP-1101) equals Kafka's, so that a group does not rebalance when it moves
- * between the two kinds of coordinator. Numbers are little-endian. */
-static void put_number(struct wire_out *out, uint64_t value, size_t size)
-{
-    uint8_t bytes[8];
-    for (size_t i = 0; i < size; i++) {
-        bytes[i] = (uint8_t)(value >> (8 * i));
-    }
-    wire_put_raw(out, bytes, size);
-}
-
-/* Kafka hashes UTF-16. A rack name outside ASCII hashes differently here, which costs one epoch. */
-static void put_text(struct wire_out *out, struct wire_str text)
-{
-    for (int32_t i = 0; i < text.size; i++) {
-        put_number(out, (uint8_t)text.data[i], 2);
-    }
-    put_number(out, (uint64_t)text.size, 4);
-}
-
-static void put_racks(struct wire_out *out, const struct image *image, struct image_ids replicas)
-{
-    struct wire_str *racks = NULL;
-    size_t count = 0;
-    size_t capacity = 0;
-    for (int32_t i = 0; i < replicas.count; i++) {
-        const struct image_broker *broker = image_broker(image, replicas.ids[i]);
-        if (broker != NULL && broker->rack != NULL) {
-            *MEM_PUSH(racks, count, capacity) = wire_str(broker->rack);
-        }
-    }
-    if (count > 1) {
-        qsort(racks, count, sizeof *racks, topic_names_compare);
-    }
-    for (size_t i = 0; i < count; i++) {
-        put_number(out, (uint64_t)racks[i].size, 4);
-        put_text(out, racks[i]);
-    }
-    mem_free(racks);
-}
-
-static uint64_t hash_topic(const struct image *image, const struct image_topic *topic)
-{
-    struct wire_out out = {0};
-    struct wire_in id = wire_in_of(topic->id.bytes, sizeof topic->id.bytes);
-    put_number(&out, 0, 1); /* The version of the hash. */
-    put_number(&out, (uint64_t)wire_get_i64(&id), 8);
-    put_number(&out, (uint64_t)wire_get_i64(&id), 8);
-    put_text(&out, wire_str(topic->name));
-    put_number(&out, (uint64_t)topic->partition_count, 4);
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        put_number(&out, (uint64_t)i, 4);
-        if (topic->partitions[i] != NULL) {
-            put_racks(&out, image, topic->partitions[i]->replicas);
-        }
-    }
-    uint64_t hash = XXH3_64bits(out.bytes.data, out.bytes.size);
-    wire_out_free(&out);
-    return hash;
-}
-
-static int64_t hash_topics(const struct consumer_group *group)
-{
-    struct arena arena = {0};
-    struct wire_out out = {0};
-    struct wire_str *names;
-    int32_t count = consumer_group_existing_topics(group, &arena, &names);
-    for (int32_t i = 0; i < count; i++) {
-        put_number(&out,
-                   hash_topic(group->service->image, groups_find_topic(group->service, names[i])),
-                   8);
-    }
-    uint64_t hash = count > 0 ? XXH3_64bits(out.bytes.data, out.bytes.size) : 0;
-    wire_out_free(&out);
-    arena_free(&arena);
-    return (int64_t)hash;
-}
-
-int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_raised)
-{
-    if (group->hashed_version == group->service->topics_version) {
-        return KAFKA_NONE;
-    }
-    struct consumer_batch batch = consumer_batch_of(group);
-    int64_t hash = hash_topics(group);
-    if (hash != group->metadata_hash) {
-        consumer_write_epoch(&batch, epoch_raised ? group->epoch : group->epoch + 1, hash);
-    }
-    int16_t error = consumer_append(&batch);
-    if (error == KAFKA_NONE) {
-        group->hashed_version = group->service->topics_version;
-    }
-    return error;
 }
 
 struct resolution {

@@ -1,9 +1,20 @@
-/* Runs an assignor on a consumer group, and stores the targets that have changed. */
-#include <stdlib.h>
-
-#include "broker/coordinator/group/consumer/assignor.h"
-#include "broker/coordinator/group/consumer/consumer_group.h"
+/* Keeps a consumer group's metadata hash and target assignment up to date.
+ *
+ * Happy path: a small group computes both within the heartbeat that finds them outdated. A large
+ * group starts a job on a worker, at most one at a time, and its members receive the result with
+ * their next heartbeats. Each new target is stored in one batch, for the epoch of its snapshot. If
+ * the group has changed in the meantime, its epoch is higher, and another job follows.
+ *
+ * Failure modes: a result that cannot be stored is dropped, and a later heartbeat starts a new job.
+ * If the result was too large, the heartbeats until then fail.
+ *
+ * Source: KIP-848, KIP-1101. */
+#include "broker/coordinator/group/consumer/assignment_plan.h"
 #include "common/base/assert.h"
+
+/* The cost of a member and of a topic, where a partition or one member's subscription costs 1. */
+enum { MEMBER_COST = 10, TOPIC_COST = 10 };
+enum { TOO_LARGE_RETRY_MS = 5000 };
 
 const char *consumer_group_assignor(const struct consumer_group *group, struct wire_str from,
                                     struct wire_str to)
@@ -22,153 +33,233 @@ const char *consumer_group_assignor(const struct consumer_group *group, struct w
     return best;
 }
 
-/* The assignor's input, with the members and topics that its numbers stand for. */
-struct problem {
+/* Returns true if hashing and assigning would take too long for the event loop. The test stops at
+ * the limit, so that it is quick itself. */
+static bool is_large(const struct consumer_group *group)
+{
+    int64_t left = group->service->config.consumer.inline_cost_max -
+                   MEMBER_COST * (int64_t)HASH_COUNT(group->members) -
+                   TOPIC_COST * (int64_t)HASH_COUNT(group->topics);
+    for (const struct consumer_member *m = group->members; m != NULL && left >= 0; m = m->hh.next) {
+        const struct resolved_regex *regex =
+            consumer_regex_find(group, m->metadata.subscribed_topic_regex);
+        left -= m->metadata.subscribed_topic_names.count + (int64_t)m->target.count +
+                (regex != NULL ? regex->value.topics.count : 0);
+    }
+    for (const struct multiset *name = group->topics; name != NULL && left >= 0;
+         name = name->hh.next) {
+        const struct image_topic *topic = groups_find_topic(group->service, wire_str(name->key));
+        left -= topic != NULL ? topic->partition_count : 0;
+    }
+    return left < 0;
+}
+
+static int64_t hash_topics(const struct consumer_group *group)
+{
+    size_t count = 0;
+    const struct image_topic **topics =
+        mem_array(HASH_COUNT(group->topics), sizeof(const struct image_topic *));
+    for (const struct multiset *name = group->topics; name != NULL; name = name->hh.next) {
+        const struct image_topic *topic = groups_find_topic(group->service, wire_str(name->key));
+        if (topic != NULL) {
+            topics[count++] = topic;
+        }
+    }
+    int64_t hash = metadata_hash_of(group->service->image, topics, count);
+    mem_free(topics);
+    return hash;
+}
+
+int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_raised)
+{
+    if (group->hashed_version == group->service->topics_version || group->job != NULL ||
+        is_large(group)) {
+        return KAFKA_NONE;
+    }
+    struct consumer_batch batch = consumer_batch_of(group);
+    int64_t hash = hash_topics(group);
+    if (hash != group->metadata_hash) {
+        consumer_write_epoch(&batch, epoch_raised ? group->epoch : group->epoch + 1, hash);
+    }
+    int16_t error = consumer_append(&batch);
+    if (error == KAFKA_NONE) {
+        group->hashed_version = group->service->topics_version;
+    }
+    return error;
+}
+
+/* Returns NULL if the member has joined since the snapshot, or keeps its target. */
+static struct planned_member *change_for(const struct assignment_plan *plan,
+                                         const struct consumer_member *member)
+{
+    ASSERT(member->plan_slot <= plan->member_count);
+    struct planned_member *planned =
+        member->plan_slot > 0 ? &plan->members[member->plan_slot - 1] : NULL;
+    return planned != NULL && planned->changed ? planned : NULL;
+}
+
+/* Stores a plan whose snapshot was taken at `snapshot_epoch`. Replaying the targets would cost
+ * several times as much as writing them, so the members take them from the plan. */
+static int16_t install(struct consumer_group *group, struct assignment_plan *plan,
+                       int32_t snapshot_epoch)
+{
+    /* A new hash needs a new epoch, unless the snapshot's epoch has no assignment yet. */
+    int32_t raise = snapshot_epoch <= group->assignment_epoch;
+    int64_t now_ms = env_wall_ms(group->service->env);
+    ASSERT(plan->assigned && snapshot_epoch <= group->epoch);
+    struct consumer_batch batch = consumer_batch_of(group);
+    batch.records.already_applied = true;
+    if (raise || plan->metadata_hash != group->metadata_hash) {
+        consumer_write_epoch(&batch, group->epoch + raise, plan->metadata_hash);
+    }
+    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+        const struct planned_member *planned = change_for(plan, m);
+        if (planned != NULL) {
+            consumer_write_target_value(&batch, m->id, &planned->record);
+        }
+    }
+    consumer_write_assignment_epoch(&batch, snapshot_epoch + raise, now_ms);
+    int16_t error = consumer_append(&batch);
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    for (struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+        struct planned_member *planned = change_for(plan, m);
+        if (planned != NULL) {
+            consumer_member_take_target(m, &planned->target);
+        }
+    }
+    group->epoch += raise;
+    group->metadata_hash = plan->metadata_hash;
+    group->assignment_epoch = snapshot_epoch + raise;
+    group->assignment_timestamp_ms = now_ms;
+    logger_info(env_logger(group->service->env),
+                "group %s: computed the assignment for epoch %d (members: %d, topics: %d, "
+                "assignor: %s)",
+                group->base->id, group->assignment_epoch, plan->member_count, plan->topic_count,
+                plan->assignor);
+    return KAFKA_NONE;
+}
+
+struct assignment_job {
+    struct client_job base;
     struct consumer_group *group;
-    struct arena arena;
-    struct consumer_member **members;
-    int32_t member_count;
-    struct wire_str *names;
-    struct assignor_topic *topics;
-    size_t *capacities; /* The capacity of each topic's subscriber array. */
-    int32_t topic_count;
+    int32_t epoch; /* The group's epochs at the time of the snapshot. */
+    int32_t assignment_epoch;
+    struct assignment_plan plan;
+    /* Arenas that the plan refers to, and that the group no longer uses. */
+    struct arena *arenas;
+    size_t arena_count;
+    size_t arena_capacity;
 };
 
-/* Static members come first, by instance ID, so that a restart does not change their ranges. */
-static int compare_members(const void *left, const void *right)
+static void run_job(void *self)
 {
-    const struct consumer_member *a = *(struct consumer_member *const *)left;
-    const struct consumer_member *b = *(struct consumer_member *const *)right;
-    int order = (a->metadata.instance_id.size < 0) - (b->metadata.instance_id.size < 0);
-    order = order != 0 ? order
-                       : topic_names_compare(&a->metadata.instance_id, &b->metadata.instance_id);
-    return order != 0 ? order : strcmp(a->id, b->id);
+    assignment_plan_compute(&((struct assignment_job *)self)->plan);
 }
 
-static struct assignor_topic *find_topic(const struct problem *p, struct wire_str name)
+static void finish_job(void *self)
 {
-    const struct wire_str *found =
-        bsearch(&name, p->names, (size_t)p->topic_count, sizeof name, topic_names_compare);
-    return found != NULL ? &p->topics[found - p->names] : NULL;
+    struct assignment_job *job = self;
+    struct consumer_group *group = job->group;
+    struct env *env = group->service->env;
+    ASSERT(group->job == job);
+    group->job = NULL;
+    /* The epoch rises without a job when the group becomes empty. */
+    bool superseded = group->assignment_epoch != job->assignment_epoch;
+    int16_t error = KAFKA_NONE;
+    if (job->plan.too_large) {
+        logger_warn(env_logger(env),
+                    "group %s: cannot compute an assignment, because its members have more than %d "
+                    "subscriptions; give all members the same subscription, or split the group",
+                    group->base->id, PLAN_SUBSCRIPTIONS_MAX);
+        error = KAFKA_UNKNOWN_SERVER_ERROR;
+    } else if (job->plan.assigned && !superseded) {
+        error = install(group, &job->plan, job->epoch);
+    }
+    if (superseded || error != KAFKA_NONE) {
+        group->hashed_version = 0;
+    }
+    group->job_was_too_large = !superseded && error == KAFKA_UNKNOWN_SERVER_ERROR;
+    int32_t pause_ms = group->job_was_too_large
+                           ? TOO_LARGE_RETRY_MS
+                           : consumer_group_timing(group).assignment_interval_ms;
+    group->next_job_ms = superseded ? 0 : env_now_ms(env) + pause_ms;
 }
 
-static bool is_last_subscriber(const struct assignor_topic *topic, int32_t member)
+static void release_job(void *self)
 {
-    return topic->subscriber_count > 0 && topic->subscribers[topic->subscriber_count - 1] == member;
+    struct assignment_job *job = self;
+    for (size_t i = 0; i < job->arena_count; i++) {
+        arena_free(&job->arenas[i]);
+    }
+    mem_free(job->arenas);
+    assignment_plan_free(&job->plan);
 }
 
-static void subscribe(struct problem *p, int32_t member, const struct wire_str *names,
-                      int32_t count)
+static int16_t start_job(struct consumer_group *group, struct coordinator_call *call)
 {
-    for (int32_t i = 0; i < count; i++) {
-        struct assignor_topic *topic = find_topic(p, names[i]);
-        if (topic != NULL && !is_last_subscriber(topic, member)) {
-            ASSERT(topic->subscriber_count == 0 ||
-                   topic->subscribers[topic->subscriber_count - 1] < member);
-            topic->subscribers = mem_grow(topic->subscribers, (size_t)topic->subscriber_count,
-                                          &p->capacities[topic - p->topics], sizeof member);
-            topic->subscribers[topic->subscriber_count++] = member;
-        }
+    static const struct client_job_ops ops = {"a consumer group assignment", run_job, finish_job,
+                                              release_job};
+    struct groups *service = group->service;
+    if (env_now_ms(service->env) < group->next_job_ms) {
+        return group->job_was_too_large ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_NONE;
     }
+    struct assignment_job *job = client_job_new(sizeof *job, &ops);
+    job->group = group;
+    job->epoch = group->epoch;
+    job->assignment_epoch = group->assignment_epoch;
+    assignment_plan_init(&job->plan, group);
+    job->plan.must_assign = group->assignment_epoch < group->epoch;
+    job->plan.must_hash = group->hashed_version != service->topics_version;
+    group->hashed_version = service->topics_version;
+    group->job = job;
+    client_job_submit(service->env, call->client, &job->base, NULL);
+    return KAFKA_NONE;
 }
 
-static void add_member(struct problem *p, int32_t index)
+void consumer_group_release_arena(struct consumer_group *group, struct arena *arena, bool *in_plan)
 {
-    const struct consumer_member *member = p->members[index];
-    const member_metadata *metadata = &member->metadata;
-    const struct resolved_regex *regex =
-        consumer_regex_find(p->group, metadata->subscribed_topic_regex);
-    subscribe(p, index, metadata->subscribed_topic_names.items,
-              metadata->subscribed_topic_names.count);
-    if (regex != NULL) {
-        subscribe(p, index, regex->value.topics.items, regex->value.topics.count);
+    struct assignment_job *job = group->job;
+    if (job != NULL && *in_plan) {
+        *MEM_PUSH(job->arenas, job->arena_count, job->arena_capacity) = *arena;
+        *arena = (struct arena){0};
     }
-    for (size_t i = 0; i < member->target.count; i++) {
-        struct partition_id id = member->target.items[i].id;
-        const struct image_topic *known = image_topic_by_id(p->group->service->image, &id.topic_id);
-        struct assignor_topic *topic = known != NULL ? find_topic(p, wire_str(known->name)) : NULL;
-        if (topic != NULL && is_last_subscriber(topic, index) && id.partition >= 0 &&
-            id.partition < topic->partition_count) {
-            topic->owners[id.partition] = index;
-        }
-    }
+    *in_plan = false;
+    arena_free(arena);
 }
 
-static void build_problem(struct problem *p)
+void consumer_group_cancel_job(struct consumer_group *group)
 {
-    p->topic_count = consumer_group_existing_topics(p->group, &p->arena, &p->names);
-    p->topics = arena_array(&p->arena, (size_t)p->topic_count, sizeof *p->topics);
-    p->capacities = arena_array(&p->arena, (size_t)p->topic_count, sizeof *p->capacities);
-    for (int32_t t = 0; t < p->topic_count; t++) {
-        struct assignor_topic *topic = &p->topics[t];
-        topic->partition_count = groups_find_topic(p->group->service, p->names[t])->partition_count;
-        topic->owners = arena_array(&p->arena, (size_t)topic->partition_count, sizeof(int32_t));
-        for (int32_t i = 0; i < topic->partition_count; i++) {
-            topic->owners[i] = NO_OWNER;
-        }
-    }
-    size_t item_bytes = sizeof(struct consumer_member *);
-    p->members = arena_array(&p->arena, HASH_COUNT(p->group->members), item_bytes);
-    for (struct consumer_member *m = p->group->members; m != NULL; m = m->hh.next) {
-        p->members[p->member_count++] = m;
-    }
-    qsort(p->members, (size_t)p->member_count, item_bytes, compare_members);
-    for (int32_t m = 0; m < p->member_count; m++) {
-        add_member(p, m);
-    }
-}
-
-static void write_targets(struct problem *p, struct consumer_batch *batch)
-{
-    struct partition_set *targets =
-        arena_array(&p->arena, (size_t)p->member_count, sizeof *targets);
-    for (int32_t t = 0; t < p->topic_count; t++) {
-        const struct assignor_topic *topic = &p->topics[t];
-        struct uuid topic_id = groups_find_topic(p->group->service, p->names[t])->id;
-        for (int32_t i = 0; topic->subscriber_count > 0 && i < topic->partition_count; i++) {
-            ASSERT(topic->owners[i] >= 0 && topic->owners[i] < p->member_count);
-            partition_set_add(&targets[topic->owners[i]], (struct partition_id){topic_id, i}, 0);
-        }
-    }
-    for (int32_t m = 0; m < p->member_count; m++) {
-        partition_set_sort(&targets[m]);
-        if (!partition_set_equal(&targets[m], &p->members[m]->target)) {
-            consumer_write_target(batch, p->members[m]->id, &targets[m]);
-        }
-        partition_set_free(&targets[m]);
+    ASSERT(group->members == NULL && group->regexes == NULL);
+    if (group->job != NULL) {
+        client_job_cancel(&group->job->base);
+        group->job = NULL;
     }
 }
 
-int16_t consumer_group_update_target(struct consumer_group *group)
+int16_t consumer_group_update_target(struct consumer_group *group, struct coordinator_call *call)
 {
     int64_t now_ms = env_wall_ms(group->service->env);
     int64_t last_ms = group->assignment_timestamp_ms;
-    if (group->assignment_epoch >= group->epoch ||
+    bool is_outdated = group->assignment_epoch < group->epoch;
+    if ((!is_outdated && group->hashed_version == group->service->topics_version) ||
+        group->job != NULL ||
         (last_ms <= now_ms &&
          last_ms > now_ms - consumer_group_timing(group).assignment_interval_ms)) {
         return KAFKA_NONE;
     }
-    struct problem p = {.group = group};
-    build_problem(&p);
-    const char *assignor = consumer_group_assignor(group, WIRE_STR_NULL, WIRE_STR_NULL);
-    if (strcmp(assignor, "range") == 0) {
-        assign_range(p.topics, (size_t)p.topic_count);
-    } else {
-        assign_uniform(p.topics, (size_t)p.topic_count, p.member_count);
+    if (is_large(group)) {
+        return start_job(group, call);
     }
-    struct consumer_batch batch = consumer_batch_of(group);
-    write_targets(&p, &batch);
-    consumer_write_assignment_epoch(&batch, group->epoch, now_ms);
-    for (int32_t t = 0; t < p.topic_count; t++) {
-        mem_free(p.topics[t].subscribers);
+    if (!is_outdated) {
+        return KAFKA_NONE;
     }
-    arena_free(&p.arena);
-    int16_t error = consumer_append(&batch);
-    if (error == KAFKA_NONE) {
-        logger_info(env_logger(group->service->env),
-                    "group %s: computed the assignment for epoch %d (members: %d, topics: %d, "
-                    "assignor: %s)",
-                    group->base->id, group->epoch, p.member_count, p.topic_count, assignor);
-    }
+    struct assignment_plan plan;
+    assignment_plan_init(&plan, group);
+    plan.must_assign = true;
+    assignment_plan_compute(&plan);
+    int16_t error = plan.assigned ? install(group, &plan, group->epoch) : KAFKA_UNKNOWN_SERVER_ERROR;
+    assignment_plan_free(&plan);
     return error;
 }

@@ -1,0 +1,86 @@
+/* The metadata hash (KIP-1101) equals Kafka's, so that a group does not rebalance when it moves
+ * between the two kinds of coordinator. Numbers are little-endian. */
+#include <stdlib.h>
+#include <xxhash.h>
+
+#include "broker/coordinator/group/consumer/assignment_plan.h"
+
+static void put_number(struct wire_out *out, uint64_t value, size_t size)
+{
+    uint8_t bytes[8];
+    for (size_t i = 0; i < size; i++) {
+        bytes[i] = (uint8_t)(value >> (8 * i));
+    }
+    wire_put_raw(out, bytes, size);
+}
+
+/* Kafka hashes UTF-16. A rack name outside ASCII hashes differently here, which costs one epoch. */
+static void put_text(struct wire_out *out, struct wire_str text)
+{
+    for (int32_t i = 0; i < text.size; i++) {
+        put_number(out, (uint8_t)text.data[i], 2);
+    }
+    put_number(out, (uint64_t)text.size, 4);
+}
+
+static void put_racks(struct wire_out *out, const struct image *image, struct image_ids replicas)
+{
+    struct wire_str *racks = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    for (int32_t i = 0; i < replicas.count; i++) {
+        const struct image_broker *broker = image_broker(image, replicas.ids[i]);
+        if (broker != NULL && broker->rack != NULL) {
+            *MEM_PUSH(racks, count, capacity) = wire_str(broker->rack);
+        }
+    }
+    if (count > 1) {
+        qsort(racks, count, sizeof *racks, topic_names_compare);
+    }
+    for (size_t i = 0; i < count; i++) {
+        put_number(out, (uint64_t)racks[i].size, 4);
+        put_text(out, racks[i]);
+    }
+    mem_free(racks);
+}
+
+static uint64_t hash_topic(const struct image *image, const struct image_topic *topic)
+{
+    struct wire_out out = {0};
+    struct wire_in id = wire_in_of(topic->id.bytes, sizeof topic->id.bytes);
+    put_number(&out, 0, 1); /* The version of the hash. */
+    put_number(&out, (uint64_t)wire_get_i64(&id), 8);
+    put_number(&out, (uint64_t)wire_get_i64(&id), 8);
+    put_text(&out, wire_str(topic->name));
+    put_number(&out, (uint64_t)topic->partition_count, 4);
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        put_number(&out, (uint64_t)i, 4);
+        if (topic->partitions[i] != NULL) {
+            put_racks(&out, image, topic->partitions[i]->replicas);
+        }
+    }
+    uint64_t hash = XXH3_64bits(out.bytes.data, out.bytes.size);
+    wire_out_free(&out);
+    return hash;
+}
+
+static int compare_topics(const void *left, const void *right)
+{
+    return strcmp((*(const struct image_topic *const *)left)->name,
+                  (*(const struct image_topic *const *)right)->name);
+}
+
+int64_t metadata_hash_of(const struct image *image, const struct image_topic **topics, size_t count)
+{
+    if (count == 0) {
+        return 0;
+    }
+    struct wire_out out = {0};
+    qsort(topics, count, sizeof(const struct image_topic *), compare_topics);
+    for (size_t i = 0; i < count; i++) {
+        put_number(&out, hash_topic(image, topics[i]), 8);
+    }
+    uint64_t hash = XXH3_64bits(out.bytes.data, out.bytes.size);
+    wire_out_free(&out);
+    return (int64_t)hash;
+}
