@@ -116,7 +116,7 @@ static void free_membership(struct group *base, int16_t error)
     ASSERT(group->member_count == 0 && group->protocols == NULL && group->member_bytes == 0);
     coordinator_charge_resize(&base->membership_charge, 0);
     ASSERT(group->members_by_id == NULL && group->members_by_instance == NULL);
-    env_timer_cancel(group->shard->service->env, &group->rebalance);
+    coordinator_timer_cancel(&group->rebalance);
     mem_free(group->protocol_type);
     mem_free(group->protocol_name);
     mem_free(group->leader_id);
@@ -163,6 +163,17 @@ void classic_group_recharge(struct classic_group *group)
     coordinator_charge_resize(&group->base->membership_charge, memory_block_bytes(sizeof *group) +
                                                                    strings + tables +
                                                                    group->member_bytes);
+}
+
+void classic_group_complete_call(const struct classic_group *group, struct coordinator_call *call)
+{
+    /* A rebalance completes the requests of all members at once, and each costs a system call. */
+    enum { RESPONSES_PER_TURN = 32 };
+    if (group->member_count > RESPONSES_PER_TURN) {
+        coordinator_call_done_in_turn(call, group->shard->service->env);
+    } else {
+        coordinator_call_done(call);
+    }
 }
 
 void classic_group_free_if_unused(struct classic_group *group)

@@ -43,7 +43,7 @@ struct member {
     bool unconfirmed;
     struct coordinator_call *join; /* The JoinGroup request that waits for the other members. */
     struct coordinator_call *sync; /* The SyncGroup request that waits for the assignment. */
-    struct env_timer session;
+    struct coordinator_timer session;
     int64_t charged_bytes;
     UT_hash_handle hh;
     UT_hash_handle hh_instance; /* Entry in the group's hash table of static members. */
@@ -52,7 +52,7 @@ struct member {
 /* A member ID that was issued with MEMBER_ID_REQUIRED but has not joined yet (KIP-394). */
 struct pending_member {
     struct classic_group *group;
-    struct env_timer expiry;
+    struct coordinator_timer expiry;
     UT_hash_handle hh;
     char id[];
 };
@@ -79,7 +79,7 @@ struct classic_group {
     int64_t member_bytes; /* The memory of `members`, `protocols` and `pending_members`. */
     /* The rebalance timer. It limits the wait for the members' JoinGroup requests, and then for
      * their SyncGroup requests. */
-    struct env_timer rebalance;
+    struct coordinator_timer rebalance;
     bool delaying_first_join;
     int64_t first_join_deadline_ms;
     bool joined_during_delay;
@@ -97,6 +97,8 @@ struct classic_group *classic_group_create(struct group_shard *shard, struct wir
 void classic_group_free_if_unused(struct classic_group *group);
 /* Brings the group's memory charge up to date. */
 void classic_group_recharge(struct classic_group *group);
+/* Sends a member's delayed response, which is filled in. */
+void classic_group_complete_call(const struct classic_group *group, struct coordinator_call *call);
 void classic_record_add(struct coordinator_batch *batch, struct wire_str group_id,
                         const struct group_metadata_value *value);
 bool classic_record_replay(struct group_shard *shard, struct coordinator_record *record);

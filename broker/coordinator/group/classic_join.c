@@ -128,10 +128,10 @@ void group_respond_join(struct member *member, int16_t error)
     } else {
         fill_join(member, call);
     }
-    coordinator_call_done(call);
+    classic_group_complete_call(member->group, call);
 }
 
-static void on_rebalance_timer(struct env_timer *timer);
+static bool on_rebalance_timer(struct coordinator_timer *timer);
 static void complete_join(struct classic_group *group);
 
 static int32_t longest_rebalance_ms(const struct classic_group *group)
@@ -148,9 +148,8 @@ static int32_t longest_rebalance_ms(const struct classic_group *group)
 
 static void arm_rebalance(struct classic_group *group, int64_t delay_ms)
 {
-    struct env *env = group->shard->service->env;
     group->rebalance.fire = on_rebalance_timer;
-    env_timer_after(env, &group->rebalance, delay_ms);
+    coordinator_timer_after(&group->shard->base, &group->rebalance, delay_ms);
 }
 
 void group_rebalance(struct classic_group *group, const char *reason)
@@ -252,7 +251,7 @@ static void complete_join(struct classic_group *group)
     struct groups *service = group->shard->service;
     ASSERT(group->state == GROUP_PREPARING_REBALANCE);
     group->delaying_first_join = false;
-    env_timer_cancel(service->env, &group->rebalance);
+    coordinator_timer_cancel(&group->rebalance);
     remove_absent_members(group);
     const struct member *leader = choose_leader(group);
     if (leader == NULL && group->member_count > 0) {
@@ -317,7 +316,7 @@ static void expire_pending_syncs(struct classic_group *group)
     }
 }
 
-static void on_rebalance_timer(struct env_timer *timer)
+static bool on_rebalance_timer(struct coordinator_timer *timer)
 {
     struct classic_group *group = CONTAINER_OF(timer, struct classic_group, rebalance);
     struct groups *service = group->shard->service;
@@ -326,23 +325,24 @@ static void on_rebalance_timer(struct env_timer *timer)
     if (group->storing_assignment) {
         /* Do not expire members while the assignment is being written. */
         arm_rebalance(group, service->config.commit_timeout_ms);
-        return;
+        return true;
     }
     if (group->state == GROUP_COMPLETING_REBALANCE || group->state == GROUP_STABLE) {
         expire_pending_syncs(group);
-        return;
+        return true;
     }
     if (group->state != GROUP_PREPARING_REBALANCE) {
-        return;
+        return true;
     }
     int64_t left_ms = group->first_join_deadline_ms - env_now_ms(service->env);
     if (group->delaying_first_join && group->joined_during_delay && left_ms > 0) {
         group->joined_during_delay = false;
         int64_t delay_ms = service->config.initial_rebalance_delay_ms;
         arm_rebalance(group, delay_ms < left_ms ? delay_ms : left_ms);
-        return;
+        return true;
     }
     complete_join(group);
+    return true;
 }
 
 static void update_member(struct member *member, struct coordinator_call *call)
@@ -370,8 +370,7 @@ static void join_and_wait(struct member *member, struct coordinator_call *call, 
     if (member->is_new) {
         /* As in Kafka, a new member has five minutes to complete its first rebalance, whatever its
          * session timeout. */
-        struct env *env = group->shard->service->env;
-        env_timer_after(env, &member->session, 300000);
+        coordinator_timer_after(&group->shard->base, &member->session, 300000);
     } else {
         member_renew_session(member);
     }

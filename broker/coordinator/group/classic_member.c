@@ -81,7 +81,7 @@ struct member *member_find_instance(struct classic_group *group, struct wire_str
     return member;
 }
 
-static void on_session_expired(struct env_timer *timer)
+static bool on_session_expired(struct coordinator_timer *timer)
 {
     struct member *member = CONTAINER_OF(timer, struct member, session);
     struct classic_group *group = member->group;
@@ -90,13 +90,14 @@ static void on_session_expired(struct env_timer *timer)
         /* Keep the member, because it cannot heartbeat while it waits for a JoinGroup or SyncGroup
          * response. */
         member_renew_session(member);
-        return;
+        return true;
     }
     logger_info(
         env_logger(group->shard->service->env),
         "group %s: removing member %s, which sent no heartbeat within its session timeout of %d ms",
         group->id, member->id, member->session_timeout_ms);
     group_remove_member(group, member, "a member's session expired");
+    return true;
 }
 
 struct member *member_add(struct classic_group *group, const char *id, const char *instance_id)
@@ -204,7 +205,7 @@ void member_free(struct member *member)
     ASSERT(member->group->member_count > 0);
     list_remove(&member->node);
     member->group->member_count--;
-    env_timer_cancel(member->group->shard->service->env, &member->session);
+    coordinator_timer_cancel(&member->session);
     free_protocols(member);
     mem_free(member->assignment);
     mem_free(member->client_host);
@@ -321,8 +322,8 @@ void member_set_assignment(struct member *member, const uint8_t *data, int32_t s
 
 void member_renew_session(struct member *member)
 {
-    struct env *env = member->group->shard->service->env;
-    env_timer_after(env, &member->session, member->session_timeout_ms);
+    coordinator_timer_after(&member->group->shard->base, &member->session,
+                            member->session_timeout_ms);
 }
 
 struct pending_member *pending_find(struct classic_group *group, struct wire_str id)
@@ -339,13 +340,14 @@ static size_t pending_size(const char *id)
     return sizeof(struct pending_member) + strlen(id) + 1;
 }
 
-static void on_pending_expired(struct env_timer *timer)
+static bool on_pending_expired(struct coordinator_timer *timer)
 {
     struct pending_member *pending = CONTAINER_OF(timer, struct pending_member, expiry);
     struct classic_group *group = pending->group;
     pending_free(pending);
     group_try_complete_join(group);
     classic_group_free_if_unused(group);
+    return true;
 }
 
 void pending_add(struct classic_group *group, const char *id, int32_t timeout_ms)
@@ -356,15 +358,14 @@ void pending_add(struct classic_group *group, const char *id, int32_t timeout_ms
     pending->expiry.fire = on_pending_expired;
     HASH_ADD_KEYPTR(hh, group->pending_members, pending->id, (unsigned)strlen(id), pending);
     charge_group(group, coordinator_item_bytes(pending_size(id)));
-    struct env *env = group->shard->service->env;
-    env_timer_after(env, &pending->expiry, timeout_ms);
+    coordinator_timer_after(&group->shard->base, &pending->expiry, timeout_ms);
 }
 
 void pending_free(struct pending_member *pending)
 {
     HASH_DEL(pending->group->pending_members, pending);
     charge_group(pending->group, -coordinator_item_bytes(pending_size(pending->id)));
-    env_timer_cancel(pending->group->shard->service->env, &pending->expiry);
+    coordinator_timer_cancel(&pending->expiry);
     mem_free(pending);
 }
 

@@ -38,7 +38,8 @@ void group_respond_sync(struct member *member, int16_t error)
      * response. */
     member_renew_session(member);
     if (error != KAFKA_NONE) {
-        reject_sync(call, error);
+        group_fill_sync_error(call, error);
+        classic_group_complete_call(group, call);
         return;
     }
     ASSERT(group->state == GROUP_STABLE && member->synced);
@@ -49,7 +50,7 @@ void group_respond_sync(struct member *member, int16_t error)
     response->assignment.data =
         arena_dup(call->arena, member->assignment, (size_t)member->assignment_size);
     response->assignment.size = member->assignment_size;
-    coordinator_call_done(call);
+    classic_group_complete_call(group, call);
 }
 
 static void fail_assignment(struct classic_group *group, int16_t error)

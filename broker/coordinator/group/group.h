@@ -62,8 +62,8 @@ void groups_free(struct groups *groups);
 
 /* Returns the runtime, which the caller notifies of leadership changes. */
 struct coordinator *groups_coordinator(struct groups *groups);
-/* Writes tombstones for the committed offsets of deleted topics. `topics` holds `count` names,
- * which are not kept. */
+/* Starts to write tombstones for the committed offsets of topics that the last image has deleted.
+ * `topics` holds `count` names, which are copied. */
 void groups_topics_deleted(struct groups *groups, const char *const *topics, int count);
 /* Sets the metadata image used to resolve topic names and IDs. The caller keeps it alive until the
  * next call. `delta` holds the changes since the previous call. */

@@ -212,7 +212,10 @@ void group_delete(struct groups *service, struct coordinator_call *call)
         } else {
             logger_info(env_logger(service->env),
                         "group %s: deleting the group for a DeleteGroups request", group->id);
-            *error = group_remove(group);
+            bool finished = false;
+            while (!finished) {
+                *error = group_remove(group, &finished);
+            }
         }
         /* "Not found" waits too, because it may be due to a deletion that is not committed yet. */
         coordinator_call_await(call, &shard->base, error);

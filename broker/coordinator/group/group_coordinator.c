@@ -28,7 +28,7 @@ struct groups_config groups_config_default(void)
                                                .allows_downgrade = true,
                                                .max_size = INT32_MAX,
                                                .regex_refresh_interval_ms = 600000,
-.inline_cost_max = 5000,
+                                               .inline_cost_max = 5000,
                                                .assignors = {"uniform", "range"},
                                                .timing_of = default_timing}};
 }
@@ -36,7 +36,7 @@ struct groups_config groups_config_default(void)
 static bool on_expiry(struct coordinator_timer *timer)
 {
     struct group_shard *shard = CONTAINER_OF(timer, struct group_shard, expiry);
-    group_shard_expire(shard);
+    group_shard_start_expiry(shard);
     coordinator_timer_after(&shard->base, timer, shard->service->config.offsets_check_interval_ms);
     return true;
 }
@@ -81,30 +81,41 @@ static void replay_marker(struct coordinator_shard *base, int64_t producer_id, b
 static void on_loaded(struct coordinator_shard *base)
 {
     struct group_shard *shard = group_shard_of(base);
-    for (struct group *group = shard->groups; group != NULL; group = group->hh.next) {
-        group_remove_stale_offsets(group);
-        if (group->type->loaded != NULL) {
-            group->type->loaded(group);
-        }
-    }
+    group_shard_start_cleanup(shard);
     coordinator_timer_after(base, &shard->expiry, shard->service->config.offsets_check_interval_ms);
 }
 
-static void destroy_shard(struct coordinator_shard *base, int16_t error)
+static void *first_group(struct coordinator_shard *base)
+{
+    return group_shard_of(base)->groups;
+}
+
+static void free_group(void *item, int16_t error)
+{
+    enum { OFFSETS_PER_CALL = 256 };
+    struct group *group = item;
+    offsets_remove_last(&group->offsets, OFFSETS_PER_CALL);
+    if (group->offsets.count == 0) {
+        group_free(group, error);
+    }
+}
+
+static void destroy_shard(struct coordinator_shard *base)
 {
     struct group_shard *shard = group_shard_of(base);
-    while (shard->groups != NULL) {
-        group_free(shard->groups, error);
-    }
+    group_shard_free_sweeps(shard);
     pending_offsets_free(&shard->pending_offsets);
     mem_free(shard);
 }
 
 static const struct coordinator_machine machine = {.topic = "__consumer_offsets",
+                                                   .first_item = first_group,
+                                                   .handle_offset = offsetof(struct group, hh),
                                                    .create = create_shard,
                                                    .replay = replay,
                                                    .replay_marker = replay_marker,
                                                    .loaded = on_loaded,
+                                                   .free_item = free_group,
                                                    .destroy = destroy_shard};
 
 struct groups *groups_new(struct env *env, const struct groups_config *config)

@@ -50,6 +50,26 @@ struct groups {
     uint64_t last_serial; /* See mark_visited. */
 };
 
+/* A set of names, which are not copied. A zeroed struct is empty. */
+struct string_set {
+    struct arena arena;
+    struct string_set_entry *entries;
+};
+
+/* The offset at which a pass over a group's offsets continues. The pass runs backwards. */
+struct offset_position {
+    bool is_set;
+    struct bytes topic;
+    int32_t partition;
+};
+
+/* A pass over all groups of a shard, in slices. */
+struct group_sweep {
+    struct coordinator_turn turn;
+    struct shard_scan scan;
+    struct offset_position position; /* Within scan.current. */
+};
+
 struct group_shard {
     struct coordinator_shard base;
     struct groups *service;
@@ -57,7 +77,14 @@ struct group_shard {
     struct group *last_found; /* Saves hashing the ID for each record of a commit. May be NULL. */
     struct pending_offsets pending_offsets;
     struct coordinator_timer expiry;
-    struct shard_scan scan;
+    struct group_sweep expiry_sweep;
+    /* This sweep follows a load or the deletion of topics. Topics that are deleted while it runs
+     * are left to the next one. */
+    struct group_sweep cleanup_sweep;
+    bool cleanup_follows_load;
+    struct string_set deleted_topics;
+    struct string_set next_deleted_topics;
+    struct shard_scan scan; /* For metrics. */
 };
 
 struct group {
@@ -70,12 +97,6 @@ struct group {
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
     uint64_t visited_by;                         /* See mark_visited. */
     UT_hash_handle hh;
-};
-
-/* A set of names, which are not copied. A zeroed struct is empty. */
-struct string_set {
-    struct arena arena;
-    struct string_set_entry *entries;
 };
 
 /* Returns false if the set already contains the name. */
@@ -174,13 +195,15 @@ void offset_record_add(struct coordinator_batch *batch, const struct offset_comm
                        const struct offset_commit_value *value);
 
 /* Deletes an empty group and its offsets, and frees it on success. The tombstones may span several
- * batches, so the deletion is not atomic. Returns the error of coordinator_append. */
-int16_t group_remove(struct group *group);
-/* Deletes loaded offsets of deleted or recreated topics. Such offsets remain if no coordinator
- * could write their tombstones when the topic was deleted. */
-void group_remove_stale_offsets(struct group *group);
-/* Expires offsets and empty groups that are past retention (KIP-211). */
-void group_shard_expire(struct group_shard *shard);
+ * batches, so the deletion is not atomic. If the group has many offsets and the turn is over, it
+ * clears *finished and must be called again. Returns the error of coordinator_append. */
+int16_t group_remove(struct group *group, bool *finished);
+/* Starts the timers of a loaded shard's groups, and deletes their offsets of deleted or recreated
+ * topics. Such offsets remain if no coordinator could write their tombstones at the time. */
+void group_shard_start_cleanup(struct group_shard *shard);
+/* Starts to expire the offsets and empty groups that are past retention (KIP-211). */
+void group_shard_start_expiry(struct group_shard *shard);
+void group_shard_free_sweeps(struct group_shard *shard);
 
 /* Explains GROUP_ID_NOT_FOUND for a group that is missing or whose type is not `type_name`. */
 struct wire_str group_not_found_message(struct coordinator_call *call, struct group_shard *shard,

@@ -14,7 +14,7 @@ static enum group_scan_step next_offset(struct group *group, struct group_scan *
     struct wire_str name = {(const char *)scan->topic_name.data, (int32_t)scan->topic_name.size};
     const struct committed_offset *offset = offsets_after(&group->offsets, &name, scan->partition);
     if (offset == NULL) {
-        shard_scan_skip(&group->shard->scan, group, &group->hh);
+        shard_scan_next(&group->shard->scan);
         return GROUP_SCAN_SKIPPED;
     }
     scan->topic_name.size = 0;
@@ -40,7 +40,7 @@ enum group_scan_step group_scan_next(struct groups *groups, struct group_scan *s
         if (shard != NULL) {
             pending_offsets_advance(&shard->pending_offsets,
                                     replica_high_watermark(shard->base.replica));
-            shard->scan = SHARD_SCAN_OF(shard->groups);
+            shard_scan_begin(&shard->base, &shard->scan);
         }
         return GROUP_SCAN_SKIPPED;
     }

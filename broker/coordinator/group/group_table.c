@@ -161,7 +161,7 @@ void group_free(struct group *group, int16_t error)
     coordinator_charge_end(&group->membership_charge);
     coordinator_charge_add(&group->charge, -group_bytes(group->hh.keylen));
     coordinator_charge_end(&group->charge);
-    shard_scan_skip(&group->shard->scan, group, &group->hh);
+    shard_scans_skip(&group->shard->base, group);
     HASH_DEL(group->shard->groups, group);
     group->shard->last_found = NULL;
     mem_free(group->id);

@@ -4,6 +4,9 @@
 
 #include "broker/coordinator/group/group_internal.h"
 
+/* A group with no more offsets than this is always handled within one turn. */
+enum { OFFSETS_PER_CHECK = 512 };
+
 /* Adds an offset's tombstone, and appends the batch if it is full. */
 static int16_t add_tombstone(struct coordinator_batch *batch, const struct group *group,
                              struct wire_str topic, int32_t partition)
@@ -23,35 +26,75 @@ struct offset_filter {
     bool force;
 };
 
-/* The loops run backwards, because each append removes entries from the arrays. */
-static int16_t delete_offsets(struct group *group, struct offset_filter filter)
+/* One slice of a pass over a group's offsets. */
+struct deletion {
+    struct group *group;
+    struct offset_filter filter;
+    struct offset_position *position;
+    struct coordinator_batch batch;
+    int16_t error;
+    int32_t examined;
+};
+
+/* Returns true if the slice ends before this partition, which it then stores as the position. */
+static bool pauses_at(struct deletion *d, struct wire_str topic, int32_t partition)
 {
-    struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
-    int16_t error = KAFKA_NONE;
-    for (int32_t i = group->offsets.count - 1; i >= 0; i--) {
-        const struct topic_offsets *topic = group->offsets.topics[i];
-        struct wire_str name = {topic->name, topic->name_size};
-        if (filter.topic != NULL && !filter.topic(filter.ctx, name)) {
+    if (++d->examined % OFFSETS_PER_CHECK != 0 ||
+        !scheduler_turn_is_over(d->group->shard->service->env)) {
+        return false;
+    }
+    d->position->is_set = true;
+    d->position->topic.size = 0;
+    bytes_append(&d->position->topic, topic.data, (size_t)topic.size);
+    d->position->partition = partition;
+    return true;
+}
+
+static void delete_in_topic(struct deletion *d, const struct topic_offsets *topic, int32_t last)
+{
+    struct wire_str name = {topic->name, topic->name_size};
+    bool selected = d->filter.topic == NULL || d->filter.topic(d->filter.ctx, name);
+    for (int32_t j = last < topic->count ? last : topic->count - 1; j >= 0; j--) {
+        struct offset_commit_key key = {wire_str(d->group->id), name,
+                                        topic->partitions[j]->partition};
+        if (pauses_at(d, name, key.partition) || !selected) {
+            return;
+        }
+        if (d->filter.offset != NULL && !d->filter.offset(d->filter.ctx, topic->partitions[j])) {
             continue;
         }
-        for (int32_t j = topic->count - 1; j >= 0; j--) {
-            if (filter.offset != NULL && !filter.offset(filter.ctx, topic->partitions[j])) {
-                continue;
-            }
-            struct offset_commit_key key = {wire_str(group->id), name,
-                                            topic->partitions[j]->partition};
-            if (error == KAFKA_NONE) {
-                offset_record_add(&batch, &key, NULL);
-            }
-            if (filter.force) {
-                offsets_remove(&group->offsets, name, key.partition);
-            }
-            if (coordinator_batch_is_full(&batch)) {
-                error = coordinator_append(&batch);
-            }
+        if (d->error == KAFKA_NONE) {
+            offset_record_add(&d->batch, &key, NULL);
+        }
+        if (d->filter.force) {
+            offsets_remove(&d->group->offsets, name, key.partition);
+        }
+        if (coordinator_batch_is_full(&d->batch)) {
+            d->error = coordinator_append(&d->batch);
         }
     }
-    return error != KAFKA_NONE ? error : coordinator_append(&batch);
+}
+
+/* Continues at `position` if it is set, and leaves it set if the turn ends first. The loops run
+ * backwards, because each append removes entries from the arrays. */
+static int16_t delete_offsets(struct group *group, struct offset_filter filter,
+                              struct offset_position *position)
+{
+    struct deletion d = {.group = group,
+                         .filter = filter,
+                         .position = position,
+                         .batch = coordinator_batch_of(&group->shard->base)};
+    int32_t i = group->offsets.count - 1;
+    int32_t last = INT32_MAX;
+    if (position->is_set) {
+        struct wire_str topic = {(const char *)position->topic.data, (int32_t)position->topic.size};
+        offsets_seek(&group->offsets, topic, position->partition, &i, &last);
+        position->is_set = false;
+    }
+    for (; i >= 0 && !position->is_set; i--, last = INT32_MAX) {
+        delete_in_topic(&d, group->offsets.topics[i], last);
+    }
+    return d.error != KAFKA_NONE ? d.error : coordinator_append(&d.batch);
 }
 
 static int16_t warn_if_failed(const struct group *group, int16_t error)
@@ -64,10 +107,13 @@ static int16_t warn_if_failed(const struct group *group, int16_t error)
     return error;
 }
 
-int16_t group_remove(struct group *group)
+int16_t group_remove(struct group *group, bool *finished)
 {
-    int16_t error = delete_offsets(group, (struct offset_filter){0});
-    if (error == KAFKA_NONE) {
+    struct offset_position position = {0};
+    int16_t error = delete_offsets(group, (struct offset_filter){0}, &position);
+    bytes_free(&position.topic);
+    *finished = error != KAFKA_NONE || !position.is_set;
+    if (error == KAFKA_NONE && *finished) {
         struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
         group->type->add_tombstones(group, &batch);
         error = coordinator_append(&batch);
@@ -167,11 +213,12 @@ static bool is_expired(void *ctx, const struct committed_offset *offset)
 }
 
 /* Deletes the expired offsets of unsubscribed topics, and an empty group with its last offset. */
-static void expire_group(struct group *group)
+static void expire_group(struct group *group, struct offset_position *position)
 {
     struct groups *service = group->shard->service;
     struct group_summary summary = group->type->summarize(group);
     if (summary.retention_start_ms == INT64_MAX) {
+        position->is_set = false;
         return;
     }
     struct expiry expiry = {.now_ms = env_wall_ms(service->env),
@@ -179,7 +226,9 @@ static void expire_group(struct group *group)
     expiry.cutoff_ms = expiry.now_ms - service->config.offsets_retention_ms;
     if (list_subscriptions(group, &expiry.subscribed)) {
         struct offset_filter filter = {is_unsubscribed, is_expired, &expiry, false};
-        warn_if_failed(group, delete_offsets(group, filter));
+        warn_if_failed(group, delete_offsets(group, filter, position));
+    } else {
+        position->is_set = false;
     }
     string_set_free(&expiry.subscribed);
     bool delete_group = summary.empty && group->offsets.count == 0;
@@ -189,68 +238,133 @@ static void expire_group(struct group *group)
                     delete_group ? " and the empty group" : "");
     }
     if (delete_group) {
-        (void)group_remove(group); /* A failure is logged, and retried at the next check. */
+        bool finished;
+        /* A failure is logged, and retried at the next check. */
+        (void)group_remove(group, &finished);
     }
 }
 
-void group_shard_expire(struct group_shard *shard)
+/* Runs one slice, and returns true if it has completed the sweep. `visit` may free the group. */
+static bool continue_sweep(struct group_shard *shard, struct group_sweep *sweep,
+                           void (*visit)(struct group *group, struct offset_position *position))
 {
+    struct shard_scan *scan = &sweep->scan;
     pending_offsets_advance(&shard->pending_offsets, replica_high_watermark(shard->base.replica));
-    struct group *group;
-    struct group *next;
-    HASH_ITER(hh, shard->groups, group, next)
-    {
-        expire_group(group);
-    }
-}
-
-static bool is_in_set(void *ctx, struct wire_str name)
-{
-    return string_set_contains(ctx, name);
-}
-
-void groups_topics_deleted(struct groups *groups, const char *const *topics, int count)
-{
-    struct string_set deleted = {0};
-    for (int i = 0; i < count; i++) {
-        string_set_add(&deleted, wire_str(topics[i]));
-    }
-    struct offset_filter filter = {.topic = is_in_set, .ctx = &deleted, .force = true};
-    for (struct coordinator_shard *s = groups->coordinator.shards; s != NULL; s = s->hh.next) {
-        struct group *group = s->state == SHARD_ACTIVE ? group_shard_of(s)->groups : NULL;
-        for (; group != NULL; group = group->hh.next) {
-            warn_if_failed(group, delete_offsets(group, filter));
+    while (scan->current != NULL) {
+        if (scheduler_turn_is_over(shard->service->env)) {
+            coordinator_turn_request(&shard->base, &sweep->turn, NULL);
+            return false;
+        }
+        sweep->position.is_set = scan->partly_visited;
+        scan->partly_visited = true;
+        visit(scan->current, &sweep->position);
+        /* If the group has been freed, the scan has moved on by itself. */
+        if (scan->partly_visited && !sweep->position.is_set) {
+            shard_scan_next(scan);
         }
     }
-    string_set_free(&deleted);
+    return true;
+}
+
+static void continue_expiry(struct coordinator_turn *turn)
+{
+    struct group_shard *shard = CONTAINER_OF(turn, struct group_shard, expiry_sweep.turn);
+    (void)continue_sweep(shard, &shard->expiry_sweep, expire_group);
+}
+
+void group_shard_start_expiry(struct group_shard *shard)
+{
+    struct group_sweep *sweep = &shard->expiry_sweep;
+    if (sweep->scan.current == NULL) {
+        shard_scan_begin(&shard->base, &sweep->scan);
+        sweep->turn.run = continue_expiry;
+        continue_expiry(&sweep->turn);
+    }
 }
 
 struct stale_check {
-    const struct groups *service;
+    const struct group_shard *shard;
     const struct image_topic *topic;
+    bool was_deleted;
 };
 
 static bool look_up_topic(void *ctx, struct wire_str name)
 {
     struct stale_check *check = ctx;
-    check->topic = groups_find_topic(check->service, name);
+    check->was_deleted = string_set_contains(&check->shard->deleted_topics, name);
+    if (!check->was_deleted && !check->shard->cleanup_follows_load) {
+        return false;
+    }
+    check->topic = groups_find_topic(check->shard->service, name);
     return true;
 }
 
 /* A topic cannot be missing merely because this broker's metadata lags: the metadata that made it
- * the coordinator is newer than all loaded offset commits. A pending commit may be for the
- * recreated topic, so its partition is kept. */
+ * the coordinator is newer than all loaded offset commits. A partition is kept if it has a commit
+ * for the recreated topic. Records from old versions of Kafka have no topic ID. */
 static bool is_stale(void *ctx, const struct committed_offset *offset)
 {
     const struct stale_check *check = ctx;
-    return check->topic == NULL ||
-           (!uuid_equal(&offset->value.topic_id, &check->topic->id) &&
-            !uuid_is_zero(&offset->value.topic_id) && offset->pending == NULL);
+    if (check->topic == NULL) {
+        return true;
+    }
+    return !offset_has_topic_id(offset, &check->topic->id) &&
+           (check->was_deleted ||
+            (!uuid_is_zero(&offset->value.topic_id) && offset->pending == NULL));
 }
 
-void group_remove_stale_offsets(struct group *group)
+static void clean_up_group(struct group *group, struct offset_position *position)
 {
-    struct stale_check check = {.service = group->shard->service};
+    if (group->shard->cleanup_follows_load && !position->is_set && group->type->loaded != NULL) {
+        group->type->loaded(group);
+    }
+    struct stale_check check = {.shard = group->shard};
     struct offset_filter filter = {look_up_topic, is_stale, &check, true};
-    warn_if_failed(group, delete_offsets(group, filter));
+    warn_if_failed(group, delete_offsets(group, filter, position));
+}
+
+static void continue_cleanup(struct coordinator_turn *turn)
+{
+    struct group_shard *shard = CONTAINER_OF(turn, struct group_shard, cleanup_sweep.turn);
+    while (continue_sweep(shard, &shard->cleanup_sweep, clean_up_group)) {
+        shard->cleanup_follows_load = false;
+        string_set_free(&shard->deleted_topics);
+        shard->deleted_topics = shard->next_deleted_topics;
+        shard->next_deleted_topics = (struct string_set){0};
+        if (shard->deleted_topics.entries == NULL) {
+            return;
+        }
+        shard_scan_begin(&shard->base, &shard->cleanup_sweep.scan);
+    }
+}
+
+void group_shard_start_cleanup(struct group_shard *shard)
+{
+    shard->cleanup_follows_load = true;
+    shard->cleanup_sweep.turn.run = continue_cleanup;
+    shard_scan_begin(&shard->base, &shard->cleanup_sweep.scan);
+    continue_cleanup(&shard->cleanup_sweep.turn);
+}
+
+void groups_topics_deleted(struct groups *groups, const char *const *topics, int count)
+{
+    for (struct coordinator_shard *s = groups->coordinator.shards; s != NULL; s = s->hh.next) {
+        struct group_shard *shard = group_shard_of(s);
+        struct string_set *deleted = &shard->next_deleted_topics;
+        if (s->state != SHARD_ACTIVE || shard->groups == NULL) {
+            continue;
+        }
+        for (int i = 0; i < count; i++) {
+            string_set_add(deleted, wire_str(arena_strdup(&deleted->arena, topics[i])));
+        }
+        continue_cleanup(&shard->cleanup_sweep.turn);
+    }
+}
+
+void group_shard_free_sweeps(struct group_shard *shard)
+{
+    bytes_free(&shard->expiry_sweep.position.topic);
+    bytes_free(&shard->cleanup_sweep.position.topic);
+    string_set_free(&shard->deleted_topics);
+    string_set_free(&shard->next_deleted_topics);
 }

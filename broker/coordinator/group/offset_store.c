@@ -167,6 +167,27 @@ const struct committed_offset *offsets_after(const struct group_offsets *offsets
     return found->partitions[index];
 }
 
+void offsets_seek(const struct group_offsets *offsets, struct wire_str topic, int32_t partition,
+                  int32_t *topic_index, int32_t *index)
+{
+    const struct topic_offsets *found = find_topic(offsets, topic, topic_index);
+    if (found == NULL) {
+        --*topic_index;
+        *index = INT32_MAX;
+    } else if (find_partition(found, partition, index) == NULL) {
+        --*index;
+    }
+}
+
+bool offset_has_topic_id(const struct committed_offset *offset, const struct uuid *topic_id)
+{
+    bool found = offset->has_value && uuid_equal(&offset->value.topic_id, topic_id);
+    for (const struct pending_commit *c = offset->pending; c != NULL && !found; c = c->older) {
+        found = uuid_equal(&c->value.topic_id, topic_id);
+    }
+    return found;
+}
+
 static struct topic_offsets *get_or_create_topic(struct group_offsets *offsets,
                                                  struct wire_str name)
 {
@@ -320,11 +341,16 @@ void offsets_remove(struct group_offsets *offsets, struct wire_str topic, int32_
     }
 }
 
-void offsets_free(struct group_offsets *offsets)
+void offsets_remove_last(struct group_offsets *offsets, int64_t count)
 {
-    while (offsets->count > 0) {
+    for (; offsets->count > 0 && count > 0; count--) {
         remove_offset(offsets, offsets->count - 1, offsets->topics[offsets->count - 1]->count - 1);
     }
+}
+
+void offsets_free(struct group_offsets *offsets)
+{
+    offsets_remove_last(offsets, INT64_MAX);
     mem_free(offsets->topics);
     coordinator_charge_end(&offsets->charge);
 }

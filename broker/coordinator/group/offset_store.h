@@ -61,6 +61,12 @@ struct committed_offset *offsets_find(const struct group_offsets *offsets, struc
  * that entry's topic name. Returns NULL if there is none. */
 const struct committed_offset *offsets_after(const struct group_offsets *offsets,
                                              struct wire_str *topic, int32_t partition);
+/* Sets the indexes to those of the last entry that does not sort after a partition, which need not
+ * exist. *index may be -1, or INT32_MAX for the topic's last entry, and *topic_index may be -1. */
+void offsets_seek(const struct group_offsets *offsets, struct wire_str topic, int32_t partition,
+                  int32_t *topic_index, int32_t *index);
+/* Returns true if the offset or one of its pending commits was stored for this topic ID. */
+bool offset_has_topic_id(const struct committed_offset *offset, const struct uuid *topic_id);
 /* Stores a copy of a non-transactional commit whose record is known to be committed. */
 void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *key,
                  const struct offset_commit_value *value);
@@ -71,6 +77,8 @@ void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *
                          int64_t log_offset);
 /* Removes a partition's offset and its pending commits, if it has any. */
 void offsets_remove(struct group_offsets *offsets, struct wire_str topic, int32_t partition);
+/* Removes up to `count` offsets, from the end. */
+void offsets_remove_last(struct group_offsets *offsets, int64_t count);
 void offsets_free(struct group_offsets *offsets);
 /* Returns the memory that a commit adds until its transaction ends, or for good if it has none.
  * `offset` is the result of offsets_find. */

@@ -94,6 +94,16 @@ void coordinator_call_done(struct coordinator_call *call)
     complete_if_ready(call);
 }
 
+void coordinator_call_done_in_turn(struct coordinator_call *call, struct env *env)
+{
+    if (scheduler_turn_is_over(env)) {
+        clear_slot(call);
+        coordinator_call_yield(call, env, coordinator_call_done);
+    } else {
+        coordinator_call_done(call);
+    }
+}
+
 static void on_wait_done(struct coordinator_wait *base, int16_t error)
 {
     struct call_wait *wait = CONTAINER_OF(base, struct call_wait, wait);
@@ -150,6 +160,17 @@ void coordinator_respond(struct coordinator_call *call, struct coordinator_shard
 struct wire_str coordinator_call_str(struct coordinator_call *call, const char *text)
 {
     return text != NULL ? wire_str(arena_strdup(call->arena, text)) : WIRE_STR_NULL;
+}
+
+void *coordinator_grow_items(struct arena *arena, void *items, size_t count, size_t *capacity,
+                             size_t item_bytes)
+{
+    if (count < *capacity) {
+        return items;
+    }
+    *capacity = count > 0 ? 2 * count : 16;
+    void *grown = arena_array(arena, *capacity, item_bytes);
+    return count > 0 ? memcpy(grown, items, count * item_bytes) : grown;
 }
 
 char *coordinator_strdup(struct wire_str text)

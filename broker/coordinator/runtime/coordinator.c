@@ -47,14 +47,36 @@ struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
     return coordinator_shard_at(coordinator, partition, error);
 }
 
+static void fire_expired_timers(struct turn *turn)
+{
+    struct coordinator_shard *shard = CONTAINER_OF(turn, struct coordinator_shard, timer_turn);
+    struct env *env = shard->coordinator->env;
+    ASSERT(shard->state == SHARD_ACTIVE);
+    while (!list_empty(&shard->expired_timers)) {
+        if (scheduler_turn_is_over(env)) {
+            scheduler_request_turn(env, NULL, turn);
+            return;
+        }
+        struct coordinator_timer *timer =
+            CONTAINER_OF(shard->expired_timers.next, struct coordinator_timer, node);
+        coordinator_timer_cancel(timer);
+        if (!timer->fire(timer)) {
+            coordinator_timer_after(shard, timer, TIMER_RETRY_MS);
+        }
+    }
+}
+
+/* The timers of many groups can expire together, for example a session timeout after a load. */
 static void on_timer(struct env_timer *base)
 {
     struct coordinator_timer *timer = CONTAINER_OF(base, struct coordinator_timer, timer);
     struct coordinator_shard *shard = timer->shard;
-    ASSERT(shard != NULL && shard->state == SHARD_ACTIVE);
-    coordinator_timer_cancel(timer);
-    if (!timer->fire(timer)) {
-        coordinator_timer_after(shard, timer, TIMER_RETRY_MS);
+    list_remove(&timer->node);
+    if (shard->state == SHARD_ACTIVE) {
+        list_push(&shard->expired_timers, &timer->node);
+        scheduler_request_turn(shard->coordinator->env, NULL, &shard->timer_turn);
+    } else {
+        timer->shard = NULL;
     }
 }
 
@@ -64,7 +86,8 @@ void coordinator_timer_after(struct coordinator_shard *shard, struct coordinator
     if (shard->state != SHARD_ACTIVE) {
         return;
     }
-    if (timer->shard == NULL) {
+    if (!env_timer_armed(&timer->timer)) {
+        coordinator_timer_cancel(timer); /* It may have expired, and be waiting for its turn. */
         timer->shard = shard;
         timer->timer.fire = on_timer;
         list_push(&shard->timers, &timer->node);
@@ -118,6 +141,35 @@ void coordinator_submit_job(struct coordinator_shard *shard, struct client_job *
     client_job_submit(shard->coordinator->env, client, job, &shard->jobs);
 }
 
+/* Frees one piece of the last shard that was unloaded. */
+static void free_unloaded_piece(struct coordinator *coordinator)
+{
+    struct coordinator_shard *shard = coordinator->unloading;
+    void *item = coordinator->machine->first_item(shard);
+    if (item != NULL) {
+        coordinator->machine->free_item(item, shard->unload_error);
+        return;
+    }
+    list_splice(&shard->timers, &shard->expired_timers);
+    while (!list_empty(&shard->timers)) {
+        coordinator_timer_cancel(CONTAINER_OF(shard->timers.next, struct coordinator_timer, node));
+    }
+    coordinator->unloading = shard->next_unloading;
+    coordinator->machine->destroy(shard);
+}
+
+static void free_unloaded_shards(struct turn *turn)
+{
+    struct coordinator *coordinator = CONTAINER_OF(turn, struct coordinator, unload_turn);
+    while (coordinator->unloading != NULL) {
+        if (scheduler_turn_is_over(coordinator->env)) {
+            scheduler_request_turn(coordinator->env, NULL, turn);
+            return;
+        }
+        free_unloaded_piece(coordinator);
+    }
+}
+
 static void unload_shard(struct coordinator *coordinator, struct coordinator_shard *shard,
                          int16_t error)
 {
@@ -126,15 +178,17 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
     shard->state = SHARD_UNLOADING;
     shard_load_free(shard);
     shard_fail_waits(shard, error);
-    while (!list_empty(&shard->timers)) {
-        coordinator_timer_cancel(CONTAINER_OF(shard->timers.next, struct coordinator_timer, node));
-    }
+    shard_interrupt_scans(shard);
+    scheduler_cancel_turn(&shard->timer_turn);
     while (!list_empty(&shard->turns)) {
         coordinator_turn_cancel(CONTAINER_OF(shard->turns.next, struct coordinator_turn, node));
     }
     client_jobs_cancel(&shard->jobs);
     ASSERT(list_empty(&shard->waits) && shard->load == NULL);
-    coordinator->machine->destroy(shard, error);
+    shard->replica = NULL;
+    shard->unload_error = error;
+    shard->next_unloading = coordinator->unloading;
+    coordinator->unloading = shard;
 }
 
 void coordinator_resign(struct coordinator *coordinator, int32_t partition)
@@ -145,6 +199,9 @@ void coordinator_resign(struct coordinator *coordinator, int32_t partition)
         logger_debug(env_logger(coordinator->env), "resigning as the coordinator for %s-%d",
                      coordinator->machine->topic, partition);
         unload_shard(coordinator, shard, KAFKA_NOT_COORDINATOR);
+        coordinator->unload_turn.run = free_unloaded_shards;
+        coordinator->unload_turn.activity = coordinator->machine->topic;
+        scheduler_request_turn(coordinator->env, NULL, &coordinator->unload_turn);
     }
 }
 
@@ -160,6 +217,10 @@ void coordinator_lead(struct coordinator *coordinator, struct replica *replica)
     shard->state = SHARD_LOADING;
     list_init(&shard->waits);
     list_init(&shard->timers);
+    list_init(&shard->expired_timers);
+    shard->timer_turn =
+        (struct turn){.run = fire_expired_timers, .activity = coordinator->machine->topic};
+    list_init(&shard->scans);
     list_init(&shard->turns);
     list_init(&shard->jobs);
     HASH_ADD(hh, coordinator->shards, partition, sizeof shard->partition, shard);
@@ -171,14 +232,8 @@ void coordinator_close(struct coordinator *coordinator)
     while (coordinator->shards != NULL) {
         unload_shard(coordinator, coordinator->shards, KAFKA_COORDINATOR_NOT_AVAILABLE);
     }
-}
-
-void shard_scan_skip(struct shard_scan *scan, const void *item, const UT_hash_handle *hh)
-{
-    if (item == scan->current) {
-        *scan = item == scan->last ? (struct shard_scan){0}
-                                   : (struct shard_scan){.current = hh->next, .last = scan->last};
-    } else if (item == scan->last) {
-        scan->last = hh->prev;
+    scheduler_cancel_turn(&coordinator->unload_turn);
+    while (coordinator->unloading != NULL) {
+        free_unloaded_piece(coordinator);
     }
 }

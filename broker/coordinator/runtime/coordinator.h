@@ -41,6 +41,10 @@ bool coordinator_record_value(struct coordinator_record *record, const struct wi
 
 struct coordinator_machine {
     const char *topic;
+    /* A shard's items, such as groups, are in one hash table. These give its head, and the offset
+     * of the UT_hash_handle in an item. */
+    void *(*first_item)(struct coordinator_shard *shard);
+    size_t handle_offset;
     /* Allocates empty state with an embedded, zeroed shard. */
     struct coordinator_shard *(*create)(void *ctx);
     /* Applies a record, during loading or after an append. It must not append. Returns false if the
@@ -51,9 +55,12 @@ struct coordinator_machine {
                           int64_t log_offset);
     /* Called once the whole log is replayed and committed. It may append and set timers. */
     void (*loaded)(struct coordinator_shard *shard);
-    /* Frees the state, and fails the requests that it has delayed with `error`. All waits have
-     * failed, and all timers, turns and jobs are cancelled by then. */
-    void (*destroy)(struct coordinator_shard *shard, int16_t error);
+    /* Frees an item of an unloading shard, or a part of a large one, and fails the requests that it
+     * has delayed with `error`. The runtime calls this in slices until no item is left. All waits
+     * have failed by then, and no timer, turn or job of the shard runs any more. */
+    void (*free_item)(void *item, int16_t error);
+    /* Frees the shard, after its items. */
+    void (*destroy)(struct coordinator_shard *shard);
 };
 
 /* The owner fills in the fields up to `partition_count` and zeroes the rest. */
@@ -65,25 +72,12 @@ struct coordinator {
     int32_t load_buffer_bytes;
     int32_t partition_count;          /* 0 while the topic does not exist. */
     struct coordinator_shard *shards; /* Keyed by partition. Iterate with hh.next. */
+    /* Private to the runtime. */
+    struct coordinator_shard *unloading; /* A list, linked by next_unloading. */
+    struct turn unload_turn;
 };
 
 enum shard_state { SHARD_LOADING, SHARD_ACTIVE, SHARD_UNLOADING };
-
-/* An iteration over a shard's hash table that spans event-loop callbacks, for metrics. It omits
- * items that are added after it begins, so that a recreated item is not visited twice. */
-struct shard_scan {
-    void *current; /* NULL at the end. */
-    void *last;
-    bool partly_visited; /* The scan stopped inside `current`. */
-};
-
-#define SHARD_SCAN_OF(head)                                                                        \
-    ((struct shard_scan){                                                                          \
-        .current = (head),                                                                         \
-        .last = (head) != NULL ? ELMT_FROM_HH((head)->hh.tbl, (head)->hh.tbl->tail) : NULL})
-
-/* Excludes an item from the scan. Call this after visiting the item, and before deleting it. */
-void shard_scan_skip(struct shard_scan *scan, const void *item, const UT_hash_handle *hh);
 
 /* State machines read these fields and do not change them. */
 struct coordinator_shard {
@@ -96,8 +90,13 @@ struct coordinator_shard {
     struct list timers;
     struct list turns;
     struct list jobs;
+    struct list expired_timers;
+    struct turn timer_turn;
+    struct list scans;
     struct shard_load *load;
     struct memory_account *replay_account; /* That of the batch being replayed, or NULL. */
+    struct coordinator_shard *next_unloading;
+    int16_t unload_error;
     UT_hash_handle hh;
 };
 
@@ -118,6 +117,37 @@ struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, 
                                                int16_t *error);
 struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
                                                 struct wire_str key, int16_t *error);
+
+/* An iteration over a shard's items that spans event-loop callbacks. It omits items that are added
+ * after it begins, so that a recreated item is not visited twice. A zeroed struct is at its end. */
+struct shard_scan {
+    void *current;       /* NULL at the end. */
+    bool partly_visited; /* The owner may set this. It is cleared when `current` changes. */
+    bool interrupted;    /* The scan has ended because its shard was unloaded. */
+    /* Private to the runtime. */
+    void *last;
+    struct coordinator_shard *shard;
+    struct list node;
+};
+
+/* Starts or restarts a scan. It must stay at the same address until it has ended. */
+void shard_scan_begin(struct coordinator_shard *shard, struct shard_scan *scan);
+/* Returns the current item, or NULL at the end, and moves past it. */
+void *shard_scan_next(struct shard_scan *scan);
+void shard_scan_end(struct shard_scan *scan);
+/* Excludes an item from all scans. Call this before deleting it from the table. */
+void shard_scans_skip(struct coordinator_shard *shard, const void *item);
+
+/* A scan of all shards, for a listing. Zero it to begin, and end `scan` to abandon it. */
+struct coordinator_listing {
+    struct shard_scan scan;
+    int32_t next_partition;
+    bool incomplete; /* A shard was loading, or was unloaded during its scan. */
+};
+
+/* Returns the next item of an active shard, or NULL at the end. */
+void *coordinator_listing_next(struct coordinator *coordinator,
+                               struct coordinator_listing *listing);
 
 /* Records that are appended atomically. */
 struct coordinator_batch {
@@ -173,7 +203,7 @@ void coordinator_wait_cancel(struct coordinator_wait *wait);
 
 /* A one-shot timer that ends with its shard. The caller owns it, zeroes it and sets `fire`. If
  * `fire` returns false, usually because an append was rejected, it runs again shortly. If it
- * returns true, it may have freed the timer. */
+ * returns true, it may have freed the timer. Timers that expire together fire in slices. */
 struct coordinator_timer {
     bool (*fire)(struct coordinator_timer *timer);
     struct coordinator_shard *shard; /* NULL unless the timer is armed. */
@@ -250,6 +280,9 @@ struct coordinator_call {
 void coordinator_call_cancel(struct coordinator_call *call);
 /* Declares the response filled in. `done` runs now, or after the call's last wait. */
 void coordinator_call_done(struct coordinator_call *call);
+/* Like coordinator_call_done, for one of many calls that an event completes. If the running turn is
+ * over, `done` runs in a turn of the call's own client. */
+void coordinator_call_done_in_turn(struct coordinator_call *call, struct env *env);
 /* Holds the response back until everything appended to the shard so far is committed, and stores a
  * failure in *error. A call can wait for several shards. */
 void coordinator_call_await(struct coordinator_call *call, struct coordinator_shard *shard,
@@ -282,5 +315,12 @@ char *coordinator_strdup(struct wire_str text);
 #define ALLOC_ITEMS(arena, array, n)                                                               \
     ((array).count = (n) > 0 ? (int32_t)(n) : 0,                                                   \
      (array).items = arena_array(arena, (size_t)(array).count, sizeof *(array).items))
+/* Appends a zeroed item to such an array, and returns it. `capacity` is a size_t variable. */
+#define PUSH_ITEM(arena, array, capacity)                                                          \
+    ((array).items = coordinator_grow_items(arena, (array).items, (size_t)(array).count,           \
+                                            &(capacity), sizeof *(array).items),                   \
+     &(array).items[(array).count++])
+void *coordinator_grow_items(struct arena *arena, void *items, size_t count, size_t *capacity,
+                             size_t item_bytes);
 
 #endif

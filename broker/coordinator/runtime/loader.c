@@ -1,9 +1,9 @@
 /* Loads a shard by replaying its partition.
  *
  * Happy path: the loader reads up to the log end offset at the time of election, in chunks of
- * load_buffer_bytes, waiting for batches that are still being written. The shard becomes
- * active once the high watermark reaches that offset. Otherwise a client could read a commit that
- * the next leader lacks.
+ * load_buffer_bytes, waiting for batches that are still being written, and replays each chunk in
+ * slices. The shard becomes active once the high watermark reaches that offset. Otherwise a client
+ * could read a commit that the next leader lacks.
  *
  * Failure modes: a failed read is logged and retried. */
 #include "broker/coordinator/runtime/runtime_internal.h"
@@ -15,6 +15,8 @@ struct shard_load {
     struct coordinator_shard *shard;
     struct env_timer retry;
     struct env_post resume;
+    struct turn replay;
+    size_t position; /* The bytes of read.bytes that have been replayed. */
     /* Resumes the load when the log end offset or the high watermark advances. */
     struct replica_watch watch;
     int64_t next;
@@ -23,6 +25,7 @@ struct shard_load {
     int64_t started_ms;
     int64_t failed_reads;
     bool reading;
+    bool replaying;
 };
 
 static void read_next_chunk(struct shard_load *load);
@@ -41,23 +44,37 @@ static void finish_load(struct shard_load *load)
     coordinator->machine->loaded(shard);
 }
 
-static void apply_chunk(struct shard_load *load, const struct buf *chunk)
+static void replay_chunk(struct turn *turn)
 {
-    size_t position = 0;
+    struct shard_load *load = CONTAINER_OF(turn, struct shard_load, replay);
+    struct env *env = load->shard->coordinator->env;
+    struct log_read *read = &load->read;
+    size_t size = read->bytes != NULL ? read->bytes->size : 0;
     struct batch batch;
-    while (position < chunk->size &&
-           batch_parse(chunk->data + position, chunk->size - position, &batch, NULL) == ERR_NONE) {
-        load->records +=
-            shard_replay_batch(load->shard, chunk->data + position, batch.size, load->next);
-        position += batch.size;
+    while (load->position < size) {
+        const uint8_t *data = read->bytes->data + load->position;
+        if (scheduler_turn_is_over(env)) {
+            scheduler_request_turn(env, NULL, turn);
+            return;
+        }
+        if (batch_parse(data, size - load->position, &batch, NULL) != ERR_NONE) {
+            logger_error(env_logger(env),
+                         "%s-%d: skipping %zu bytes after offset %lld that are not a "
+                         "valid batch",
+                         load->shard->coordinator->machine->topic, load->shard->partition,
+                         size - load->position, (long long)load->next);
+            break;
+        }
+        load->records += shard_replay_batch(load->shard, data, batch.size, load->next);
+        load->position += batch.size;
     }
-    if (position < chunk->size) {
-        logger_error(env_logger(load->shard->coordinator->env),
-                     "%s-%d: skipping %zu bytes after offset %lld that are not a "
-                     "valid batch",
-                     load->shard->coordinator->machine->topic, load->shard->partition,
-                     chunk->size - position, (long long)load->next);
-    }
+    buf_unref(read->bytes);
+    read->bytes = NULL;
+    load->replaying = false;
+    /* If the read made no progress, no records remain below limit_offset, so skip to that
+     * offset. */
+    load->next = read->next_offset > load->next ? read->next_offset : read->limit_offset;
+    env_post(env, &load->resume);
 }
 
 static void on_read(struct log_read *read)
@@ -78,15 +95,9 @@ static void on_read(struct log_read *read)
         env_timer_after(env, &load->retry, LOAD_RETRY_MS);
         return;
     }
-    if (read->bytes != NULL) {
-        apply_chunk(load, read->bytes);
-    }
-    buf_unref(read->bytes);
-    read->bytes = NULL;
-    /* If the read made no progress, no records remain below limit_offset, so skip to that
-     * offset. */
-    load->next = read->next_offset > load->next ? read->next_offset : read->limit_offset;
-    env_post(env, &load->resume);
+    load->replaying = true;
+    load->position = 0;
+    scheduler_request_turn(env, NULL, &load->replay);
 }
 
 static void read_next_chunk(struct shard_load *load)
@@ -147,6 +158,8 @@ void shard_load_start(struct coordinator_shard *shard)
     load->started_ms = env_now_ms(shard->coordinator->env);
     load->next = log_start(log);
     load->end = log_assigned_end(log);
+    load->replay =
+        (struct turn){.run = replay_chunk, .activity = shard->coordinator->machine->topic};
     load->retry.fire = on_retry;
     load->watch.fire = on_replica_changed;
     list_init(&load->watch.node);
@@ -167,6 +180,10 @@ void shard_load_free(struct coordinator_shard *shard)
     replica_watch_cancel(&load->watch);
     if (load->reading) {
         log_read_cancel(&load->read);
+    }
+    if (load->replaying) {
+        scheduler_cancel_turn(&load->replay);
+        buf_unref(load->read.bytes);
     }
     mem_free(load);
 }

@@ -43,13 +43,23 @@ struct transactions {
     uint64_t last_describe_serial;
 };
 
+/* A pass over all transactional IDs of a shard, in slices. */
+struct txn_sweep {
+    struct coordinator_turn turn;
+    struct shard_scan scan;
+};
+
 struct txn_shard {
     struct coordinator_shard base;
     struct transactions *service;
     struct transaction *txns; /* Keyed by transactional ID. */
     struct coordinator_timer timeout_check;
     struct coordinator_timer expiry_check;
-    struct shard_scan scan;
+    struct txn_sweep load_sweep;
+    struct txn_sweep timeout_sweep;
+    struct txn_sweep expiry_sweep;
+    bool abort_failed;      /* The timeout sweep must be repeated soon. */
+    struct shard_scan scan; /* For metrics. */
 };
 
 struct txn_partition {

@@ -2,6 +2,8 @@
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "common/base/assert.h"
 
+enum { ABORT_RETRY_MS = 500 };
+
 /* Checks run at multiples of their interval, so that reloading a shard does not postpone them. */
 static void schedule_check(struct txn_shard *shard, struct coordinator_timer *timer,
                            int32_t interval_ms)
@@ -10,17 +12,35 @@ static void schedule_check(struct txn_shard *shard, struct coordinator_timer *ti
                             interval_ms - env_now_ms(shard->service->env) % interval_ms);
 }
 
-static bool abort_timed_out(struct coordinator_timer *timer)
+static void start_sweep(struct txn_shard *shard, struct txn_sweep *sweep,
+                        void (*run)(struct coordinator_turn *turn))
 {
-    struct txn_shard *shard = CONTAINER_OF(timer, struct txn_shard, timeout_check);
+    shard_scan_begin(&shard->base, &sweep->scan);
+    sweep->turn.run = run;
+    run(&sweep->turn);
+}
+
+/* Returns NULL at the end of the sweep, or after requesting the turn in which it continues. */
+static struct transaction *next_in_slice(struct txn_shard *shard, struct txn_sweep *sweep)
+{
+    if (sweep->scan.current != NULL && scheduler_turn_is_over(shard->service->env)) {
+        coordinator_turn_request(&shard->base, &sweep->turn, NULL);
+        return NULL;
+    }
+    return shard_scan_next(&sweep->scan);
+}
+
+static void abort_timed_out(struct coordinator_turn *turn)
+{
+    struct txn_shard *shard = CONTAINER_OF(turn, struct txn_shard, timeout_sweep.turn);
     struct env *env = shard->service->env;
-    bool all_aborted = true;
-    for (struct transaction *txn = shard->txns; txn != NULL; txn = txn->hh.next) {
+    struct transaction *txn;
+    while ((txn = next_in_slice(shard, &shard->timeout_sweep)) != NULL) {
         if (txn->state.transaction_status != TXN_ONGOING || env_now_ms(env) <= txn->deadline_ms) {
             continue;
         }
         if (txn_fence(txn) != KAFKA_NONE) {
-            all_aborted = false;
+            shard->abort_failed = true;
             continue;
         }
         logger_info(env_logger(env),
@@ -28,35 +48,56 @@ static bool abort_timed_out(struct coordinator_timer *timer)
                     "transaction.timeout.ms of %d",
                     txn->id, (long long)txn->state.producer_id, txn->state.transaction_timeout_ms);
     }
-    schedule_check(shard, timer, shard->service->config.timeout_check_ms);
-    return all_aborted;
+    if (shard->timeout_sweep.scan.current == NULL && shard->abort_failed) {
+        coordinator_timer_after(&shard->base, &shard->timeout_check, ABORT_RETRY_MS);
+    } else if (shard->timeout_sweep.scan.current == NULL) {
+        schedule_check(shard, &shard->timeout_check, shard->service->config.timeout_check_ms);
+    }
 }
 
-static bool expire_ids(struct coordinator_timer *timer)
+static bool on_timeout_check(struct coordinator_timer *timer)
 {
-    struct txn_shard *shard = CONTAINER_OF(timer, struct txn_shard, expiry_check);
+    struct txn_shard *shard = CONTAINER_OF(timer, struct txn_shard, timeout_check);
+    shard->abort_failed = false;
+    start_sweep(shard, &shard->timeout_sweep, abort_timed_out);
+    return true;
+}
+
+static void expire_ids(struct coordinator_turn *turn)
+{
+    struct txn_shard *shard = CONTAINER_OF(turn, struct txn_shard, expiry_sweep.turn);
     struct transactions *service = shard->service;
     int64_t cutoff_ms = env_wall_ms(service->env) - service->config.id_expiration_ms;
     struct coordinator_batch batch = coordinator_batch_of(&shard->base);
     int16_t error = KAFKA_NONE;
-    for (struct transaction *txn = shard->txns, *next; txn != NULL && error == KAFKA_NONE;
-         txn = next) {
-        next = txn->hh.next;
-        if (txn->state.transaction_status != TXN_ONGOING && !txn_is_prepared(txn) &&
+    struct transaction *txn;
+    do {
+        txn = next_in_slice(shard, &shard->expiry_sweep);
+        if (txn != NULL && txn->state.transaction_status != TXN_ONGOING && !txn_is_prepared(txn) &&
             txn->state.transaction_last_update_timestamp_ms <= cutoff_ms) {
             txn_add_tombstone(&batch, txn);
         }
-        if (next == NULL || coordinator_batch_is_full(&batch)) {
+        if (txn == NULL || coordinator_batch_is_full(&batch)) {
             error = coordinator_append(&batch);
         }
-    }
+    } while (txn != NULL && error == KAFKA_NONE);
     if (error != KAFKA_NONE) {
         logger_line(env_logger(service->env), txn_warning_level(service),
                     "cannot delete expired transactional ids from __transaction_state-%d: %s; "
                     "retrying at the next check",
                     shard->base.partition, kafka_error_name(error));
+        shard_scan_end(&shard->expiry_sweep.scan);
     }
-    schedule_check(shard, timer, service->config.expiry_check_ms);
+    if (shard->expiry_sweep.scan.current == NULL) {
+        coordinator_turn_cancel(turn);
+        schedule_check(shard, &shard->expiry_check, service->config.expiry_check_ms);
+    }
+}
+
+static bool on_expiry_check(struct coordinator_timer *timer)
+{
+    struct txn_shard *shard = CONTAINER_OF(timer, struct txn_shard, expiry_check);
+    start_sweep(shard, &shard->expiry_sweep, expire_ids);
     return true;
 }
 
@@ -64,38 +105,55 @@ static struct coordinator_shard *create_shard(void *ctx)
 {
     struct txn_shard *shard = mem_zalloc(sizeof *shard);
     shard->service = ctx;
-    shard->timeout_check.fire = abort_timed_out;
-    shard->expiry_check.fire = expire_ids;
+    shard->timeout_check.fire = on_timeout_check;
+    shard->expiry_check.fire = on_expiry_check;
     return &shard->base;
+}
+
+static void resume_completions(struct coordinator_turn *turn)
+{
+    struct txn_shard *shard = CONTAINER_OF(turn, struct txn_shard, load_sweep.turn);
+    struct transaction *txn;
+    while ((txn = next_in_slice(shard, &shard->load_sweep)) != NULL) {
+        if (txn_is_prepared(txn) && txn->completion == NULL) {
+            txn_completion_start(txn);
+        }
+    }
 }
 
 static void on_loaded(struct coordinator_shard *base)
 {
     struct txn_shard *shard = txn_shard_of(base);
-    for (struct transaction *txn = shard->txns; txn != NULL; txn = txn->hh.next) {
-        if (txn_is_prepared(txn)) {
-            txn_completion_start(txn);
-        }
-    }
+    start_sweep(shard, &shard->load_sweep, resume_completions);
     schedule_check(shard, &shard->timeout_check, shard->service->config.timeout_check_ms);
     schedule_check(shard, &shard->expiry_check, shard->service->config.expiry_check_ms);
 }
 
-static void destroy_shard(struct coordinator_shard *base, int16_t error)
+static void *first_txn(struct coordinator_shard *base)
 {
-    struct txn_shard *shard = txn_shard_of(base);
+    return txn_shard_of(base)->txns;
+}
+
+static void free_txn(void *txn, int16_t error)
+{
     (void)error; /* Delayed requests run again, and find that the shard is gone. */
-    while (shard->txns != NULL) {
-        txn_completion_free(shard->txns);
-        txn_free(shard->txns);
-    }
-    mem_free(shard);
+    txn_completion_free(txn);
+    txn_free(txn);
+}
+
+static void destroy_shard(struct coordinator_shard *base)
+{
+    mem_free(txn_shard_of(base));
 }
 
 static const struct coordinator_machine machine = {.topic = "__transaction_state",
+                                                   .first_item = first_txn,
+                                                   .handle_offset =
+                                                       offsetof(struct transaction, hh),
                                                    .create = create_shard,
                                                    .replay = txn_record_replay,
                                                    .loaded = on_loaded,
+                                                   .free_item = free_txn,
                                                    .destroy = destroy_shard};
 
 static void submit_local(struct broker_channels *channels, struct coordinator_call *call)

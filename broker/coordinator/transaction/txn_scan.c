@@ -11,8 +11,7 @@ bool txn_scan_next(struct transactions *service, struct txn_scan *scan)
     if (txn == NULL) {
         base = coordinator_shard_at(&service->coordinator, scan->next_shard++, &error);
         if (base != NULL) {
-            struct txn_shard *shard = txn_shard_of(base);
-            shard->scan = SHARD_SCAN_OF(shard->txns);
+            shard_scan_begin(base, &txn_shard_of(base)->scan);
         }
         return scan->next_shard <= service->coordinator.partition_count;
     }
@@ -23,6 +22,6 @@ bool txn_scan_next(struct transactions *service, struct txn_scan *scan)
         scan->oldest_age_ms = age_ms > scan->oldest_age_ms ? age_ms : scan->oldest_age_ms;
         scan->open_count++;
     }
-    shard_scan_skip(&txn->shard->scan, txn, &txn->hh);
+    shard_scan_next(&txn->shard->scan);
     return true;
 }

@@ -126,7 +126,7 @@ int64_t txn_bytes(size_t id_size, struct txn_partitions partitions)
 void txn_free(struct transaction *txn)
 {
     ASSERT(txn->completion == NULL);
-    shard_scan_skip(&txn->shard->scan, txn, &txn->hh);
+    shard_scans_skip(&txn->shard->base, txn);
     coordinator_charge_add(&txn->charge, -txn_bytes(txn->hh.keylen, txn->partitions));
     coordinator_charge_end(&txn->charge);
     HASH_DEL(txn->shard->txns, txn);

@@ -203,9 +203,9 @@ static struct assignor_topic *subscribed_by(const struct problem *p, int32_t mem
 {
     const struct image_topic *known = image_topic_by_id(p->plan->image, topic_id);
     const struct subscribed_topic *t = known != NULL ? find_topic(p, wire_str(known->name)) : NULL;
-    return t != NULL && bsearch(&member, t->assigned->subscribers,
-                                (size_t)t->assigned->subscriber_count, sizeof member,
-                                compare_numbers) != NULL
+    return t != NULL &&
+                   bsearch(&member, t->assigned->subscribers, (size_t)t->assigned->subscriber_count,
+                           sizeof member, compare_numbers) != NULL
                ? t->assigned
                : NULL;
 }

@@ -8,7 +8,8 @@
  *
  * Each step appends its own batch and leaves a valid group, so the next heartbeat resumes after a
  * failed append or a failover. Except for a new target, only replay.c changes stored state. An
- * append may therefore replace or free what a handler has read. Errors of type int16_t are Kafka error codes. */
+ * append may therefore replace or free what a handler has read. Errors of type int16_t are Kafka
+ * error codes. */
 #ifndef BROKER_COORDINATOR_CONSUMER_CONSUMER_GROUP_H
 #define BROKER_COORDINATOR_CONSUMER_CONSUMER_GROUP_H
 
@@ -81,7 +82,7 @@ struct consumer_group {
     struct multiset *protocols; /* The protocol names that classic members support. */
     struct multiset *held;      /* Each struct partition_id that is assigned or being revoked. */
     int32_t classic_member_count;
-    uint64_t hashed_version; /* groups.topics_version when the hash was last checked, or 0. */
+    uint64_t hashed_version;    /* groups.topics_version when the hash was last checked, or 0. */
     struct assignment_job *job; /* NULL unless a worker is computing the hash and the target. */
     int64_t next_job_ms;        /* The earliest monotonic time for the next job. */
     bool job_was_too_large;
@@ -209,7 +210,8 @@ const char *consumer_group_assignor(const struct consumer_group *group, struct w
  * epoch, unless the caller has just done so. A large group leaves this to its next job. */
 int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_raised);
 /* Computes a new target if the group epoch has risen and the assignment interval has passed. For a
- * large group, it only starts a job. The job is charged to the call's client, and outlives the call.
+ * large group, it only starts a job. The job is charged to the call's client, and outlives the
+ * call.
  */
 int16_t consumer_group_update_target(struct consumer_group *group, struct coordinator_call *call);
 /* Frees the arena of a member or regular expression, once no job reads it. */

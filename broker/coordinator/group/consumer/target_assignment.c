@@ -259,7 +259,8 @@ int16_t consumer_group_update_target(struct consumer_group *group, struct coordi
     assignment_plan_init(&plan, group);
     plan.must_assign = true;
     assignment_plan_compute(&plan);
-    int16_t error = plan.assigned ? install(group, &plan, group->epoch) : KAFKA_UNKNOWN_SERVER_ERROR;
+    int16_t error =
+        plan.assigned ? install(group, &plan, group->epoch) : KAFKA_UNKNOWN_SERVER_ERROR;
     assignment_plan_free(&plan);
     return error;
 }
