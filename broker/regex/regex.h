@@ -8,9 +8,9 @@
 
 struct regex;
 
-/* A complex pattern can take over a millisecond per character. Callers on the event loop therefore
- * fail a request that involves a longer text, or that has used this much CPU time for matching. */
-enum { REGEX_TEXT_MAX_BYTES = 512, REGEX_CPU_MAX_US = 500000 };
+/* A complex pattern can take over a millisecond per character, and a match cannot be interrupted.
+ * Callers therefore fail a request that involves a longer text. */
+enum { REGEX_TEXT_MAX_BYTES = 512 };
 
 /* Returns a regex that the caller frees. If the pattern is invalid or too large,
  * returns NULL and writes the reason to `error`, unless `error_size` is 0. */

@@ -57,7 +57,8 @@ struct groups_config groups_config_default(void);
 
 /* Creates a coordinator that leads no partitions. `config` is copied. */
 struct groups *groups_new(struct env *env, const struct groups_config *config);
-/* Fails pending requests with COORDINATOR_NOT_AVAILABLE and frees the coordinator. */
+/* Fails delayed requests with COORDINATOR_NOT_AVAILABLE and frees the coordinator. The caller must
+ * first cancel the requests that wait for a turn or a job. */
 void groups_free(struct groups *groups);
 
 /* Returns the runtime, which the caller notifies of leadership changes. */

@@ -124,6 +124,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
     groups->env = env;
     groups->config = *config;
     groups->topics_version = 1;
+    groups->patterns = pattern_matcher_of(env);
     groups->coordinator = (struct coordinator){.env = env,
                                                .machine = &machine,
                                                .ctx = groups,
@@ -135,6 +136,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
 void groups_free(struct groups *groups)
 {
     coordinator_close(&groups->coordinator);
+    ASSERT(groups->resolutions == NULL);
     mem_free(groups);
 }
 

@@ -8,6 +8,8 @@
 
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/group/offset_store.h"
+#include "broker/coordinator/runtime/pattern_match.h"
+#include "broker/coordinator/runtime/string_set.h"
 #include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
@@ -46,14 +48,10 @@ struct groups {
     uint64_t topics_version; /* Starts at 1, and rises with every change to a topic. */
     /* The metadata offset of the last change that can alter the matches of a regular expression. */
     int64_t visible_topics_offset;
+    struct pattern_matcher patterns;
+    struct resolution_queue *resolutions; /* Keyed by group ID. */
     struct logger_limit size_warnings;
     uint64_t last_serial; /* See mark_visited. */
-};
-
-/* A set of names, which are not copied. A zeroed struct is empty. */
-struct string_set {
-    struct arena arena;
-    struct string_set_entry *entries;
 };
 
 /* The offset at which a pass over a group's offsets continues. The pass runs backwards. */
@@ -98,11 +96,6 @@ struct group {
     uint64_t visited_by;                         /* See mark_visited. */
     UT_hash_handle hh;
 };
-
-/* Returns false if the set already contains the name. */
-bool string_set_add(struct string_set *set, struct wire_str name);
-bool string_set_contains(const struct string_set *set, struct wire_str name);
-void string_set_free(struct string_set *set);
 
 struct group_summary {
     const char *state; /* A static string, as in ListGroups. */

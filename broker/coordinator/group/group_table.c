@@ -2,35 +2,6 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "common/base/assert.h"
 
-struct string_set_entry {
-    UT_hash_handle hh;
-};
-
-bool string_set_contains(const struct string_set *set, struct wire_str name)
-{
-    struct string_set_entry *entry = NULL;
-    name = name.size > 0 ? name : wire_str("");
-    HASH_FIND(hh, set->entries, name.data, (unsigned)name.size, entry);
-    return entry != NULL;
-}
-
-bool string_set_add(struct string_set *set, struct wire_str name)
-{
-    if (string_set_contains(set, name)) {
-        return false;
-    }
-    struct string_set_entry *entry = arena_alloc(&set->arena, sizeof *entry);
-    name = name.size > 0 ? name : wire_str("");
-    HASH_ADD_KEYPTR(hh, set->entries, name.data, (unsigned)name.size, entry);
-    return true;
-}
-
-void string_set_free(struct string_set *set)
-{
-    HASH_CLEAR(hh, set->entries);
-    arena_free(&set->arena);
-}
-
 static struct group_summary summarize_simple(const struct group *group)
 {
     (void)group;

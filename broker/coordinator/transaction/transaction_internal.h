@@ -7,6 +7,7 @@
 #define BROKER_COORDINATOR_TRANSACTION_TRANSACTION_INTERNAL_H
 
 #include "broker/coordinator/runtime/charge.h"
+#include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/transaction/broker_channel.h"
 #include "broker/coordinator/transaction/transaction.h"
 #include "common/base/logger_limit.h"
@@ -40,7 +41,7 @@ struct transactions {
     struct broker_channels channels;
     struct env_post producer_ids_ready;
     struct logger_limit warning;
-    uint64_t last_describe_serial;
+    struct pattern_matcher patterns;
 };
 
 /* A pass over all transactional IDs of a shard, in slices. */
@@ -86,7 +87,6 @@ struct transaction {
     int16_t previous_epoch;
     int64_t deadline_ms;               /* When an ongoing transaction times out (monotonic). */
     struct txn_completion *completion; /* Not NULL while markers are being sent. */
-    uint64_t described_by;             /* Detects a repeated ID in DescribeTransactions. */
     struct coordinator_charge charge;
     UT_hash_handle hh;
     char id[];

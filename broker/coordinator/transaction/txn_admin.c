@@ -1,28 +1,32 @@
 /* DescribeTransactions and ListTransactions (KIP-664, KIP-994, KIP-1152). They report the latest
- * state without waiting for its replication, so they also work while replication is stalled. */
-#include <stdlib.h>
-
+ * state without waiting for its replication, so they also work while replication is stalled. Both
+ * run in slices, so their entries can be from different moments. */
+#include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
-#include "broker/regex/regex.h"
 
 /* Indexed by enum txn_status. The last two are valid filters, but are never stored. */
 static const char *const status_names[] = {"Empty",        "Ongoing",          "PrepareCommit",
                                            "PrepareAbort", "CompleteCommit",   "CompleteAbort",
                                            "Dead",         "PrepareEpochFence"};
 
-static int16_t describe_one(struct transactions *service, struct arena *arena,
+struct description {
+    struct transactions *service;
+    int32_t next;
+    struct string_set described;
+};
+
+static int16_t describe_one(struct description *d, struct arena *arena,
                             struct describe_transactions_response_transaction_state *out)
 {
     int16_t error;
-    struct txn_shard *shard = txn_find_shard(service, out->transactional_id, &error);
+    struct txn_shard *shard = txn_find_shard(d->service, out->transactional_id, &error);
     struct transaction *txn = txn_find(shard, out->transactional_id);
     if (txn == NULL) {
         return shard != NULL ? KAFKA_TRANSACTIONAL_ID_NOT_FOUND : error;
     }
-    if (txn->described_by == service->last_describe_serial) {
+    if (!string_set_add(&d->described, out->transactional_id)) {
         return KAFKA_INVALID_REQUEST; /* Repeating an ID must not inflate the response. */
     }
-    txn->described_by = service->last_describe_serial;
     out->transaction_state = wire_str(status_names[txn->state.transaction_status]);
     out->transaction_timeout_ms = txn->state.transaction_timeout_ms;
     out->transaction_start_time_ms = txn->state.transaction_start_timestamp_ms;
@@ -39,130 +43,204 @@ static int16_t describe_one(struct transactions *service, struct arena *arena,
     return KAFKA_NONE;
 }
 
+static void free_description(struct coordinator_call *call)
+{
+    struct description *d = call->state;
+    string_set_free(&d->described);
+}
+
+static void continue_description(struct coordinator_call *call)
+{
+    const struct describe_transactions_request *request = call->request;
+    struct describe_transactions_response *response = call->response;
+    struct description *d = call->state;
+    while (d->next < request->transactional_ids.count) {
+        struct describe_transactions_response_transaction_state *out =
+            &response->transaction_states.items[d->next];
+        out->transactional_id = request->transactional_ids.items[d->next++];
+        out->error_code = describe_one(d, call->arena, out);
+        if (d->next < request->transactional_ids.count && scheduler_turn_is_over(d->service->env)) {
+            coordinator_call_yield(call, d->service->env, continue_description);
+            return;
+        }
+    }
+    free_description(call);
+    coordinator_call_done(call);
+}
+
 void txn_describe(struct transactions *service, struct coordinator_call *call)
 {
     const struct describe_transactions_request *request = call->request;
     struct describe_transactions_response *response = call->response;
-    service->last_describe_serial++;
+    struct description *d = arena_alloc(call->arena, sizeof *d);
+    d->service = service;
+    call->state = d;
+    call->cancel = free_description;
     ALLOC_ITEMS(call->arena, response->transaction_states, request->transactional_ids.count);
-    for (int32_t i = 0; i < request->transactional_ids.count; i++) {
-        struct describe_transactions_response_transaction_state *out =
-            &response->transaction_states.items[i];
-        out->transactional_id = request->transactional_ids.items[i];
-        out->error_code = describe_one(service, call->arena, out);
+    continue_description(call);
+}
+
+struct txn_listing {
+    struct transactions *service;
+    /* The filters, and the number of their entries that have been read. */
+    int32_t states_read;
+    unsigned states; /* A bit for each enum txn_status. */
+    size_t unknown_capacity;
+    int32_t ids_read;
+    int32_t *id_slots; /* A hash table, of 1 + an index into the producer ID filter, or 0. */
+    int64_t started_before_ms;
+    struct pattern_match *match; /* NULL without a pattern. */
+    struct coordinator_listing position;
+    size_t capacity;
+};
+
+static void add_state_filter(struct coordinator_call *call, struct wire_str name)
+{
+    struct list_transactions_response *response = call->response;
+    struct txn_listing *listing = call->state;
+    for (size_t i = 0; i < sizeof status_names / sizeof status_names[0]; i++) {
+        if (wire_str_is(name, status_names[i])) {
+            listing->states |= 1U << i;
+            return;
+        }
     }
+    *PUSH_ITEM(call->arena, response->unknown_state_filters, listing->unknown_capacity) = name;
+}
+
+/* Returns the slot that holds the producer ID, or the free one in which it belongs. */
+static int32_t *find_id_slot(const struct coordinator_call *call, int64_t producer_id)
+{
+    const struct list_transactions_request *request = call->request;
+    const struct txn_listing *listing = call->state;
+    size_t size = 2 * (size_t)request->producer_id_filters.count;
+    size_t i = hash_bytes(&producer_id, sizeof producer_id) % size;
+    while (listing->id_slots[i] != 0 &&
+           request->producer_id_filters.items[listing->id_slots[i] - 1] != producer_id) {
+        i = (i + 1) % size;
+    }
+    return &listing->id_slots[i];
+}
+
+static void list_if_selected(struct coordinator_call *call, const struct transaction *txn)
+{
+    const struct list_transactions_request *request = call->request;
+    struct list_transactions_response *response = call->response;
+    struct txn_listing *listing = call->state;
+    const struct transaction_log_value *state = &txn->state;
+    if ((listing->states & (1U << state->transaction_status)) &&
+        state->transaction_start_timestamp_ms < listing->started_before_ms &&
+        (request->producer_id_filters.count <= 0 || *find_id_slot(call, state->producer_id) != 0) &&
+        call->may_describe_transaction(call, wire_str(txn->id))) {
+        struct list_transactions_response_transaction_state *out =
+            PUSH_ITEM(call->arena, response->transaction_states, listing->capacity);
+        out->transactional_id = coordinator_call_str(call, txn->id);
+        out->producer_id = state->producer_id;
+        out->transaction_state = wire_str(status_names[state->transaction_status]);
+        if (listing->match != NULL) {
+            pattern_match_add(listing->match, out->transactional_id);
+        }
+    }
+}
+
+/* Reads one filter entry or visits one transactional ID. Returns false at the end. */
+static bool advance_listing(struct coordinator_call *call)
+{
+    const struct list_transactions_request *request = call->request;
+    struct txn_listing *listing = call->state;
+    if (listing->states_read < request->state_filters.count) {
+        add_state_filter(call, request->state_filters.items[listing->states_read++]);
+        return true;
+    }
+    if (listing->ids_read < request->producer_id_filters.count) {
+        int32_t *slot = find_id_slot(call, request->producer_id_filters.items[listing->ids_read]);
+        *slot = ++listing->ids_read;
+        return true;
+    }
+    const struct transaction *txn =
+        coordinator_listing_next(&listing->service->coordinator, &listing->position);
+    if (txn != NULL) {
+        list_if_selected(call, txn);
+    }
+    return txn != NULL && !listing->position.incomplete;
+}
+
+static void free_listing(struct coordinator_call *call)
+{
+    struct txn_listing *listing = call->state;
+    shard_scan_end(&listing->position.scan);
+    pattern_match_free(listing->match);
+}
+
+static void finish_listing(struct coordinator_call *call, int16_t error)
+{
+    struct list_transactions_response *response = call->response;
+    response->error_code = error;
+    if (error != KAFKA_NONE) {
+        response->transaction_states.count = 0;
+        response->unknown_state_filters.count = 0;
+    }
+    free_listing(call);
     coordinator_call_done(call);
 }
 
-/* Returns the requested states as a bit mask, and reports unknown names in the response. */
-static unsigned parse_states(struct coordinator_call *call)
-{
-    const struct list_transactions_request *request = call->request;
-    struct list_transactions_response *response = call->response;
-    unsigned states = request->state_filters.count > 0 ? 0 : ~0U;
-    ALLOC_ITEMS(call->arena, response->unknown_state_filters, request->state_filters.count);
-    response->unknown_state_filters.count = 0;
-    for (int32_t i = 0; i < request->state_filters.count; i++) {
-        struct wire_str name = request->state_filters.items[i];
-        unsigned bit = 0;
-        for (size_t j = 0; j < sizeof status_names / sizeof status_names[0]; j++) {
-            bit |= wire_str_is(name, status_names[j]) ? 1U << j : 0;
-        }
-        if (bit == 0) {
-            response->unknown_state_filters.items[response->unknown_state_filters.count++] = name;
-        }
-        states |= bit;
-    }
-    return states;
-}
-
-static int compare_ids(const void *a, const void *b)
-{
-    const int64_t *x = a;
-    const int64_t *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
-static int16_t filter_by_pattern(struct transactions *service, struct coordinator_call *call,
-                                 const struct regex *regex)
+static void on_matched(struct coordinator_call *call, const struct pattern_match *match)
 {
     struct list_transactions_response *response = call->response;
+    const struct txn_listing *listing = call->state;
     struct list_transactions_response_transaction_state *items = response->transaction_states.items;
-    int64_t deadline_us = env_thread_cpu_us(service->env) + REGEX_CPU_MAX_US;
-    int32_t kept = 0;
-    for (int32_t i = 0; i < response->transaction_states.count; i++) {
-        struct wire_str id = items[i].transactional_id;
-        if (id.size > REGEX_TEXT_MAX_BYTES || env_thread_cpu_us(service->env) > deadline_us) {
-            logger_line(env_logger(service->env), txn_warning_level(service),
-                        "rejected the ListTransactions pattern from %s, because %s; list the "
-                        "transactions without a pattern",
-                        call->client_host,
-                        id.size > REGEX_TEXT_MAX_BYTES ? "a transactional ID is too long to match"
-                                                       : "matching takes too long");
-            response->transaction_states.count = 0;
-            return KAFKA_INVALID_REGULAR_EXPRESSION;
-        }
-        if (regex_matches(regex, id.data, (size_t)id.size)) {
-            items[kept++] = items[i];
+    response->transaction_states.count = 0;
+    for (size_t i = 0; i < match->count; i++) {
+        if (match->names[i].matches) {
+            items[response->transaction_states.count++] = items[i];
         }
     }
-    response->transaction_states.count = kept;
-    return KAFKA_NONE;
+    bool failed = match->failure[0] != '\0';
+    if (failed) { /* The response has no field for the reason. */
+        logger_line(env_logger(listing->service->env), txn_warning_level(listing->service),
+                    "rejected the ListTransactions request from %s, because its pattern %s",
+                    call->client_host, match->failure);
+    }
+    finish_listing(call, failed ? KAFKA_INVALID_REGULAR_EXPRESSION : KAFKA_NONE);
 }
 
-static int16_t list_matching(struct transactions *service, struct coordinator_call *call)
+static void continue_listing(struct coordinator_call *call)
 {
-    const struct list_transactions_request *request = call->request;
-    struct list_transactions_response *response = call->response;
-    size_t total = 0;
-    for (struct coordinator_shard *s = service->coordinator.shards; s != NULL; s = s->hh.next) {
-        if (s->state != SHARD_ACTIVE) {
-            return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-        }
-        total += HASH_COUNT(txn_shard_of(s)->txns);
-    }
-    struct wire_str pattern = request->transactional_id_pattern;
-    struct regex *regex =
-        pattern.size > 0 ? regex_compile(pattern.data, (size_t)pattern.size, NULL, 0) : NULL;
-    if (pattern.size > 0 && regex == NULL) {
-        return KAFKA_INVALID_REGULAR_EXPRESSION;
-    }
-    unsigned states = parse_states(call);
-    size_t id_count = (size_t)request->producer_id_filters.count;
-    int64_t *ids =
-        arena_dup(call->arena, request->producer_id_filters.items, id_count * sizeof *ids);
-    qsort(ids, id_count, sizeof *ids, compare_ids);
-    int64_t started_before_ms = request->duration_filter >= 0
-                                    ? env_wall_ms(service->env) - request->duration_filter
-                                    : INT64_MAX;
-    struct list_transactions_response_transaction_state *out =
-        arena_array(call->arena, total, sizeof *out);
-    response->transaction_states.items = out;
-    for (struct coordinator_shard *s = service->coordinator.shards; s != NULL; s = s->hh.next) {
-        for (const struct transaction *txn = txn_shard_of(s)->txns; txn != NULL;
-             txn = txn->hh.next) {
-            const struct transaction_log_value *state = &txn->state;
-            if ((states & (1U << state->transaction_status)) &&
-                state->transaction_start_timestamp_ms < started_before_ms &&
-                (id_count == 0 ||
-                 bsearch(&state->producer_id, ids, id_count, sizeof *ids, compare_ids) != NULL) &&
-                call->may_describe_transaction(call, wire_str(txn->id))) {
-                out->transactional_id = coordinator_call_str(call, txn->id);
-                out->producer_id = state->producer_id;
-                out->transaction_state = wire_str(status_names[state->transaction_status]);
-                out++;
-                response->transaction_states.count++;
-            }
+    struct txn_listing *listing = call->state;
+    struct transactions *service = listing->service;
+    while (advance_listing(call)) {
+        if (scheduler_turn_is_over(service->env)) {
+            coordinator_call_yield(call, service->env, continue_listing);
+            return;
         }
     }
-    int16_t error = regex != NULL ? filter_by_pattern(service, call, regex) : KAFKA_NONE;
-    regex_free(regex);
-    return error;
+    if (listing->position.incomplete) {
+        finish_listing(call, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    } else if (listing->match != NULL) {
+        pattern_match_start(&service->patterns, call, listing->match, on_matched);
+        listing->match = NULL;
+    } else {
+        finish_listing(call, KAFKA_NONE);
+    }
 }
 
 void txn_list(struct transactions *service, struct coordinator_call *call)
 {
-    struct list_transactions_response *response = call->response;
-    response->error_code = list_matching(service, call);
-    coordinator_call_done(call);
+    const struct list_transactions_request *request = call->request;
+    struct wire_str pattern = request->transactional_id_pattern;
+    struct txn_listing *listing = arena_alloc(call->arena, sizeof *listing);
+    listing->service = service;
+    listing->states = request->state_filters.count > 0 ? 0 : ~0U;
+    listing->id_slots = arena_array(call->arena, 2 * (size_t)request->producer_id_filters.count,
+                                    sizeof *listing->id_slots);
+    listing->started_before_ms = request->duration_filter >= 0
+                                     ? env_wall_ms(service->env) - request->duration_filter
+                                     : INT64_MAX;
+    call->state = listing;
+    call->cancel = free_listing;
+    if (pattern.size > 0 && pattern_matcher_check(&service->patterns, call, pattern) != NULL) {
+        finish_listing(call, KAFKA_INVALID_REGULAR_EXPRESSION);
+        return;
+    }
+    listing->match = pattern.size > 0 ? pattern_match_new(pattern) : NULL;
+    continue_listing(call);
 }

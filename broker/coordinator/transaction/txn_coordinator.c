@@ -177,6 +177,7 @@ struct transactions *transactions_new(struct env *env, const struct transactions
                                               .load_buffer_bytes = config->load_buffer_bytes},
                               .env = env,
                               .config = *config,
+                              .patterns = pattern_matcher_of(env),
                               .channels = {.env = env,
                                            .broker_id = config->broker_id,
                                            .transport = config->transport,

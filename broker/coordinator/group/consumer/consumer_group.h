@@ -195,10 +195,19 @@ struct resolved_regex *consumer_regex_find(const struct consumer_group *group,
                                            struct wire_str pattern);
 bool consumer_member_subscribes_to(const struct consumer_member *member,
                                    const struct uuid *topic_id);
-/* Resolves the member's regular expression, if that is due, to topics that the caller may describe.
- */
-int16_t consumer_member_resolve_regex(struct consumer_member *member,
-                                      struct coordinator_call *call);
+
+/* regex_resolution.c */
+
+/* Decides whether a heartbeat must first resolve `pattern`, which it is about to subscribe to. If
+ * so, it sets *waits, and runs the heartbeat again later. `member` may be NULL. The error is
+ * INVALID_REGULAR_EXPRESSION, with a *message. Uses the call's `state` and `cancel`. */
+int16_t consumer_regex_prepare(struct group_shard *shard, struct coordinator_call *call,
+                               const struct consumer_member *member, struct wire_str pattern,
+                               bool *waits, const char **message);
+/* Stores the topics that the call has resolved for the member's pattern, if there are any. */
+int16_t consumer_regex_store(struct consumer_member *member, struct coordinator_call *call);
+/* Lets the group's next heartbeat resolve its pattern. Call this before completing a heartbeat. */
+void consumer_regex_finish(struct coordinator_call *call);
 
 /* target_assignment.c */
 

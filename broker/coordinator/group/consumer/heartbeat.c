@@ -4,7 +4,6 @@
  * Every response waits until the state that it reflects is committed. Otherwise a new coordinator
  * could give the same partition to another member. */
 #include "broker/coordinator/group/consumer/migration.h"
-#include "broker/regex/regex.h"
 
 enum { DISABLED_WARNING_INTERVAL_MS = 60000, JOB_POLL_INTERVAL_MS = 500 };
 
@@ -17,6 +16,7 @@ struct heartbeat {
     const struct partition_set *owned; /* NULL if the request does not list partitions. */
     struct consumer_member *member;
     const char *message; /* Explains the error, or is NULL. */
+    bool waits;          /* The heartbeat runs again once its regular expression is resolved. */
 };
 
 static int16_t reject(struct heartbeat *h, int16_t error, const char *message)
@@ -85,24 +85,6 @@ static int16_t check_request(struct heartbeat *h)
         message = arena_printf(h->call->arena, "%s %s", message, *assignors);
     }
     return reject(h, KAFKA_UNSUPPORTED_ASSIGNOR, message);
-}
-
-static int16_t check_regex(struct heartbeat *h, const struct consumer_group *group)
-{
-    struct wire_str pattern = h->request->subscribed_topic_regex;
-    if (pattern.size <= 0 || consumer_regex_find(group, pattern) != NULL) {
-        return KAFKA_NONE;
-    }
-    char reason[200];
-    struct regex *regex = regex_compile(pattern.data, (size_t)pattern.size, reason, sizeof reason);
-    if (regex == NULL) {
-        return reject(h, KAFKA_INVALID_REGULAR_EXPRESSION,
-                      arena_printf(h->call->arena,
-                                   "the subscription is not a valid RE2 regular expression: %s",
-                                   reason));
-    }
-    regex_free(regex);
-    return KAFKA_NONE;
 }
 
 /* Sets h->member to the member that the sender continues or replaces, or to NULL for a new one. */
@@ -239,7 +221,7 @@ static int16_t advance(struct heartbeat *h)
     /* As in Kafka, the matches of a regular expression arrive with the next heartbeat. A member
      * that has partitions cannot wait, because it would have to revoke them all in between. */
     if (member->target.count > 0 && member->subscription_changed) {
-        error = consumer_member_resolve_regex(member, h->call);
+        error = consumer_regex_store(member, h->call);
     }
     if (error == KAFKA_NONE) {
         error = consumer_group_update_target(member->group, h->call);
@@ -249,11 +231,20 @@ static int16_t advance(struct heartbeat *h)
     }
     if (error == KAFKA_NONE) {
         fill_response(h, changed);
-        error = consumer_member_resolve_regex(member, h->call);
+        error = consumer_regex_store(member, h->call);
     }
-    if (error == KAFKA_INVALID_REGULAR_EXPRESSION) {
-        return reject(h, error,
-                      "the subscription's regular expression is too complex; simplify it");
+    return error;
+}
+
+static int16_t prepare_regex(struct heartbeat *h)
+{
+    struct wire_str pattern =
+        updated(h->member != NULL ? h->member->metadata.subscribed_topic_regex : WIRE_STR_NULL,
+                h->request->subscribed_topic_regex);
+    int16_t error =
+        consumer_regex_prepare(h->shard, h->call, h->member, pattern, &h->waits, &h->message);
+    if (h->waits && h->member != NULL && h->request->member_epoch != EPOCH_JOIN) {
+        consumer_member_renew_session(h->member);
     }
     return error;
 }
@@ -272,7 +263,10 @@ static int16_t execute(struct heartbeat *h)
         return r->member_epoch == EPOCH_LEAVE ? consumer_member_remove(h->member, "left the group")
                                               : leave_temporarily(h->member);
     }
-    error = check_regex(h, group);
+    error = prepare_regex(h);
+    if (h->waits) {
+        return KAFKA_NONE;
+    }
     if (error == KAFKA_NONE && group == NULL) {
         error = consumer_group_upgrade(h->shard, r->group_id, &h->message);
         if (error == KAFKA_NONE) {
@@ -308,6 +302,10 @@ void consumer_group_heartbeat(struct groups *service, struct coordinator_call *c
         error = execute(&h);
         partition_set_free(&owned);
     }
+    if (h.waits) {
+        return;
+    }
+    consumer_regex_finish(call);
     if (error != KAFKA_NONE) {
         fail(call, error);
         h.response->error_message = wire_str(h.message);

@@ -1,0 +1,18 @@
+/* A set of names, which are not copied. */
+#ifndef BROKER_COORDINATOR_RUNTIME_STRING_SET_H
+#define BROKER_COORDINATOR_RUNTIME_STRING_SET_H
+
+#include "common/wire/wire.h"
+
+/* A zeroed struct is empty. */
+struct string_set {
+    struct arena arena;
+    struct string_set_entry *entries;
+};
+
+/* Returns false if the set already contains the name. */
+bool string_set_add(struct string_set *set, struct wire_str name);
+bool string_set_contains(const struct string_set *set, struct wire_str name);
+void string_set_free(struct string_set *set);
+
+#endif
