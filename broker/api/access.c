@@ -270,19 +270,6 @@ void request_reset_authorization(struct request *request)
     }
 }
 
-static void filter_listing(struct request *request, const struct access_check *check,
-                           void *response)
-{
-    struct wire_value results = wire_value_field(response_of(request, response), check->results);
-    int32_t count = wire_value_count(results);
-    int16_t *hidden = arena_array(&request->arena, (size_t)count, sizeof *hidden);
-    for (int32_t i = 0; i < count; i++) {
-        hidden[i] = !api_is_allowed(request, check->operation, check->resource_type,
-                                    wire_value_name(wire_value_item(results, i)));
-    }
-    wire_value_remove_failed(results, hidden);
-}
-
 /* Merges the errors into the handler's results from the back, so that request order is kept. */
 static void insert_denied(struct request *request, struct wire_value response)
 {
@@ -321,8 +308,6 @@ const void *request_authorize_response(struct request *request, const void *resp
     for (const struct access_check *check = checks; check < checks + ACCESS_CHECKS_MAX; check++) {
         if (check->kind == ACCESS_RESPONSE) {
             check->edit(request, copy);
-        } else if (check->kind == ACCESS_LISTING && !is_waived(request, check)) {
-            filter_listing(request, check, copy);
         }
     }
     if (request->access->check != NULL) {

@@ -18,8 +18,6 @@ enum access_kind {
     /* Each element of the array `field` names a resource, by a string or a topic id. The handler
      * sees only the allowed elements. Errors for the others are added to `results`. */
     ACCESS_EACH,
-    /* The response array `results` omits the resources on which the operation is not allowed. */
-    ACCESS_LISTING,
     ACCESS_RESPONSE /* `edit` removes from the response what the client may not see. */
 };
 

@@ -11,7 +11,6 @@
 #define IN_HANDLER                   {.kind = ACCESS_HANDLER}
 #define CLUSTER(op, ...)             CHECK(ACCESS_WHOLE, op, CLUSTER, __VA_ARGS__)
 #define WHOLE(op, type, name, ...)   CHECK(ACCESS_WHOLE, op, type, .field = (name), __VA_ARGS__)
-#define LISTING(op, type, out, ...)  CHECK(ACCESS_LISTING, op, type, .results = (out), __VA_ARGS__)
 #define EACH(op, type, in, out, ...) \
     CHECK(ACCESS_EACH, op, type, .field = (in), .results = (out), __VA_ARGS__)
 #define RESPONSE(function)           {.kind = ACCESS_RESPONSE, .edit = (function)}
@@ -36,8 +35,7 @@ static const struct api_row rows[] = {
     {WIRE_SYNC_GROUP, API_BROKER, API_SERIAL, api_group_call, {WHOLE(READ, GROUP, "group_id")}},
     {WIRE_DESCRIBE_GROUPS, API_BROKER, API_SERIAL, api_group_call,
      {EACH(DESCRIBE, GROUP, "groups", "groups"), RESPONSE(access_group_operations)}},
-    {WIRE_LIST_GROUPS, API_BROKER, API_SERIAL, api_group_call,
-     {LISTING(DESCRIBE, GROUP, "groups", .or_cluster = ACL_DESCRIBE)}},
+    {WIRE_LIST_GROUPS, API_BROKER, API_SERIAL, api_list_groups, {IN_HANDLER}},
     {WIRE_SASL_HANDSHAKE, API_BROKER | API_CONTROLLER, API_SERIAL, api_authenticate, {PUBLIC}},
     {WIRE_API_VERSIONS, API_BROKER | API_CONTROLLER, API_SERIAL, api_api_versions, {PUBLIC}},
     {WIRE_CREATE_TOPICS, API_FORWARDED, API_SERIAL, api_controller_call,

@@ -52,6 +52,21 @@ void api_group_call(struct request *request)
     groups_submit(request->api->groups, api_coordinator_call(request));
 }
 
+static bool may_describe_group(struct coordinator_call *call, struct wire_str id)
+{
+    return api_is_allowed(call->ctx, ACL_DESCRIBE, ACL_GROUP, id);
+}
+
+/* The coordinator authorizes each group as it lists them, which it does in slices. */
+void api_list_groups(struct request *request)
+{
+    struct coordinator_call *call = api_coordinator_call(request);
+    if (!api_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        call->may_describe_group = may_describe_group;
+    }
+    groups_submit(request->api->groups, call);
+}
+
 void api_transaction_call(struct request *request)
 {
     transactions_submit(request->api->transactions, api_coordinator_call(request));

@@ -1,4 +1,5 @@
-/* The group admin APIs: ListGroups, DescribeGroups and DeleteGroups. */
+/* The group admin APIs: ListGroups, DescribeGroups and DeleteGroups. They run in slices, so
+ * the entries of a response can be from different moments. */
 #include <string.h>
 
 #include "broker/coordinator/group/classic_group.h"
@@ -22,55 +23,119 @@ static struct wire_str trim(struct wire_str text)
     return text;
 }
 
-/* Returns true if `value` is in a ListGroups state or type filter, ignoring case and surrounding
- * white space. An empty filter matches every value. */
-static bool matches_filter(const struct wire_str *filter, int32_t count, const char *value)
+/* Returns the bit of a group state or type, ignoring case, or 0 if no group can have it. */
+static unsigned filter_bit(struct wire_str name)
 {
-    for (int32_t i = 0; i < count; i++) {
-        struct wire_str entry = trim(filter[i]);
-        if (entry.size == (int32_t)strlen(value) &&
-            strncasecmp(entry.data, value, (size_t)entry.size) == 0) {
-            return true;
+    static const char *const names[] = {"classic",
+                                        "consumer",
+                                        "Empty",
+                                        "Stable",
+                                        "Assigning",
+                                        "Reconciling",
+                                        "PreparingRebalance",
+                                        "CompletingRebalance"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (name.size == (int32_t)strlen(names[i]) &&
+            strncasecmp(name.data, names[i], (size_t)name.size) == 0) {
+            return 1U << i;
         }
     }
-    return count <= 0;
+    return 0;
+}
+
+/* A state or type filter of ListGroups. An empty one selects every value. */
+struct filter {
+    const struct wire_str *entries;
+    int32_t count;
+    int32_t read_count;
+    unsigned bits;
+};
+
+static bool read_filter_entry(struct filter *filter)
+{
+    if (filter->read_count >= filter->count) {
+        return false;
+    }
+    filter->bits |= filter_bit(trim(filter->entries[filter->read_count++]));
+    return true;
+}
+
+static bool filter_selects(const struct filter *filter, const char *value)
+{
+    if (filter->count <= 0) {
+        return true;
+    }
+    unsigned bit = filter_bit(wire_str(value));
+    ASSERT(bit != 0);
+    return (filter->bits & bit) != 0;
+}
+
+struct group_listing {
+    struct groups *service;
+    struct filter states;
+    struct filter types;
+    struct coordinator_listing position;
+    size_t capacity;
+};
+
+/* Visits one group. Returns false at the end. */
+static bool list_next_group(struct coordinator_call *call)
+{
+    struct list_groups_response *response = call->response;
+    struct group_listing *listing = call->state;
+    const struct group *group =
+        coordinator_listing_next(&listing->service->coordinator, &listing->position);
+    if (group == NULL || (call->may_describe_group != NULL &&
+                          !call->may_describe_group(call, wire_str(group->id)))) {
+        return group != NULL;
+    }
+    struct group_summary summary = group->type->summarize(group);
+    if (filter_selects(&listing->states, summary.state) &&
+        filter_selects(&listing->types, group->type->name)) {
+        __typeof__(response->groups.items) out =
+            PUSH_ITEM(call->arena, response->groups, listing->capacity);
+        out->group_id = coordinator_call_str(call, group->id);
+        out->protocol_type = coordinator_call_str(call, summary.protocol_type);
+        out->group_state = wire_str(summary.state);
+        out->group_type = wire_str(group->type->name);
+    }
+    return true;
+}
+
+static void continue_listing(struct coordinator_call *call)
+{
+    struct list_groups_response *response = call->response;
+    struct group_listing *listing = call->state;
+    while (read_filter_entry(&listing->states) || read_filter_entry(&listing->types) ||
+           list_next_group(call)) {
+        if (scheduler_turn_is_over(listing->service->env)) {
+            coordinator_call_yield(call, listing->service->env, continue_listing);
+            return;
+        }
+    }
+    response->error_code =
+        listing->position.incomplete ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE;
+    coordinator_call_done(call);
+}
+
+static void cancel_listing(struct coordinator_call *call)
+{
+    struct group_listing *listing = call->state;
+    shard_scan_end(&listing->position.scan);
 }
 
 void group_list(struct groups *service, struct coordinator_call *call)
 {
     const struct list_groups_request *request = call->request;
-    struct list_groups_response *response = call->response;
-    wire_defaults(&wire_list_groups_response, response);
-    size_t total = 0;
-    struct coordinator_shard *shards = service->coordinator.shards;
-    for (struct coordinator_shard *shard = shards; shard != NULL; shard = shard->hh.next) {
-        total += HASH_COUNT(group_shard_of(shard)->groups);
-        if (shard->state == SHARD_LOADING) {
-            response->error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-        }
-    }
-    response->groups.count = 0;
-    response->groups.items = arena_array(call->arena, total, sizeof *response->groups.items);
-    for (struct coordinator_shard *shard = shards; shard != NULL; shard = shard->hh.next) {
-        for (struct group *group = group_shard_of(shard)->groups; group != NULL;
-             group = group->hh.next) {
-            struct group_summary summary = group->type->summarize(group);
-            if (shard->state != SHARD_ACTIVE ||
-                !matches_filter(request->states_filter.items, request->states_filter.count,
-                                summary.state) ||
-                !matches_filter(request->types_filter.items, request->types_filter.count,
-                                group->type->name)) {
-                continue;
-            }
-            int32_t i = response->groups.count++;
-            response->groups.items[i].group_id = coordinator_call_str(call, group->id);
-            response->groups.items[i].protocol_type =
-                coordinator_call_str(call, summary.protocol_type);
-            response->groups.items[i].group_state = wire_str(summary.state);
-            response->groups.items[i].group_type = wire_str(group->type->name);
-        }
-    }
-    coordinator_call_done(call);
+    struct group_listing *listing = arena_alloc(call->arena, sizeof *listing);
+    *listing = (struct group_listing){
+        .service = service,
+        .states = {.entries = request->states_filter.items, .count = request->states_filter.count},
+        .types = {.entries = request->types_filter.items, .count = request->types_filter.count}};
+    wire_defaults(&wire_list_groups_response, call->response);
+    call->state = listing;
+    call->cancel = cancel_listing;
+    continue_listing(call);
 }
 
 static struct wire_bytes copy_bytes(struct arena *arena, const uint8_t *data, int32_t size)
@@ -120,9 +185,9 @@ struct wire_str group_not_found_message(struct coordinator_call *call, struct gr
         arena_printf(call->arena, "Group %.*s is not a %s group.", shown, id.data, type_name));
 }
 
-static void describe_one(struct groups *service, struct coordinator_call *call, uint64_t serial,
-                         int32_t index)
+static void describe_one(struct group_loop *loop, struct coordinator_call *call)
 {
+    int32_t index = loop->index;
     const struct describe_groups_request *request = call->request;
     struct describe_groups_response *response = call->response;
     __typeof__(&response->groups.items[0]) out = &response->groups.items[index];
@@ -133,7 +198,7 @@ static void describe_one(struct groups *service, struct coordinator_call *call, 
     out->protocol_data = wire_str("");
     out->authorized_operations = INT32_MIN;
     out->error_message = WIRE_STR_NULL;
-    struct group_shard *shard = groups_find_shard(service, id, &out->error_code);
+    struct group_shard *shard = groups_find_shard(loop->service, id, &out->error_code);
     if (shard == NULL) {
         return;
     }
@@ -146,7 +211,7 @@ static void describe_one(struct groups *service, struct coordinator_call *call, 
         }
         return;
     }
-    if (mark_visited(&group->visited_by, serial)) {
+    if (group_loop_is_repeated(loop, id)) {
         out->error_code = KAFKA_INVALID_REQUEST;
         return;
     }
@@ -158,68 +223,120 @@ static void describe_one(struct groups *service, struct coordinator_call *call, 
     }
 }
 
+static bool describe_entry(struct coordinator_call *call)
+{
+    const struct describe_groups_request *request = call->request;
+    struct describe_groups_response *response = call->response;
+    struct group_loop *loop = call->state;
+    describe_one(loop, call);
+    if (response->groups.items[loop->index].error_code == KAFKA_NONE) {
+        response->groups.items[loop->index].authorized_operations =
+            kafka_operations(request->include_authorized_operations, KAFKA_GROUP_OPERATIONS);
+    }
+    return true;
+}
+
 void group_describe(struct groups *service, struct coordinator_call *call)
 {
     const struct describe_groups_request *request = call->request;
     struct describe_groups_response *response = call->response;
     wire_defaults(&wire_describe_groups_response, response);
-    int32_t count = request->groups.count > 0 ? request->groups.count : 0;
-    uint64_t serial = ++service->last_serial;
-    response->groups.count = count;
-    response->groups.items =
-        arena_array(call->arena, (size_t)count, sizeof *response->groups.items);
-    for (int32_t i = 0; i < count; i++) {
-        describe_one(service, call, serial, i);
-        if (response->groups.items[i].error_code == KAFKA_NONE) {
-            response->groups.items[i].authorized_operations =
-                kafka_operations(request->include_authorized_operations, KAFKA_GROUP_OPERATIONS);
-        }
-    }
-    coordinator_call_done(call);
+    ALLOC_ITEMS(call->arena, response->groups, request->groups.count);
+    group_loop_new(service, call, sizeof(struct group_loop), request->groups.count, describe_entry);
+    group_loop_run(call);
 }
 
-/* Handles DeleteGroups. A group that is listed twice gets only one result, because the second would
- * report the deleted group as not found. */
+/* A result that depends on the commit of a shard's records. */
+struct held_result {
+    int16_t *error;
+    struct coordinator_shard *shard;
+    struct held_result *same_shard;
+    struct held_result *next_shard; /* Used only in the first result of each shard. */
+};
+
+struct group_deletion {
+    struct group_loop loop;
+    bool in_progress;         /* A part of the current group's offsets has been deleted. */
+    struct held_result *held; /* The results of the current slice. */
+};
+
+static void hold_result(struct coordinator_call *call, struct coordinator_shard *shard,
+                        int16_t *error)
+{
+    struct group_deletion *deletion = call->state;
+    struct held_result **first = &deletion->held;
+    while (*first != NULL && (*first)->shard != shard) {
+        first = &(*first)->next_shard;
+    }
+    struct held_result *result = arena_alloc(call->arena, sizeof *result);
+    *result =
+        (struct held_result){error, shard, *first, *first != NULL ? (*first)->next_shard : NULL};
+    *first = result;
+}
+
+static void fail_results(void *first, int16_t error)
+{
+    for (const struct held_result *result = first; result != NULL; result = result->same_shard) {
+        *result->error = error;
+    }
+}
+
+/* One wait for each group would be as much work as the deletions, all in one turn. */
+static void await_results(struct coordinator_call *call)
+{
+    struct group_deletion *deletion = call->state;
+    for (; deletion->held != NULL; deletion->held = deletion->held->next_shard) {
+        coordinator_call_await_part(call, deletion->held->shard, fail_results, deletion->held);
+    }
+}
+
+/* A group that is listed twice gets only one result, because the second would report the deleted
+ * group as not found. */
+static bool delete_entry(struct coordinator_call *call)
+{
+    const struct delete_groups_request *request = call->request;
+    struct delete_groups_response *response = call->response;
+    struct group_deletion *deletion = call->state;
+    struct groups *service = deletion->loop.service;
+    struct wire_str id = request->groups_names.items[deletion->loop.index];
+    if (!deletion->in_progress && group_loop_is_repeated(&deletion->loop, id)) {
+        return true;
+    }
+    __typeof__(response->results.items) out = &response->results.items[response->results.count];
+    out->group_id = id;
+    out->error_message = WIRE_STR_NULL;
+    struct group_shard *shard = groups_find_shard(service, id, &out->error_code);
+    struct group *group = group_find(shard, id);
+    bool finished = true;
+    if (group != NULL && !group->type->summarize(group).empty) {
+        out->error_code = KAFKA_NON_EMPTY_GROUP;
+    } else if (group != NULL) {
+        if (!deletion->in_progress) {
+            logger_info(env_logger(service->env),
+                        "group %s: deleting the group for a DeleteGroups request", group->id);
+        }
+        out->error_code = group_remove(group, &finished);
+    } else if (shard != NULL) {
+        out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
+    }
+    /* "Not found" waits too, because it may be due to a deletion that is not committed yet. */
+    if (finished && shard != NULL && out->error_code != KAFKA_NON_EMPTY_GROUP) {
+        hold_result(call, &shard->base, &out->error_code);
+    }
+    deletion->in_progress = !finished;
+    response->results.count += finished;
+    return finished;
+}
+
 void group_delete(struct groups *service, struct coordinator_call *call)
 {
     const struct delete_groups_request *request = call->request;
     struct delete_groups_response *response = call->response;
     wire_defaults(&wire_delete_groups_response, response);
-    int32_t count = request->groups_names.count > 0 ? request->groups_names.count : 0;
-    struct string_set seen = {0};
+    ALLOC_ITEMS(call->arena, response->results, request->groups_names.count);
     response->results.count = 0;
-    response->results.items =
-        arena_array(call->arena, (size_t)count, sizeof *response->results.items);
-    for (int32_t i = 0; i < count; i++) {
-        struct wire_str id = request->groups_names.items[i];
-        if (!string_set_add(&seen, id)) {
-            continue;
-        }
-        int32_t n = response->results.count++;
-        int16_t *error = &response->results.items[n].error_code;
-        response->results.items[n].group_id = id;
-        response->results.items[n].error_message = WIRE_STR_NULL;
-        struct group_shard *shard = groups_find_shard(service, id, error);
-        struct group *group = group_find(shard, id);
-        if (shard == NULL) {
-            continue;
-        }
-        if (group == NULL) {
-            *error = KAFKA_GROUP_ID_NOT_FOUND;
-        } else if (!group->type->summarize(group).empty) {
-            *error = KAFKA_NON_EMPTY_GROUP;
-            continue;
-        } else {
-            logger_info(env_logger(service->env),
-                        "group %s: deleting the group for a DeleteGroups request", group->id);
-            bool finished = false;
-            while (!finished) {
-                *error = group_remove(group, &finished);
-            }
-        }
-        /* "Not found" waits too, because it may be due to a deletion that is not committed yet. */
-        coordinator_call_await(call, &shard->base, error);
-    }
-    string_set_free(&seen);
-    coordinator_call_done(call);
+    struct group_deletion *deletion =
+        group_loop_new(service, call, sizeof *deletion, request->groups_names.count, delete_entry);
+    deletion->loop.end_slice = await_results;
+    group_loop_run(call);
 }

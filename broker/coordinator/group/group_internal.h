@@ -93,7 +93,6 @@ struct group {
     struct group_offsets offsets;
     struct coordinator_charge charge;            /* For this struct and the ID. */
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
-    uint64_t visited_by;                         /* See mark_visited. */
     UT_hash_handle hh;
 };
 
@@ -147,8 +146,8 @@ static inline struct group_shard *group_shard_of(struct coordinator_shard *base)
     return CONTAINER_OF(base, struct group_shard, base);
 }
 
-/* Detects a group or offset that is repeated within one request, which could inflate the response.
- * Each request takes a new `serial` from groups.last_serial. Returns true for a repetition. */
+/* Detects an offset that is repeated within one request, which must not span turns. Each request
+ * takes a new `serial` from groups.last_serial. Returns true for a repetition. */
 static inline bool mark_visited(uint64_t *visited_by, uint64_t serial)
 {
     bool before = *visited_by == serial;
@@ -197,6 +196,28 @@ void group_shard_start_cleanup(struct group_shard *shard);
 /* Starts to expire the offsets and empty groups that are past retention (KIP-211). */
 void group_shard_start_expiry(struct group_shard *shard);
 void group_shard_free_sweeps(struct group_shard *shard);
+
+/* The state of a request that handles a list of groups in slices. Handlers embed it first. */
+struct group_loop {
+    struct groups *service;
+    int32_t index; /* The entry of the request that is being handled. */
+    int32_t count;
+    /* Handles the entry. Returns false if the turn has ended first; it is then called again. */
+    bool (*handle)(struct coordinator_call *call);
+    void (*end_slice)(struct coordinator_call *call); /* May be NULL. */
+    struct string_set seen;                           /* See group_loop_is_repeated. */
+};
+
+/* Stores `size` zeroed bytes, which begin with the loop, as the call's `state`, and returns them.
+ */
+void *group_loop_new(struct groups *service, struct coordinator_call *call, size_t size,
+                     int32_t count, bool (*handle)(struct coordinator_call *call));
+/* Handles all entries, and completes the call. The call's `cancel` frees the state in either case,
+ * so a handler that replaces it must also free `seen`. */
+void group_loop_run(struct coordinator_call *call);
+/* Returns true if an earlier entry has passed the same ID, which must be a string of the request.
+ * Repeating a group must not inflate the response. */
+bool group_loop_is_repeated(struct group_loop *loop, struct wire_str group_id);
 
 /* Explains GROUP_ID_NOT_FOUND for a group that is missing or whose type is not `type_name`. */
 struct wire_str group_not_found_message(struct coordinator_call *call, struct group_shard *shard,

@@ -1,11 +1,15 @@
 /* OffsetFetch, for one group up to version 7 and for several from version 8 (KIP-709). As in Kafka,
  * the member ID and epoch (KIP-848) are not checked for classic groups, and an unknown group gives
- * offset -1 without an error. The response is always immediate. */
+ * offset -1 without an error. The response does not wait for pending writes. A large request runs
+ * in slices, and reads each partition at a moment of its own. */
 #include "broker/coordinator/group/group_internal.h"
 
-/* A requested topic, in a form that is independent of the API version. */
+/* A group with fewer topics and partitions than this is always read within one turn. */
+enum { ITEMS_PER_CHECK = 1024 };
+
+/* A topic of the response, in a form that is independent of the API version. */
 struct requested_topic {
-    struct wire_str name;
+    struct wire_str name; /* Null if the topic ID is unknown. */
     struct uuid topic_id;
     const int32_t *partitions;
     int32_t count;
@@ -19,16 +23,58 @@ struct fetched_offset {
     int16_t error;
 };
 
-/* Returns the group's committed offset for one partition. `serial` identifies the OffsetFetch
- * request. If the request repeats the partition, only the first result includes the metadata
- * string, to keep the response small. */
-static struct fetched_offset lookup_offset(struct group *group, const char *topic,
-                                           int32_t partition, bool require_stable, uint64_t serial,
-                                           struct arena *arena)
+/* The position within one group of the request. */
+struct group_position {
+    bool started;
+    uint64_t id_hash;        /* 0 until it is needed. */
+    int32_t requested_count; /* The number of requested topics, or -1 for all that have offsets. */
+    int32_t next_topic;
+    size_t topic_capacity;
+    struct requested_topic topic;
+    int32_t next_partition;
+};
+
+struct fetch {
+    struct group_loop loop;
+    struct group_position at;
+    struct string_set sent_metadata; /* See is_first_metadata. */
+    /* These are valid during one slice. Before version 2, each partition repeats `error`. */
+    struct group *group;
+    int16_t error;
+};
+
+/* If the request repeats a partition, only the first result includes the metadata string, to keep
+ * the response small. The names can be long, so the set holds their keyed hashes. */
+static bool is_first_metadata(struct fetch *fetch, int32_t partition)
 {
-    struct fetched_offset found = {partition, -1, -1, wire_str(""), KAFKA_NONE};
-    struct committed_offset *offset =
-        group != NULL ? offsets_find(&group->offsets, wire_str(topic), partition) : NULL;
+    struct wire_str topic = fetch->at.topic.name;
+    if (fetch->at.id_hash == 0) {
+        fetch->at.id_hash = hash_bytes(fetch->group->id, strlen(fetch->group->id));
+    }
+    uint64_t key[] = {fetch->at.id_hash, hash_bytes(topic.data, (size_t)topic.size),
+                      (uint32_t)partition};
+    struct wire_str text = {(const char *)key, sizeof key};
+    if (string_set_contains(&fetch->sent_metadata, text)) {
+        return false;
+    }
+    text.data = arena_dup(&fetch->sent_metadata.arena, key, sizeof key);
+    return string_set_add(&fetch->sent_metadata, text);
+}
+
+/* Returns the group's committed offset for one partition of the current topic. */
+static struct fetched_offset lookup_offset(struct coordinator_call *call, int32_t partition)
+{
+    const struct offset_fetch_request *request = call->request;
+    struct fetch *fetch = call->state;
+    struct wire_str topic = fetch->at.topic.name;
+    bool require_stable = request->require_stable;
+    struct fetched_offset found = {partition, -1, -1, wire_str(""), fetch->error};
+    if (topic.size < 0) {
+        found.error = KAFKA_UNKNOWN_TOPIC_ID;
+        return found;
+    }
+    const struct committed_offset *offset =
+        fetch->group != NULL ? offsets_find(&fetch->group->offsets, topic, partition) : NULL;
     if (offset == NULL) {
         return found;
     }
@@ -36,163 +82,194 @@ static struct fetched_offset lookup_offset(struct group *group, const char *topi
         found.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return found;
     }
-    const struct image_topic *current = groups_find_topic(group->shard->service, wire_str(topic));
+    const struct image_topic *current = groups_find_topic(fetch->loop.service, topic);
     if (current != NULL && !uuid_is_zero(&offset->value.topic_id) &&
         !uuid_equal(&offset->value.topic_id, &current->id)) {
         return found; /* The offset belongs to an earlier topic with the same name. */
     }
     found.offset = offset->value.offset;
     found.leader_epoch = offset->value.leader_epoch;
-    if (offset->value.metadata != NULL && !mark_visited(&offset->visited_by, serial)) {
-        found.metadata = wire_str(arena_strdup(arena, offset->value.metadata));
+    if (offset->value.metadata != NULL &&
+        (fetch->at.requested_count < 0 || is_first_metadata(fetch, partition))) {
+        found.metadata = coordinator_call_str(call, offset->value.metadata);
     }
     return found;
 }
 
-/* Lists the topics and partitions for which the group has offsets, in sorted order. */
-static int32_t list_all_topics(struct groups *service, struct group *group, struct arena *arena,
-                               struct requested_topic **out)
+/* Moves to the next topic for which the group has entries. Returns false if there is none. */
+static bool next_stored_topic(struct fetch *fetch, struct arena *arena)
 {
-    int32_t total = group != NULL ? group->offsets.count : 0;
-    struct requested_topic *topics = arena_array(arena, (size_t)total, sizeof *topics);
-    int32_t count = 0;
-    for (int32_t i = 0; i < total; i++) {
-        const struct topic_offsets *stored = group->offsets.topics[i];
-        int32_t *partitions = arena_array(arena, (size_t)stored->count, sizeof *partitions);
-        struct requested_topic topic = {.name = wire_str(arena_strdup(arena, stored->name)),
-                                        .partitions = partitions};
-        for (int32_t j = 0; j < stored->count; j++) {
-            if (stored->partitions[j]->has_value) {
-                partitions[topic.count++] = stored->partitions[j]->partition;
-            }
-        }
-        const struct image_topic *known = groups_find_topic(service, topic.name);
-        topic.topic_id = known != NULL ? known->id : uuid_zero();
-        if (topic.count > 0) {
-            topics[count++] = topic;
+    struct requested_topic *topic = &fetch->at.topic;
+    int32_t index = -1;
+    int32_t unused;
+    if (fetch->group != NULL && fetch->at.next_topic > 0) {
+        offsets_seek(&fetch->group->offsets, topic->name, 0, &index, &unused);
+    }
+    if (fetch->group == NULL || index + 1 == fetch->group->offsets.count) {
+        return false;
+    }
+    const struct topic_offsets *stored = fetch->group->offsets.topics[index + 1];
+    int32_t *partitions = arena_array(arena, (size_t)stored->count, sizeof *partitions);
+    *topic = (struct requested_topic){.name = wire_str(arena_strdup(arena, stored->name)),
+                                      .partitions = partitions};
+    for (int32_t j = 0; j < stored->count; j++) {
+        if (stored->partitions[j]->has_value) {
+            partitions[topic->count++] = stored->partitions[j]->partition;
         }
     }
-    *out = topics;
-    return count;
+    const struct image_topic *known = groups_find_topic(fetch->loop.service, topic->name);
+    topic->topic_id = known != NULL ? known->id : uuid_zero();
+    return true;
 }
 
-static void fetch_before_v8(struct groups *service, struct coordinator_call *call, uint64_t serial)
+static struct requested_topic requested_topic_at(struct coordinator_call *call, int32_t index)
 {
     const struct offset_fetch_request *request = call->request;
+    const struct fetch *fetch = call->state;
+    if (call->api_version < 8) {
+        __typeof__(request->topics.items) in = &request->topics.items[index];
+        return (struct requested_topic){in->name, uuid_zero(), in->partition_indexes.items,
+                                        in->partition_indexes.count};
+    }
+    __typeof__(request->groups.items->topics.items) in =
+        &request->groups.items[fetch->loop.index].topics.items[index];
+    struct requested_topic topic = {in->name, in->topic_id, in->partition_indexes.items,
+                                    in->partition_indexes.count};
+    if (call->api_version >= 10) {
+        const struct image *image = fetch->loop.service->image;
+        const struct image_topic *known =
+            image != NULL ? image_topic_by_id(image, &in->topic_id) : NULL;
+        topic.name = coordinator_call_str(call, known != NULL ? known->name : NULL);
+    }
+    return topic;
+}
+
+/* Adds the group's next topic to the response. Returns false if there is none. */
+static bool begin_next_topic(struct coordinator_call *call)
+{
     struct offset_fetch_response *response = call->response;
-    int16_t error = KAFKA_NONE;
-    struct group_shard *shard = groups_find_shard(service, request->group_id, &error);
-    struct group *group = group_find(shard, request->group_id);
-    response->error_code = error;
-    struct requested_topic *topics = NULL;
-    int32_t count = request->topics.count;
-    if (count < 0) {
-        count = list_all_topics(service, group, call->arena, &topics);
+    struct fetch *fetch = call->state;
+    struct group_position *at = &fetch->at;
+    if (at->requested_count >= 0 && at->next_topic < at->requested_count) {
+        at->topic = requested_topic_at(call, at->next_topic);
+    } else if (at->requested_count >= 0 || !next_stored_topic(fetch, call->arena)) {
+        return false;
+    }
+    at->next_topic++;
+    at->next_partition = 0;
+    if (at->requested_count < 0 && at->topic.count == 0) {
+        return true; /* The topic has only pending commits. */
+    }
+    if (call->api_version < 8) {
+        __typeof__(response->topics.items) out =
+            PUSH_ITEM(call->arena, response->topics, at->topic_capacity);
+        out->name = at->topic.name;
+        ALLOC_ITEMS(call->arena, out->partitions, at->topic.count);
     } else {
-        topics = arena_array(call->arena, (size_t)count, sizeof *topics);
-        for (int32_t i = 0; i < count; i++) {
-            topics[i].name = request->topics.items[i].name;
-            topics[i].partitions = request->topics.items[i].partition_indexes.items;
-            topics[i].count = request->topics.items[i].partition_indexes.count;
-        }
+        __typeof__(response->groups.items) group = &response->groups.items[fetch->loop.index];
+        __typeof__(group->topics.items) out =
+            PUSH_ITEM(call->arena, group->topics, at->topic_capacity);
+        out->name = at->topic.name;
+        out->topic_id = at->topic.topic_id;
+        ALLOC_ITEMS(call->arena, out->partitions, at->topic.count);
     }
-    if (error != KAFKA_NONE && call->api_version >= 2) {
-        count = 0; /* From version 2, a group error is reported only at the top level. */
-    }
-    response->topics.count = count;
-    response->topics.items =
-        arena_array(call->arena, (size_t)count, sizeof *response->topics.items);
-    for (int32_t i = 0; i < count; i++) {
-        __typeof__(&response->topics.items[0]) topic = &response->topics.items[i];
-        const char *name = wire_str_dup(call->arena, topics[i].name);
-        topic->name = topics[i].name;
-        topic->partitions.count = topics[i].count > 0 ? topics[i].count : 0;
-        topic->partitions.items = arena_array(call->arena, (size_t)topic->partitions.count,
-                                              sizeof *topic->partitions.items);
-        for (int32_t j = 0; j < topic->partitions.count; j++) {
-            struct fetched_offset found = lookup_offset(
-                group, name, topics[i].partitions[j], request->require_stable, serial, call->arena);
-            topic->partitions.items[j].partition_index = found.partition;
-            topic->partitions.items[j].committed_offset = found.offset;
-            topic->partitions.items[j].committed_leader_epoch = found.leader_epoch;
-            topic->partitions.items[j].metadata = found.metadata;
-            topic->partitions.items[j].error_code = error != KAFKA_NONE ? error : found.error;
-        }
-    }
+    return true;
 }
 
-/* Lists the topics requested for one group, resolving topic IDs to names. */
-static int32_t list_requested_topics(struct groups *service, struct coordinator_call *call,
-                                     int32_t index, struct group *group,
-                                     struct requested_topic **out)
+#define SET_PARTITION(topics, index, found)                                                        \
+    do {                                                                                           \
+        __typeof__((topics).items->partitions.items) out_ =                                        \
+            &(topics).items[(topics).count - 1].partitions.items[index];                           \
+        out_->partition_index = (found).partition;                                                 \
+        out_->committed_offset = (found).offset;                                                   \
+        out_->committed_leader_epoch = (found).leader_epoch;                                       \
+        out_->metadata = (found).metadata;                                                         \
+        out_->error_code = (found).error;                                                          \
+    } while (0)
+
+static void fetch_next_partition(struct coordinator_call *call)
 {
-    const struct offset_fetch_request *request = call->request;
-    __typeof__(&request->groups.items[0]) requested = &request->groups.items[index];
-    if (requested->topics.count < 0) {
-        return list_all_topics(service, group, call->arena, out);
+    struct offset_fetch_response *response = call->response;
+    struct fetch *fetch = call->state;
+    int32_t index = fetch->at.next_partition++;
+    struct fetched_offset found = lookup_offset(call, fetch->at.topic.partitions[index]);
+    if (call->api_version < 8) {
+        SET_PARTITION(response->topics, index, found);
+    } else {
+        SET_PARTITION(response->groups.items[fetch->loop.index].topics, index, found);
     }
-    struct requested_topic *topics =
-        arena_array(call->arena, (size_t)requested->topics.count, sizeof *topics);
-    for (int32_t i = 0; i < requested->topics.count; i++) {
-        topics[i].name = requested->topics.items[i].name;
-        topics[i].topic_id = requested->topics.items[i].topic_id;
-        topics[i].partitions = requested->topics.items[i].partition_indexes.items;
-        topics[i].count = requested->topics.items[i].partition_indexes.count;
-        if (call->api_version >= 10) {
-            const struct image_topic *known =
-                service->image != NULL ? image_topic_by_id(service->image, &topics[i].topic_id)
-                                       : NULL;
-            topics[i].name = known != NULL ? wire_str(known->name) : WIRE_STR_NULL;
-        }
-    }
-    *out = topics;
-    return requested->topics.count;
 }
 
-static void fetch_one_group(struct groups *service, struct coordinator_call *call, uint64_t serial,
-                            int32_t index)
+static void find_group(struct fetch *fetch, struct wire_str id, int32_t requested_count)
+{
+    fetch->group = group_find(groups_find_shard(fetch->loop.service, id, &fetch->error), id);
+    fetch->at.requested_count = requested_count;
+}
+
+/* These look the group up at the start of a slice. They return false if its result is final. */
+static bool open_group_before_v8(struct coordinator_call *call)
 {
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
-    __typeof__(&request->groups.items[0]) requested = &request->groups.items[index];
-    __typeof__(&response->groups.items[0]) out = &response->groups.items[index];
-    int16_t error = KAFKA_NONE;
-    struct group_shard *shard = groups_find_shard(service, requested->group_id, &error);
-    struct group *group = group_find(shard, requested->group_id);
-    if (group != NULL && requested->topics.count < 0 && mark_visited(&group->visited_by, serial)) {
-        error = KAFKA_INVALID_REQUEST;
-    } else if (group != NULL && group->type->check_fetch != NULL) {
-        error = group->type->check_fetch(group, requested->member_id, requested->member_epoch);
+    struct fetch *fetch = call->state;
+    find_group(fetch, request->group_id, request->topics.count);
+    response->error_code = fetch->error;
+    if (fetch->error != KAFKA_NONE && call->api_version >= 2) {
+        /* From version 2, a group error is reported only at the top level. */
+        response->topics.count = 0;
+        return false;
     }
-    out->group_id = requested->group_id;
-    out->error_code = error;
-    struct requested_topic *topics = NULL;
-    int32_t count =
-        error == KAFKA_NONE ? list_requested_topics(service, call, index, group, &topics) : 0;
-    out->topics.count = count;
-    out->topics.items = arena_array(call->arena, (size_t)count, sizeof *out->topics.items);
-    for (int32_t i = 0; i < count; i++) {
-        __typeof__(&out->topics.items[0]) topic = &out->topics.items[i];
-        const char *name = wire_str_dup(call->arena, topics[i].name);
-        topic->name = topics[i].name;
-        topic->topic_id = topics[i].topic_id;
-        topic->partitions.count = topics[i].count > 0 ? topics[i].count : 0;
-        topic->partitions.items = arena_array(call->arena, (size_t)topic->partitions.count,
-                                              sizeof *topic->partitions.items);
-        for (int32_t j = 0; j < topic->partitions.count; j++) {
-            struct fetched_offset found = {topics[i].partitions[j], -1, -1, wire_str(""),
-                                           KAFKA_UNKNOWN_TOPIC_ID};
-            if (name != NULL) {
-                found = lookup_offset(group, name, topics[i].partitions[j], request->require_stable,
-                                      serial, call->arena);
-            }
-            topic->partitions.items[j].partition_index = found.partition;
-            topic->partitions.items[j].committed_offset = found.offset;
-            topic->partitions.items[j].committed_leader_epoch = found.leader_epoch;
-            topic->partitions.items[j].metadata = found.metadata;
-            topic->partitions.items[j].error_code = found.error;
+    return true;
+}
+
+static bool open_group(struct coordinator_call *call)
+{
+    const struct offset_fetch_request *request = call->request;
+    struct offset_fetch_response *response = call->response;
+    struct fetch *fetch = call->state;
+    __typeof__(request->groups.items) in = &request->groups.items[fetch->loop.index];
+    __typeof__(response->groups.items) out = &response->groups.items[fetch->loop.index];
+    find_group(fetch, in->group_id, in->topics.count);
+    struct group *group = fetch->at.started ? NULL : fetch->group;
+    if (group != NULL && in->topics.count < 0 &&
+        group_loop_is_repeated(&fetch->loop, in->group_id)) {
+        fetch->error = KAFKA_INVALID_REQUEST;
+    } else if (group != NULL && group->type->check_fetch != NULL) {
+        fetch->error = group->type->check_fetch(group, in->member_id, in->member_epoch);
+    }
+    out->group_id = in->group_id;
+    out->error_code = fetch->error;
+    if (fetch->error != KAFKA_NONE) {
+        out->topics.count = 0;
+    }
+    return fetch->error == KAFKA_NONE;
+}
+
+static bool fetch_group(struct coordinator_call *call)
+{
+    struct fetch *fetch = call->state;
+    struct group_position *at = &fetch->at;
+    bool has_more = call->api_version < 8 ? open_group_before_v8(call) : open_group(call);
+    at->started = true;
+    for (int32_t items = 1; has_more; items++) {
+        if (items % ITEMS_PER_CHECK == 0 && scheduler_turn_is_over(fetch->loop.service->env)) {
+            return false;
+        }
+        if (at->next_partition < at->topic.count) {
+            fetch_next_partition(call);
+        } else {
+            has_more = begin_next_topic(call);
         }
     }
+    *at = (struct group_position){0};
+    return true;
+}
+
+static void free_fetch(struct coordinator_call *call)
+{
+    struct fetch *fetch = call->state;
+    string_set_free(&fetch->sent_metadata);
+    string_set_free(&fetch->loop.seen);
 }
 
 void group_offset_fetch(struct groups *service, struct coordinator_call *call)
@@ -200,17 +277,11 @@ void group_offset_fetch(struct groups *service, struct coordinator_call *call)
     const struct offset_fetch_request *request = call->request;
     struct offset_fetch_response *response = call->response;
     wire_defaults(&wire_offset_fetch_response, response);
-    uint64_t serial = ++service->last_serial;
-    if (call->api_version < 8) {
-        fetch_before_v8(service, call, serial);
-    } else {
-        int32_t count = request->groups.count > 0 ? request->groups.count : 0;
-        response->groups.count = count;
-        response->groups.items =
-            arena_array(call->arena, (size_t)count, sizeof *response->groups.items);
-        for (int32_t i = 0; i < count; i++) {
-            fetch_one_group(service, call, serial, i);
-        }
+    if (call->api_version >= 8) {
+        ALLOC_ITEMS(call->arena, response->groups, request->groups.count);
     }
-    coordinator_call_done(call);
+    group_loop_new(service, call, sizeof(struct fetch),
+                   call->api_version >= 8 ? request->groups.count : 1, fetch_group);
+    call->cancel = free_fetch;
+    group_loop_run(call);
 }

@@ -168,7 +168,7 @@ void *coordinator_grow_items(struct arena *arena, void *items, size_t count, siz
     if (count < *capacity) {
         return items;
     }
-    *capacity = count > 0 ? 2 * count : 16;
+    *capacity = count > 0 ? 2 * count : 1;
     void *grown = arena_array(arena, *capacity, item_bytes);
     return count > 0 ? memcpy(grown, items, count * item_bytes) : grown;
 }

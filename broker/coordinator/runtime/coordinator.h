@@ -254,6 +254,8 @@ struct coordinator_call {
     /* These authorize the client for a topic or transactional ID that its request does not name. */
     bool (*may_describe_topic)(struct coordinator_call *call, struct wire_str topic);
     bool (*may_describe_transaction)(struct coordinator_call *call, struct wire_str id);
+    /* For ListGroups. NULL allows all groups. */
+    bool (*may_describe_group)(struct coordinator_call *call, struct wire_str id);
     void (*done)(struct coordinator_call *call);
     void *ctx;
     /* For TxnOffsetCommit and AddPartitionsToTxn, an error from the caller's own checks. The

@@ -1,5 +1,6 @@
 /* ConsumerGroupDescribe (KIP-848, KIP-1099). It does not wait for pending writes, so a group can be
- * inspected while __consumer_offsets lacks replicas. */
+ * inspected while __consumer_offsets lacks replicas. The members of a large group are described in
+ * slices, so they can be from different moments. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "common/wire/acl_operations.h"
 
@@ -62,9 +63,56 @@ describe_member(const struct consumer_member *member, struct arena *arena)
     return out;
 }
 
-static int16_t describe_group(struct groups *service, struct coordinator_call *call,
-                              uint64_t serial, struct consumer_group_describe_response_group *out)
+struct description {
+    struct group_loop loop;
+    /* The IDs of the current group's members when its description began, and the next one's index.
+     */
+    struct wire_str *member_ids;
+    size_t member_count;
+    size_t next_member;
+};
+
+static void begin_group(struct description *d, struct arena *arena,
+                        const struct consumer_group *group,
+                        struct consumer_group_describe_response_group *out)
 {
+    out->group_state = wire_str(consumer_group_type.summarize(group->base).state);
+    out->group_epoch = group->epoch;
+    out->assignment_epoch = group->assignment_epoch;
+    out->assignor_name = wire_str(consumer_group_assignor(group, WIRE_STR_NULL, WIRE_STR_NULL));
+    out->members.items = arena_array(arena, HASH_COUNT(group->members), sizeof *out->members.items);
+    d->member_ids = arena_array(arena, HASH_COUNT(group->members), sizeof *d->member_ids);
+    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+        d->member_ids[d->member_count++] = copy(arena, wire_str(m->id));
+    }
+}
+
+static void describe_members(struct description *d, struct arena *arena,
+                             const struct consumer_group *group,
+                             struct consumer_group_describe_response_group *out)
+{
+    /* A group whose description is smaller than this is always described within one turn. */
+    enum { BYTES_PER_CHECK = 128 << 10 };
+    size_t checked_bytes = arena->used_bytes;
+    while (d->next_member < d->member_count) {
+        const struct consumer_member *member =
+            consumer_member_find(group, d->member_ids[d->next_member++]);
+        if (member != NULL) {
+            out->members.items[out->members.count++] = describe_member(member, arena);
+        }
+        if (arena->used_bytes - checked_bytes >= BYTES_PER_CHECK) {
+            checked_bytes = arena->used_bytes;
+            if (scheduler_turn_is_over(group->service->env)) {
+                return;
+            }
+        }
+    }
+}
+
+static int16_t describe_group(struct description *d, struct coordinator_call *call,
+                              struct consumer_group_describe_response_group *out)
+{
+    struct groups *service = d->loop.service;
     out->error_message = wire_str(consumer_protocol_disabled_reason(service));
     if (out->error_message.size >= 0) {
         return KAFKA_UNSUPPORTED_VERSION;
@@ -79,36 +127,44 @@ static int16_t describe_group(struct groups *service, struct coordinator_call *c
         out->error_message = group_not_found_message(call, shard, out->group_id, "consumer");
         return KAFKA_GROUP_ID_NOT_FOUND;
     }
-    if (mark_visited(&group->base->visited_by, serial)) {
-        out->error_message = wire_str("the request lists this group more than once");
-        return KAFKA_INVALID_REQUEST;
+    if (d->next_member == 0) {
+        if (group_loop_is_repeated(&d->loop, out->group_id)) {
+            out->error_message = wire_str("the request lists this group more than once");
+            return KAFKA_INVALID_REQUEST;
+        }
+        begin_group(d, call->arena, group, out);
     }
-    out->group_state = wire_str(consumer_group_type.summarize(group->base).state);
-    out->group_epoch = group->epoch;
-    out->assignment_epoch = group->assignment_epoch;
-    out->assignor_name = wire_str(consumer_group_assignor(group, WIRE_STR_NULL, WIRE_STR_NULL));
-    out->members.items =
-        arena_array(call->arena, HASH_COUNT(group->members), sizeof *out->members.items);
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        out->members.items[out->members.count++] = describe_member(m, call->arena);
-    }
+    describe_members(d, call->arena, group, out);
     return KAFKA_NONE;
+}
+
+static bool describe_entry(struct coordinator_call *call)
+{
+    const struct consumer_group_describe_request *request = call->request;
+    struct consumer_group_describe_response *response = call->response;
+    struct description *d = call->state;
+    struct consumer_group_describe_response_group *out = &response->groups.items[d->loop.index];
+    out->group_id = request->group_ids.items[d->loop.index];
+    int16_t error = describe_group(d, call, out);
+    if (error != KAFKA_NONE) {
+        *out = (struct consumer_group_describe_response_group){
+            .error_code = error, .error_message = out->error_message, .group_id = out->group_id};
+    } else if (d->next_member < d->member_count) {
+        return false;
+    }
+    d->next_member = d->member_count = 0;
+    out->authorized_operations = kafka_operations(
+        request->include_authorized_operations && error == KAFKA_NONE, KAFKA_GROUP_OPERATIONS);
+    return true;
 }
 
 void consumer_group_describe(struct groups *service, struct coordinator_call *call)
 {
     const struct consumer_group_describe_request *request = call->request;
     struct consumer_group_describe_response *response = call->response;
-    uint64_t serial = ++service->last_serial;
     wire_defaults(&wire_consumer_group_describe_response, response);
     ALLOC_ITEMS(call->arena, response->groups, request->group_ids.count);
-    for (int32_t i = 0; i < response->groups.count; i++) {
-        struct consumer_group_describe_response_group *out = &response->groups.items[i];
-        out->group_id = request->group_ids.items[i];
-        out->error_code = describe_group(service, call, serial, out);
-        out->authorized_operations = kafka_operations(request->include_authorized_operations &&
-                                                          out->error_code == KAFKA_NONE,
-                                                      KAFKA_GROUP_OPERATIONS);
-    }
-    coordinator_call_done(call);
+    group_loop_new(service, call, sizeof(struct description), request->group_ids.count,
+                   describe_entry);
+    group_loop_run(call);
 }
