@@ -285,6 +285,43 @@ static void test_memory_share(void **state)
     txn_fixture_free(f);
 }
 
+/* Returns the number of listed IDs, or a negated error code. The filters span several slices. */
+static int32_t list_transactions(struct txn_fixture *f, const char *pattern, const char *state,
+                                 int64_t last_producer_id)
+{
+    enum { FILTER_ENTRIES = 20 };
+    struct list_transactions_request *r = request_new(WIRE_LIST_TRANSACTIONS, &f->arena);
+    r->transactional_id_pattern = wire_str(pattern);
+    ALLOC_ITEMS(&f->arena, r->state_filters, FILTER_ENTRIES);
+    ALLOC_ITEMS(&f->arena, r->producer_id_filters, FILTER_ENTRIES);
+    for (int32_t i = 0; i < FILTER_ENTRIES; i++) {
+        r->state_filters.items[i] = wire_str(i + 1 < FILTER_ENTRIES ? "Other" : state);
+        r->producer_id_filters.items[FILTER_ENTRIES - 1 - i] = last_producer_id + i / 2;
+    }
+    const struct list_transactions_response *out =
+        call_leader(f, "__transaction_state", WIRE_LIST_TRANSACTIONS, 2, r);
+    if (out->error_code != KAFKA_NONE) {
+        return -out->error_code;
+    }
+    assert_int_equal(out->unknown_state_filters.count, FILTER_ENTRIES - 1);
+    return out->transaction_states.count;
+}
+
+/* Source: KIP-664 and KIP-1152. */
+static void test_list_transactions(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    assert_int_equal(list_transactions(f, NULL, "Empty", f->id), 1);
+    assert_int_equal(list_transactions(f, NULL, "Ongoing", f->id), 0);
+    assert_int_equal(list_transactions(f, NULL, "Empty", f->id + 1), 0);
+    assert_int_equal(list_transactions(f, "[x-z]", "Empty", f->id), 1);
+    assert_int_equal(list_transactions(f, "x.", "Empty", f->id), 0);
+    assert_int_equal(list_transactions(f, "(x", "Ongoing", f->id),
+                     -KAFKA_INVALID_REGULAR_EXPRESSION);
+    txn_fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,6 +337,7 @@ int main(void)
         cmocka_unit_test(test_offsets),
         cmocka_unit_test(test_marker_fencing),
         cmocka_unit_test(test_memory_share),
+        cmocka_unit_test(test_list_transactions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,7 @@ program(sim
     workloads/rebalancer.c workloads/rebalancer_classic.c checkers/partition_ownership.c
     workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c
     workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c
-    workloads/group_member.c workloads/log_dir_move.c checkers/full_follower.c
+    workloads/group_member.c workloads/coordinator_lister.c workloads/log_dir_move.c checkers/full_follower.c
     faults/metadata_damage.c checkers/quorum_memory.c
   USES metadata_inspect server config client simenv wire env base)
 

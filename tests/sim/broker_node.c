@@ -190,6 +190,9 @@ void server_configure(struct server *server, const char *voters)
     set_number(server, "offsets.topic.num.partitions", OFFSETS_PARTITIONS);
     set_number(server, "group.initial.rebalance.delay.ms", random_below(run, 500));
     set_number(server, "group.consumer.assignment.interval.ms", 300 * (int64_t)(run->seed % 3));
+    /* The assignments are computed always, sometimes or never on a worker. */
+    set_number(server, "group.consumer.assignor.inline.max.cost",
+               40 * (int64_t)(run->seed / 3 % 4));
     set_number(server, "group.consumer.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.heartbeat.interval.ms", 250);

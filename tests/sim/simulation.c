@@ -236,6 +236,7 @@ static void make_actors(struct simulation *run)
             add(run, rebalancer_new(run, i));
         }
     }
+    add(run, coordinator_lister_new(run));
 }
 
 static void simulation_init(struct simulation *run, const struct simulation_options *options,

@@ -120,6 +120,7 @@ struct actor *member_new(struct simulation *run, int index);
 enum { REBALANCERS = 4, CONSUMER_TIMEOUT_MS = 3000 };
 /* The consumers must be added to the run one after another. */
 struct actor *rebalancer_new(struct simulation *run, int index);
+struct actor *coordinator_lister_new(struct simulation *run);
 struct actor *admin_new(struct simulation *run);
 struct actor *preferred_election_new(struct simulation *run);
 struct actor *reassignment_workload_new(struct simulation *run);

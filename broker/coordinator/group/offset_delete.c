@@ -250,16 +250,18 @@ static bool continue_sweep(struct group_shard *shard, struct group_sweep *sweep,
 {
     struct shard_scan *scan = &sweep->scan;
     pending_offsets_advance(&shard->pending_offsets, replica_high_watermark(shard->base.replica));
+    bool paused = false;
     while (scan->current != NULL) {
-        if (scheduler_turn_is_over(shard->service->env)) {
+        if (paused || scheduler_turn_is_over(shard->service->env)) {
             coordinator_turn_request(&shard->base, &sweep->turn, NULL);
             return false;
         }
         sweep->position.is_set = scan->partly_visited;
         scan->partly_visited = true;
         visit(scan->current, &sweep->position);
+        paused = sweep->position.is_set;
         /* If the group has been freed, the scan has moved on by itself. */
-        if (scan->partly_visited && !sweep->position.is_set) {
+        if (scan->partly_visited && !paused) {
             shard_scan_next(scan);
         }
     }

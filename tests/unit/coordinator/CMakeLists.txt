@@ -5,6 +5,7 @@ unit_test(test_group_offsets SOURCES test_group_offsets.c ${fixture} USES ${uses
 unit_test(test_group_expiry SOURCES test_group_expiry.c ${fixture} USES ${uses})
 unit_test(test_group_failover SOURCES test_group_failover.c ${fixture} USES ${uses})
 unit_test(test_large_groups SOURCES test_large_groups.c ${fixture} USES ${uses})
+unit_test(test_background_work SOURCES test_background_work.c ${fixture} USES ${uses})
 unit_test(test_group_edge_cases SOURCES test_group_edge_cases.c ${fixture} USES ${uses})
 unit_test(test_group_chaos SOURCES test_group_chaos.c ${fixture} USES ${uses})
 unit_test(test_group_txn_offsets SOURCES test_group_txn_offsets.c ${fixture} USES ${uses})

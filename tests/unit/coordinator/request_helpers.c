@@ -70,6 +70,7 @@ struct test_call *call_new(struct fixture *f, int16_t key, int16_t version)
         .client_id = wire_str("client"),
         .client_host = "10.0.0.9",
         .account = client_account,
+        .principal = "User:alice",
         .done = on_done,
         .ctx = a,
     };

@@ -309,7 +309,13 @@ static void test_topic_deleted(void **state)
     assert_int_equal(fetch_offset(f, "g", "t", true, &error), -1);
     assert_int_equal(fetch_offset(f, "g", "u", true, &error), 6);
     static const char *const several[] = {"u", "a", "b"};
-    groups_topics_deleted(f->groups, several, 3);
+    assert_int_equal(await_commit(commit(f, "g", "", NO_GENERATION, "u", 7)), 0);
+    groups_topics_deleted(f->groups, several, 3); /* The offset belongs to the current topic. */
+    fixture_run(f, 100);
+    assert_int_equal(fetch_offset(f, "g", "u", true, &error), 7);
+    put_remove(&list, topic_id_of(f, "u"));
+    fixture_apply(f, &list);
+    fixture_run(f, 100);
     assert_int_equal(fetch_offset(f, "g", "u", true, &error), -1);
     fixture_free(f);
 }

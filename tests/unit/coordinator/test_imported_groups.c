@@ -29,7 +29,8 @@ static struct fixture *load_group(int16_t group_type, int16_t member_type)
     assert_int_equal(coordinator_append(&batch), KAFKA_NONE);
     fixture_run(f, 100);
     reload_coordinator(f);
-    group_shard_expire(group_shard_of(f->groups->coordinator.shards));
+    group_shard_start_expiry(group_shard_of(f->groups->coordinator.shards));
+    fixture_run(f, 1);
     assert_string_equal(state_of(f, "g"), "Empty");
     return f;
 }
