@@ -76,7 +76,6 @@ static void test_no_expiry_under_commit(void **state)
     fixture_run(f, 1000);
     struct test_call *a = commit(f, "g", "", NO_GENERATION, "t", 7);
     group_shard_start_expiry(group_shard_of(f->groups->coordinator.shards));
-    fixture_run(f, 1);
     assert_int_equal(await_commit(a), 0);
     assert_int_equal(fetch_offset(f, "g", "t", true, &error), 7);
     fixture_free(f);
