@@ -42,7 +42,7 @@ static int64_t bytes_of(const struct memory_account *account)
 
 static void finish(struct fixture *f)
 {
-    coordinator_resign(groups_coordinator(f->groups), 0);
+    coordinator_close(groups_coordinator(f->groups));
     assert_int_equal(bytes_of(alice) + bytes_of(bob) + bytes_of(memory_unowned(f->env)), 0);
     client_account = NULL;
     memory_account_unref(alice);
@@ -125,7 +125,7 @@ static void test_charges_match_the_heap(void **state)
         }
         int64_t charged = bytes_of(alice);
         size_t before = mallinfo2().uordblks;
-        coordinator_resign(groups_coordinator(f->groups), 0);
+        coordinator_close(groups_coordinator(f->groups));
         size_t freed = before - mallinfo2().uordblks;
         assert_in_range(charged, freed / 100 * 85, freed / 100 * 120);
         finish(f);
