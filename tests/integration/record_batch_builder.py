@@ -1,16 +1,22 @@
 """Builds v2 record batches (KIP-98) for tests and benchmarks."""
+import functools
 import os
 import struct
 import time
 
 
-def crc32c(data):
+@functools.cache
+def crc32c_table():
     table = []
     for byte in range(256):
         for _ in range(8):
             byte = byte >> 1 ^ (0x82f63b78 if byte & 1 else 0)
         table.append(byte)
-    crc = 0xffffffff
+    return table
+
+
+def crc32c(data):
+    table, crc = crc32c_table(), 0xffffffff
     for byte in data:
         crc = crc >> 8 ^ table[(crc ^ byte) & 0xff]
     return crc ^ 0xffffffff
@@ -25,15 +31,16 @@ def varint(value):
     return bytes(out) + bytes([value])
 
 
-def batch_of(values, transactional_producer=None):
-    """Returns a batch with one record for each byte string in `values`. `transactional_producer` is (id, epoch)."""
+def batch_of(values, transactional_producer=None, idempotent_producer=None):
+    """Returns a batch with one record for each byte string in `values`. A producer is (id, epoch)."""
     records = bytearray()
     for i, value in enumerate(values):
         record = b'\0\0' + varint(i) + b'\1' + varint(len(value)) + value + b'\0'
         records += varint(len(record)) + record
     now = int(time.time() * 1000)
     count = len(values)
-    attributes, producer = (0x10, (*transactional_producer, 0)) if transactional_producer else (0, (-1, -1, -1))
+    producer = transactional_producer or idempotent_producer
+    attributes, producer = 0x10 if transactional_producer else 0, (*producer, 0) if producer else (-1, -1, -1)
     body = struct.pack('>hiqqqhii', attributes, count - 1, now, now, *producer, count) + records
     return struct.pack('>qiibI', 0, 9 + len(body), -1, 2, crc32c(body)) + body
 
