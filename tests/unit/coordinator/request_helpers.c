@@ -109,7 +109,7 @@ static struct wire_str copied(struct test_call *a, const char *text)
 static struct wire_bytes subscription(struct test_call *a, const char *topic)
 {
     struct wire_out out = {0};
-    wire_put_i16(&out, 1); /* The subscription's schema version. */
+    wire_put_i16(&out, 0); /* The subscription's schema version. */
     wire_put_i32(&out, 1);
     wire_put_i16(&out, (int16_t)strlen(topic));
     wire_put_raw(&out, topic, strlen(topic));

@@ -93,6 +93,50 @@ static int16_t join_error(struct fixture *f, struct member_spec spec)
     return error;
 }
 
+struct heartbeat_result {
+    int16_t error;
+    int32_t epoch;
+    int32_t partitions;
+};
+
+static bool may_describe(struct coordinator_call *call, struct wire_str topic)
+{
+    (void)call;
+    return topic.size > 0;
+}
+
+/* A `topic` that starts with ^ is a regular expression. */
+static struct heartbeat_result consumer_heartbeat(struct fixture *f, const char *group,
+                                                  const char *member, int32_t epoch,
+                                                  const char *topic)
+{
+    struct test_call *a = call_new(f, WIRE_CONSUMER_GROUP_HEARTBEAT, 1);
+    struct consumer_group_heartbeat_request *r = request_of(a);
+    r->group_id = wire_str(group);
+    r->member_id = wire_str(member);
+    r->member_epoch = epoch;
+    r->rebalance_timeout_ms = 20000;
+    r->topic_partitions.count = 0;
+    if (topic[0] == '^') {
+        r->subscribed_topic_regex = wire_str(topic);
+    } else {
+        ALLOC_ITEMS(&a->arena, r->subscribed_topic_names, 1);
+        r->subscribed_topic_names.items[0] = wire_str(topic);
+    }
+    a->call.may_describe_topic = may_describe;
+    call_submit(a);
+    call_wait(a);
+    const struct consumer_group_heartbeat_response *out = a->call.response;
+    struct heartbeat_result result = {out->error_code, out->member_epoch, 0};
+    for (int32_t i = 0; out->assignment != NULL && i < out->assignment->topic_partitions.count;
+         i++) {
+        result.partitions += out->assignment->topic_partitions.items[i].partitions.count;
+    }
+    assert_true(out->error_code != KAFKA_GROUP_MAX_SIZE_REACHED || out->error_message.size > 0);
+    call_free(a);
+    return result;
+}
+
 static void add_offsets(struct fixture *f, int i)
 {
     assert_int_equal(commit_wide(f, numbered(i), 1 + i % PARTITIONS, i % 2 ? "" : "metadata"),
@@ -110,11 +154,27 @@ static void add_pending_member(struct fixture *f, int i)
     assert_int_equal(join_error(f, spec), KAFKA_MEMBER_ID_REQUIRED);
 }
 
+static void add_consumer_group(struct fixture *f, int i)
+{
+    assert_int_equal(consumer_heartbeat(f, numbered(i), "m", 0, "wide").partitions, PARTITIONS);
+}
+
+static void add_consumer_member(struct fixture *f, int i)
+{
+    assert_int_equal(consumer_heartbeat(f, "g", numbered(i), 0, numbered(i)).error, KAFKA_NONE);
+}
+
+static void add_pattern(struct fixture *f, int i)
+{
+    assert_int_equal(consumer_heartbeat(f, numbered(i), "m", 0, "^[tuw].*").error, KAFKA_NONE);
+}
+
 static void test_charges_match_the_heap(void **state)
 {
     (void)state;
-    void (*const adders[])(struct fixture *, int) = {add_offsets, add_classic_group,
-                                                     add_pending_member};
+    void (*const adders[])(struct fixture *, int) = {add_offsets,         add_classic_group,
+                                                     add_pending_member,  add_consumer_group,
+                                                     add_consumer_member, add_pattern};
     if (mallinfo2().uordblks == 0) {
         skip(); /* A sanitizer has replaced the allocator. */
     }
@@ -223,6 +283,60 @@ static void test_classic_members_at_the_share(void **state)
     finish(f);
 }
 
+static void test_consumer_members_at_the_share(void **state)
+{
+    (void)state;
+    struct fixture *f = start(BUDGET_BYTES, NULL);
+    struct heartbeat_result result = consumer_heartbeat(f, "g", "m", 0, "t");
+    assert_int_equal(result.partitions, 1);
+    struct member_spec classic = {.group = "classic", .topic = "t", .version = 3};
+    assert_int_equal(join_error(f, classic), KAFKA_NONE);
+    exceed_share(f);
+    assert_int_equal(consumer_heartbeat(f, "g", "n", 0, "t").error, KAFKA_GROUP_MAX_SIZE_REACHED);
+    assert_int_equal(consumer_heartbeat(f, "new", "n", 0, "t").error, KAFKA_GROUP_MAX_SIZE_REACHED);
+    assert_int_equal(consumer_heartbeat(f, "classic", "n", 0, "t").error,
+                     KAFKA_GROUP_MAX_SIZE_REACHED);
+    assert_string_equal(state_of(f, "classic"), "CompletingRebalance");
+
+    /* Without any room for growth, the member stays, but its new assignment has to wait. */
+    result = consumer_heartbeat(f, "g", "m", result.epoch, "wide");
+    set_share(f, 1);
+    fixture_run(f, 2000);
+    result = consumer_heartbeat(f, "g", "m", result.epoch, "wide");
+    assert_int_equal(result.error, KAFKA_NONE);
+    assert_int_equal(result.partitions, 0);
+    set_share(f, SMALL_SHARE_BYTES);
+    assert_int_equal(consumer_heartbeat(f, "g", "m", result.epoch, "wide").partitions, PARTITIONS);
+
+    client_account = bob;
+    assert_int_equal(consumer_heartbeat(f, "new", "n", 0, "wide").partitions, PARTITIONS);
+    finish(f);
+}
+
+static void test_matches_of_a_pattern_need_admission(void **state)
+{
+    (void)state;
+    struct fixture *f = start(BUDGET_BYTES, NULL);
+    struct heartbeat_result result = consumer_heartbeat(f, "g", "m", 0, "^w.*");
+    fixture_run(f, 2000);
+    result = consumer_heartbeat(f, "g", "m", result.epoch, "^w.*");
+    assert_int_equal(result.partitions, PARTITIONS);
+    set_share(f, 1);
+    fixture_topic(f, "west", 1, (int32_t[]){LOCAL_BROKER}, 1);
+    for (int i = 0; i < 6; i++) {
+        if (i == 3) {
+            assert_int_equal(result.partitions, PARTITIONS);
+            set_share(f, BUDGET_BYTES);
+            fixture_topic(f, "work", 1, (int32_t[]){LOCAL_BROKER}, 1);
+        }
+        fixture_run(f, 11000);
+        result = consumer_heartbeat(f, "g", "m", result.epoch, "^w.*");
+        assert_int_equal(result.error, KAFKA_NONE);
+    }
+    assert_int_equal(result.partitions, PARTITIONS + 2);
+    finish(f);
+}
+
 static void test_pending_member_ids_are_limited(void **state)
 {
     (void)state;
@@ -263,6 +377,8 @@ int main(void)
         cmocka_unit_test(test_offsets_at_the_share),
         cmocka_unit_test(test_loaded_state_has_no_owner),
         cmocka_unit_test(test_classic_members_at_the_share),
+        cmocka_unit_test(test_consumer_members_at_the_share),
+        cmocka_unit_test(test_matches_of_a_pattern_need_admission),
         cmocka_unit_test(test_pending_member_ids_are_limited),
         cmocka_unit_test(test_metadata_must_fit_the_record),
     };

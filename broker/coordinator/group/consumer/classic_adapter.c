@@ -76,8 +76,8 @@ static int16_t join(struct consumer_group *group, struct coordinator_call *call,
                                       call->arena, &metadata, &owned)) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
-    int16_t error =
-        consumer_member_store(group->base->shard, request->group_id, id, &metadata, &member);
+    int16_t error = consumer_member_store(group->base->shard, request->group_id, call->account, id,
+                                          &metadata, &member);
     if (error == KAFKA_NONE) {
         error = consumer_group_update_target(group, call);
     }

@@ -49,6 +49,7 @@ struct consumer_member {
      * the member joined later. A static member's successor inherits the slot. */
     bool arena_in_plan;
     int32_t plan_slot;
+    int64_t charged_bytes;
     struct coordinator_timer session;
     /* Limits a revocation, or a classic member's wait before its next JoinGroup or SyncGroup. */
     struct coordinator_timer rebalance;
@@ -86,6 +87,8 @@ struct consumer_group {
     struct assignment_job *job; /* NULL unless a worker is computing the hash and the target. */
     int64_t next_job_ms;        /* The earliest monotonic time for the next job. */
     bool job_was_too_large;
+    int64_t stored_bytes;     /* The memory of members, regexes and names; see group_memory.c. */
+    int64_t assignment_slots; /* The number of assigned partitions that are charged. */
 };
 
 /* consumer_group.c */
@@ -158,10 +161,11 @@ const char *consumer_member_id_for(struct groups *service, struct coordinator_ca
                                    struct wire_str requested);
 /* Stores a member's metadata if it has changed, creating the group if necessary. On entry, *member
  * is NULL for a new member, the member itself, or a static member whose partitions `member_id`
- * takes over. On success, it is the stored member, with a renewed session. */
+ * takes over. On success, it is the stored member, with a renewed session. Errors include those
+ * of consumer_admit_member. */
 int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_id,
-                              const char *member_id, const member_metadata *metadata,
-                              struct consumer_member **member);
+                              struct memory_account *account, const char *member_id,
+                              const member_metadata *metadata, struct consumer_member **member);
 
 /* Members of one group. A zeroed struct is empty. */
 struct consumer_member_set {
@@ -237,6 +241,26 @@ int16_t consumer_member_reconcile(struct consumer_member *member, const struct p
 /* Returns true if another member still holds a partition of this member's target. */
 bool consumer_member_is_blocked(const struct consumer_member *member);
 void current_assignment_free(struct current_assignment *current);
+
+/* group_memory.c */
+
+/* These return the memory of a member without its partitions, of a resolved regular expression, and
+ * of `count` assigned partitions. */
+int64_t consumer_member_bytes(const char *id, const member_metadata *metadata);
+int64_t consumer_regex_bytes(struct wire_str pattern, const struct wire_str *topics, int32_t count);
+int64_t consumer_partitions_bytes(int64_t count);
+/* Brings the group's memory charge up to date. */
+void consumer_group_recharge(struct consumer_group *group);
+/* Asks for the memory to store a member, in place of `old` unless that is NULL. Errors:
+ * GROUP_MAX_SIZE_REACHED for a new member, and COORDINATOR_NOT_AVAILABLE for an existing one. */
+int16_t consumer_admit_member(struct group_shard *shard, struct wire_str group_id,
+                              struct memory_account *account, const struct consumer_member *old,
+                              const char *id, const member_metadata *metadata);
+/* These ask the group's owner for the memory of a pattern's matches, and of assignments with
+ * `count` partitions in total. */
+bool consumer_admit_regex(struct consumer_group *group, struct wire_str pattern,
+                          const struct wire_str *topics, int32_t count);
+bool consumer_admit_partitions(struct consumer_group *group, int64_t count);
 
 /* heartbeat.c and describe.c */
 

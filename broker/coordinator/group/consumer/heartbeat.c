@@ -189,7 +189,7 @@ static int16_t store_member(struct heartbeat *h)
     }
     const char *id = consumer_member_id_for(h->service, h->call, r->member_id);
     h->response->member_id = wire_str(id);
-    return consumer_member_store(h->shard, r->group_id, id, &m, &h->member);
+    return consumer_member_store(h->shard, r->group_id, h->call->account, id, &m, &h->member);
 }
 
 static void fill_response(struct heartbeat *h, bool assignment_changed)
@@ -268,13 +268,18 @@ static int16_t execute(struct heartbeat *h)
         return KAFKA_NONE;
     }
     if (error == KAFKA_NONE && group == NULL) {
-        error = consumer_group_upgrade(h->shard, r->group_id, &h->message);
+        error = consumer_group_upgrade(h->shard, r->group_id, h->call->account, &h->message);
         if (error == KAFKA_NONE) {
             error = admit(h, consumer_group_find(h->shard, r->group_id));
         }
     }
     if (error == KAFKA_NONE) {
         error = store_member(h);
+    }
+    if (error == KAFKA_GROUP_MAX_SIZE_REACHED && h->message == NULL) {
+        h->message =
+            "the broker has no memory left for this client's groups; delete unused groups, "
+            "or raise client.memory.max.bytes.per.principal or client.memory.max.bytes";
     }
     return error == KAFKA_NONE ? advance(h) : error;
 }

@@ -102,8 +102,8 @@ static void write_member(struct consumer_batch *batch, const struct consumer_mem
 }
 
 int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_id,
-                              const char *member_id, const member_metadata *metadata,
-                              struct consumer_member **member)
+                              struct memory_account *account, const char *member_id,
+                              const member_metadata *metadata, struct consumer_member **member)
 {
     /* Blank values stand in for a group or member that only the replay will create. */
     struct consumer_group blank_group = {.service = shard->service, .epoch = EPOCH_INITIAL};
@@ -116,12 +116,20 @@ int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_i
     int32_t plan_slot = old->plan_slot;
     bool raises_epoch = needs_new_assignment(group, old, metadata);
 
+    int16_t error =
+        is_new || !is_unchanged(&old->metadata, metadata)
+            ? consumer_admit_member(shard, group_id, account, *member, member_id, metadata)
+            : KAFKA_NONE;
+    if (error != KAFKA_NONE) {
+        return error;
+    }
     struct consumer_batch batch = {coordinator_batch_of(&shard->base), group_id};
+    batch.records.account = account;
     write_member(&batch, old, member_id, metadata);
     if (raises_epoch) {
         consumer_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
     }
-    int16_t error = consumer_append(&batch);
+    error = consumer_append(&batch);
     if (error != KAFKA_NONE) {
         return error;
     }
@@ -136,6 +144,7 @@ int16_t consumer_member_store(struct group_shard *shard, struct wire_str group_i
         logger_info(env_logger(shard->service->env), "group %s: member %s joined at group epoch %d",
                     group->base->id, member_id, group->epoch);
     }
+    coordinator_charge_adopt(&group->base->membership_charge, &shard->base, account);
     consumer_member_renew_session(*member);
     return consumer_group_check_topics(group, raises_epoch);
 }

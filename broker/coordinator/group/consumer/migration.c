@@ -18,6 +18,7 @@ struct upgrade {
     struct converted_member *members;
     int32_t count;
     struct multiset *held;
+    struct multiset *topics;
 };
 
 /* Returns false if the member's subscription or assignment has no equivalent in a consumer group.
@@ -73,7 +74,22 @@ static void reserve_reported(struct upgrade *u, struct converted_member *member)
     }
 }
 
-static bool write_converted(const struct classic_group *group, struct consumer_batch *batch)
+/* Returns the memory of a converted member, with the topics that no earlier member has. */
+static int64_t converted_bytes(struct upgrade *u, const struct converted_member *member)
+{
+    int64_t bytes = consumer_member_bytes(member->id, &member->metadata);
+    for (int32_t i = 0; i < member->metadata.subscribed_topic_names.count; i++) {
+        struct wire_str name = member->metadata.subscribed_topic_names.items[i];
+        if (multiset_adjust(&u->topics, name.data, (size_t)name.size, 1)) {
+            bytes += multiset_entry_bytes((size_t)name.size);
+        }
+    }
+    return bytes;
+}
+
+/* Adds the memory of the converted group to *bytes. */
+static bool write_converted(const struct classic_group *group, struct consumer_batch *batch,
+                            int64_t *bytes)
 {
     struct upgrade u = {.group = group};
     u.members = arena_array(&u.arena, (size_t)group->member_count, sizeof *u.members);
@@ -89,6 +105,7 @@ static bool write_converted(const struct classic_group *group, struct consumer_b
         struct converted_member *member = &u.members[i];
         if (valid) {
             reserve_reported(&u, member);
+            *bytes += converted_bytes(&u, member);
             consumer_write_metadata(batch, member->id, &member->metadata);
             consumer_write_target(batch, member->id, &member->current.assigned);
             consumer_write_current(batch, member->id, &member->current);
@@ -96,13 +113,16 @@ static bool write_converted(const struct classic_group *group, struct consumer_b
         current_assignment_free(&member->current);
         partition_set_free(&member->reported);
     }
+    *bytes += consumer_partitions_bytes(HASH_COUNT(u.held));
     multiset_free(&u.held);
+    multiset_free(&u.topics);
     arena_free(&u.arena);
     return valid;
 }
 
 /* Returns NULL, or the reason why the group cannot be converted. */
-static const char *write_upgrade(const struct classic_group *group, struct consumer_batch *batch)
+static const char *write_upgrade(const struct classic_group *group, struct consumer_batch *batch,
+                                 int64_t *bytes)
 {
     const struct consumer_groups_config *config = &group->shard->service->config.consumer;
     if (!config->allows_upgrade) {
@@ -115,7 +135,7 @@ static const char *write_upgrade(const struct classic_group *group, struct consu
     if (group->member_count > config->max_size) {
         return "the classic group has more members than group.consumer.max.size allows";
     }
-    if (!write_converted(group, batch)) {
+    if (!write_converted(group, batch, bytes)) {
         return "the classic group cannot be upgraded online, because its assignments have user "
                "data, overlap or are malformed; switch its members to a standard assignor, or stop "
                "them first";
@@ -136,7 +156,7 @@ static bool has_complete_assignment(const struct classic_group *group)
 }
 
 int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
-                               const char **message)
+                               struct memory_account *account, const char **message)
 {
     const struct classic_group *classic = classic_group_find(shard, group_id);
     if (classic == NULL) {
@@ -150,11 +170,14 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
     bool was_stable = has_complete_assignment(classic);
     struct consumer_batch batch = {coordinator_batch_of(&shard->base), group_id};
     group_add_metadata_tombstone(classic->base, &batch.records);
-    *message = classic->member_count > 0 ? write_upgrade(classic, &batch) : NULL;
-    if (*message != NULL) {
+    int64_t bytes = -classic->member_bytes;
+    *message = classic->member_count > 0 ? write_upgrade(classic, &batch, &bytes) : NULL;
+    if (*message != NULL ||
+        !group_admit(shard, group_id, account, MEMORY_MEMBERS, bytes, ADMIT_NEW)) {
         coordinator_batch_discard(&batch.records);
-        return KAFKA_GROUP_ID_NOT_FOUND;
+        return *message != NULL ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_GROUP_MAX_SIZE_REACHED;
     }
+    batch.records.account = classic->base->membership_charge.owned.account;
     int16_t error = consumer_append(&batch);
     struct consumer_group *group = consumer_group_find(shard, group_id);
     if (group == NULL) {

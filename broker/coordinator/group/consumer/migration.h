@@ -10,9 +10,10 @@
 
 /* Makes way for a member of the consumer protocol: converts a classic group that has members, and
  * deletes the membership of an empty one. If the group cannot be converted, returns
- * GROUP_ID_NOT_FOUND, as Kafka does, and sets *message to a static explanation. */
+ * GROUP_ID_NOT_FOUND, as Kafka does, and sets *message to a static explanation. If
+ * `account` has no memory for the conversion, returns GROUP_MAX_SIZE_REACHED. */
 int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
-                               const char **message);
+                               struct memory_account *account, const char **message);
 /* Converts the group to a classic one without the members in `leaving`, if all others are classic
  * members and the policy allows it. Returns true if it did, which frees `group`. If `departed_id`
  * is not NULL, the classic group rebalances as if that member had just left it. */

@@ -97,6 +97,13 @@ static void assert_step_is_safe(const struct consumer_member *member,
 static int16_t store(struct consumer_member *member, const struct current_assignment *next)
 {
     assert_step_is_safe(member, next);
+    /* Members can still hold partitions of an earlier subscription besides those of the target. */
+    int64_t held =
+        (int64_t)(HASH_COUNT(member->group->held) + next->assigned.count + next->revoking.count) -
+        (int64_t)(member->current.assigned.count + member->current.revoking.count);
+    if (held > member->group->assignment_slots && !consumer_admit_partitions(member->group, held)) {
+        return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    }
     struct consumer_batch batch = consumer_batch_of(member->group);
     consumer_write_current(&batch, member->id, next);
     int16_t error = consumer_append(&batch);

@@ -7,8 +7,11 @@ enum { WARNING_INTERVAL_MS = 10000 };
 
 struct consumer_batch consumer_batch_of(const struct consumer_group *group)
 {
-    return (struct consumer_batch){coordinator_batch_of(&group->base->shard->base),
+    struct consumer_batch batch = {coordinator_batch_of(&group->base->shard->base),
                                    wire_str(group->base->id)};
+    /* A downgrade can delete and recreate the group, which keeps its owner. */
+    batch.records.account = group->base->membership_charge.owned.account;
+    return batch;
 }
 
 int16_t consumer_append(struct consumer_batch *batch)

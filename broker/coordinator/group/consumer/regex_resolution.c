@@ -204,6 +204,14 @@ int16_t consumer_regex_store(struct consumer_member *member, struct coordinator_
         }
     }
     const struct resolved_regex *old = consumer_regex_find(group, pattern);
+    if (!consumer_admit_regex(group, pattern, names, count)) {
+        mem_free(names);
+        if (old == NULL) {
+            return KAFKA_COORDINATOR_NOT_AVAILABLE;
+        }
+        count = old->value.topics.count; /* The members keep their topics until the next refresh. */
+        names = mem_dup(old->value.topics.items, (size_t)count * sizeof *names);
+    }
     bool changed = old == NULL ? count > 0
                                : !topic_names_equal(old->value.topics.items,
                                                     old->value.topics.count, names, count);

@@ -21,20 +21,29 @@ struct change {
 
 /* The index_ functions add to the group's derived fields if `delta` is 1, and subtract if it is -1.
  */
+static bool index_key(struct consumer_group *group, struct multiset **set, struct wire_str key,
+                      int delta)
+{
+    bool is_first_or_last = multiset_adjust(set, key.data, (size_t)key.size, delta);
+    group->stored_bytes += is_first_or_last ? delta * multiset_entry_bytes((size_t)key.size) : 0;
+    return is_first_or_last;
+}
+
 static void index_topics(struct consumer_group *group, const struct wire_str *names, int32_t count,
                          int delta)
 {
     for (int32_t i = 0; i < count; i++) {
-        if (multiset_adjust(&group->topics, names[i].data, (size_t)names[i].size, delta)) {
+        if (index_key(group, &group->topics, names[i], delta)) {
             group->hashed_version = 0;
         }
     }
 }
 
-static void index_name(struct multiset **set, struct wire_str name, int delta)
+static void index_name(struct consumer_group *group, struct multiset **set, struct wire_str name,
+                       int delta)
 {
     if (name.size > 0) {
-        multiset_adjust(set, name.data, (size_t)name.size, delta);
+        index_key(group, set, name, delta);
     }
 }
 
@@ -46,7 +55,7 @@ static void index_protocols(struct consumer_member *member, int delta)
         /* A name that the member repeats counts once. */
         if (embedded_subscription_for(member, name) ==
             &classic->supported_protocols.items[i].metadata) {
-            multiset_adjust(&member->group->protocols, name.data, (size_t)name.size, delta);
+            index_key(member->group, &member->group->protocols, name, delta);
         }
     }
 }
@@ -57,9 +66,13 @@ static void index_metadata(struct consumer_member *member, int delta)
     const member_metadata *metadata = &member->metadata;
     index_topics(group, metadata->subscribed_topic_names.items,
                  metadata->subscribed_topic_names.count, delta);
-    index_name(&group->patterns, metadata->subscribed_topic_regex, delta);
-    index_name(&group->assignors, metadata->server_assignor, delta);
+    index_name(group, &group->patterns, metadata->subscribed_topic_regex, delta);
+    index_name(group, &group->assignors, metadata->server_assignor, delta);
     index_protocols(member, delta);
+    if (delta > 0) {
+        member->charged_bytes = consumer_member_bytes(member->id, metadata);
+    }
+    group->stored_bytes += delta * member->charged_bytes;
     group->classic_member_count += consumer_member_is_classic(member) ? delta : 0;
     ASSERT(group->classic_member_count >= 0 &&
            (unsigned)group->classic_member_count <= HASH_COUNT(group->members));
@@ -94,6 +107,13 @@ static void replace_current(struct consumer_member *member, struct current_assig
     member->current = current;
 }
 
+static void index_regex(struct consumer_group *group, const struct resolved_regex *regex, int delta)
+{
+    index_topics(group, regex->value.topics.items, regex->value.topics.count, delta);
+    group->stored_bytes += delta * consumer_regex_bytes(regex->pattern, regex->value.topics.items,
+                                                        regex->value.topics.count);
+}
+
 static void free_member(struct consumer_group *group, struct consumer_member *member)
 {
     ASSERT(member->group == group);
@@ -111,7 +131,7 @@ static void free_member(struct consumer_group *group, struct consumer_member *me
 static void free_regex(struct consumer_group *group, struct resolved_regex *regex)
 {
     if (regex != NULL) {
-        index_topics(group, regex->value.topics.items, regex->value.topics.count, -1);
+        index_regex(group, regex, -1);
         HASH_DEL(group->regexes, regex);
         consumer_group_release_arena(group, &regex->arena, &regex->arena_in_plan);
         mem_free(regex);
@@ -132,6 +152,8 @@ void consumer_group_free(struct group *base, int16_t error)
     ASSERT(group->topics == NULL && group->patterns == NULL && group->assignors == NULL);
     ASSERT(group->held == NULL && group->static_members == NULL);
     ASSERT(group->classic_member_count == 0 && group->protocols == NULL);
+    ASSERT(group->stored_bytes == 0);
+    coordinator_charge_resize(&base->membership_charge, 0);
     mem_free(group);
 }
 
@@ -254,7 +276,7 @@ static void apply_regex(struct change *change)
     regex->pattern = wire_str(wire_str_dup(&regex->arena, change->name));
     regex->value.topics.count =
         topic_names_sort(regex->value.topics.items, regex->value.topics.count);
-    index_topics(group, regex->value.topics.items, regex->value.topics.count, 1);
+    index_regex(group, regex, 1);
     free_regex(group, consumer_regex_find(group, change->name));
     ASSERT(consumer_regex_find(group, regex->pattern) == NULL);
     HASH_ADD_KEYPTR(hh, group->regexes, regex->pattern.data, (unsigned)regex->pattern.size, regex);
@@ -265,7 +287,9 @@ static void apply_tombstone(struct consumer_group *group, int16_t type, struct w
     struct consumer_member *member = consumer_member_find(group, name);
     if (type == RECORD_CONSUMER_GROUP) {
         group_drop_membership(group->base);
-    } else if (type == RECORD_CONSUMER_ASSIGNMENT_EPOCH) {
+        return;
+    }
+    if (type == RECORD_CONSUMER_ASSIGNMENT_EPOCH) {
         group->assignment_epoch = -1;
         group->assignment_timestamp_ms = 0;
     } else if (type == RECORD_CONSUMER_REGEX) {
@@ -277,6 +301,7 @@ static void apply_tombstone(struct consumer_group *group, int16_t type, struct w
     } else if (member != NULL) {
         replace_current(member, (struct current_assignment){.epoch = EPOCH_LEAVE});
     }
+    consumer_group_recharge(group);
 }
 
 static const struct record_kind {
@@ -321,6 +346,7 @@ static bool replay_kind(struct group_shard *shard, struct coordinator_record rec
     if (valid) {
         change.group = get_or_create_group(shard, key.group_id);
         kind->apply(&change);
+        consumer_group_recharge(change.group);
     }
     arena_free(&change.arena);
     return valid;

@@ -98,6 +98,16 @@ static struct planned_member *change_for(const struct assignment_plan *plan,
     return planned != NULL && planned->changed ? planned : NULL;
 }
 
+static bool admit_plan(struct consumer_group *group, const struct assignment_plan *plan)
+{
+    size_t count = 0;
+    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+        const struct planned_member *planned = change_for(plan, m);
+        count += planned != NULL ? planned->target.count : m->target.count;
+    }
+    return consumer_admit_partitions(group, (int64_t)count);
+}
+
 /* Stores a plan whose snapshot was taken at `snapshot_epoch`. Replaying the targets would cost
  * several times as much as writing them, so the members take them from the plan. */
 static int16_t install(struct consumer_group *group, struct assignment_plan *plan,
@@ -107,6 +117,9 @@ static int16_t install(struct consumer_group *group, struct assignment_plan *pla
     int32_t raise = snapshot_epoch <= group->assignment_epoch;
     int64_t now_ms = env_wall_ms(group->service->env);
     ASSERT(plan->assigned && snapshot_epoch <= group->epoch);
+    if (!admit_plan(group, plan)) {
+        return KAFKA_THROTTLING_QUOTA_EXCEEDED;
+    }
     struct consumer_batch batch = consumer_batch_of(group);
     batch.records.already_applied = true;
     if (raise || plan->metadata_hash != group->metadata_hash) {
@@ -262,5 +275,6 @@ int16_t consumer_group_update_target(struct consumer_group *group, struct coordi
     int16_t error =
         plan.assigned ? install(group, &plan, group->epoch) : KAFKA_UNKNOWN_SERVER_ERROR;
     assignment_plan_free(&plan);
-    return error;
+    /* Without memory for the new target, the members continue with the old one. */
+    return error == KAFKA_THROTTLING_QUOTA_EXCEEDED ? KAFKA_NONE : error;
 }
