@@ -68,11 +68,13 @@ struct api_context {
     struct env *env;
     const struct broker_settings *settings;
     int32_t broker_id;
-    const char *cluster_id;  /* The server sets the cluster id before it serves clients. */
-    bool auto_create_topics; /* auto.create.topics.enable */
-    int32_t fetch_max_bytes; /* fetch.max.bytes */
+    const char *cluster_id;      /* The server sets the cluster id before it serves clients. */
+    bool auto_create_topics;     /* auto.create.topics.enable */
+    int32_t fetch_max_bytes;     /* fetch.max.bytes */
+    int32_t max_request_entries; /* max.request.entries */
     struct fetch_sessions *fetch_sessions;
     struct client_quotas *quotas;
+    uint64_t quota_tickets;    /* The latest request->quota_ticket. */
     struct counters *counters; /* NULL unless metrics.listener is set. */
     bool rack_aware;           /* replica.selector.class is RackAwareReplicaSelector */
     /* The committed metadata. Pointers into it are valid only during one event-loop callback. */
@@ -161,9 +163,11 @@ struct request {
     void (*resume)(struct request *request);
     struct turn turn;
     struct list jobs;
-    int64_t dispatched_us; /* On the clock of env_stopwatch_us(). */
-    int64_t arrived_ms;    /* When the earlier requests of the connection let this one start. */
+    int64_t dispatched_us;  /* On the clock of env_stopwatch_us(). */
+    int64_t arrived_ms;     /* When the earlier requests of the connection let this one start. */
+    int64_t session_end_ms; /* When the SASL session expires, or INT64_MAX. */
     int64_t throttled_until_ms;   /* 0 unless the client has exceeded a quota. */
+    uint64_t quota_ticket;        /* The order among requests that have waited for a quota, or 0. */
     const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */
     void *conn;                   /* The connection; private to the server. */
     struct list node;             /* Entry in the connection's request queue. */

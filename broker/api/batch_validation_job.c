@@ -2,7 +2,6 @@
  * different connections run in parallel. */
 #include "broker/api/batch_validation_job.h"
 
-#include "broker/api/throttling.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -16,6 +15,7 @@ struct validation_job {
     struct list node; /* Entry in api->validations. */
     struct api_context *api;
     struct request *request; /* NULL once cancelled */
+    struct scheduler_client *client;
     void (*done)(struct request *request, const struct validation_result *results, size_t count);
     struct buf *frame;
     int64_t now_ms;
@@ -36,6 +36,7 @@ static void job_free(struct validation_job *job)
         validation_result_free(&job->results[i]);
     }
     list_remove(&job->node);
+    scheduler_client_unref(job->client);
     buf_unref(job->frame);
     mem_free(job);
 }
@@ -60,8 +61,8 @@ static void on_done(struct env_job *env_job)
 {
     struct validation_job *job = CONTAINER_OF(env_job, struct validation_job, job);
     struct api_context *api = job->api;
+    scheduler_charge_quota(job->client, job->cpu_us);
     if (job->request != NULL) {
-        throttling_charge_cpu(job->request, job->cpu_us);
         job->done(job->request, job->results, job->result_count);
     }
     job_free(job);
@@ -80,6 +81,7 @@ struct validation_job *validation_job_new(struct request *request,
     job->job.done = on_done;
     job->api = request->api;
     job->request = request;
+    job->client = scheduler_client_ref(request->client);
     job->done = done;
     job->frame = buf_ref(request->frame);
     job->now_ms = env_wall_ms(job->api->env);

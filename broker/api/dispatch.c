@@ -2,19 +2,26 @@
  *
  *   authenticate  server/client_connection.c, between the header and the body
  *   decode        request_decode_header() and request_decode_body()
+ *   quota         throttling_admit() in the server, and request_respond() after the handler
  *   authorize     request_dispatch(), with the checks of access.h
- *   quota         request_dispatch() before the handler, and request_respond() after it
  *   handler       the API's row in api_table.c
  *   metrics       complete_request() in request.c, which every finished request passes through
  *
  * Failure modes: decoding reports an unsupported API or version, or a malformed request, to its
  * caller. Only ApiVersions reaches its handler with an unknown version (KIP-511). */
-#include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
 #include "common/wire/string_codec.h"
 
-/* A request of at most UNCOUNTED_MAX_BYTES is too small to reach ELEMENTS_MAX. */
-enum { ELEMENTS_MAX = 1 << 20, LONG_NAME_BYTES = 256, UNCOUNTED_MAX_BYTES = 8 << 10 };
+enum {
+    ENTRIES_MAX = 1 << 20,
+    /* A reassignment lists each partition with its replicas, and a Fetch may list it twice. */
+    ENTRIES_PER_PARTITION = 8,
+    OTHER_ENTRIES_FACTOR = 5,
+    LONG_NAME_BYTES = 256,
+    FRAME_BYTES_PER_ENTRY = 1024,
+    DECODED_BYTES_PER_ENTRY = 256,
+    DECODED_MIN_BYTES = 1 << 20
+};
 
 int16_t request_decode_header(struct request *request, struct wire_in *in, struct err_text *why)
 {
@@ -45,14 +52,62 @@ int16_t request_decode_header(struct request *request, struct wire_in *in, struc
     return KAFKA_NONE;
 }
 
+/* Most handlers treat all entries of a request in one turn. An honest client names partitions that
+ * exist, so the limit follows the size of the cluster. This node cannot tell how many groups or
+ * transactions there are, and the requests of other nodes combine those of many clients. */
+static int64_t entry_limit(const struct request *request)
+{
+    int64_t limit = request->api->max_request_entries;
+    switch (request->header.api_key) {
+    case WIRE_ADD_PARTITIONS_TO_TXN:
+    case WIRE_WRITE_TXN_MARKERS:
+        if (api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+            return ENTRIES_MAX;
+        }
+        break;
+    case WIRE_PRODUCE:
+    case WIRE_FETCH:
+    case WIRE_LIST_OFFSETS:
+    case WIRE_METADATA:
+    case WIRE_OFFSET_COMMIT:
+    case WIRE_TXN_OFFSET_COMMIT:
+    case WIRE_OFFSET_DELETE:
+    case WIRE_DELETE_RECORDS:
+    case WIRE_OFFSET_FOR_LEADER_EPOCH:
+    case WIRE_DESCRIBE_LOG_DIRS:
+    case WIRE_ALTER_REPLICA_LOG_DIRS:
+    case WIRE_DESCRIBE_PRODUCERS:
+    case WIRE_DESCRIBE_TOPIC_PARTITIONS:
+    case WIRE_CONSUMER_GROUP_HEARTBEAT:
+        break;
+    default:
+        limit *= OTHER_ENTRIES_FACTOR;
+    }
+    limit += ENTRIES_PER_PARTITION * (int64_t)image_partition_count(request->api->image);
+    return limit < ENTRIES_MAX ? limit : ENTRIES_MAX;
+}
+
 /* An array element can take a single byte in a request, but hundreds in a handler's state and in
  * the response. Handlers also copy or hash a topic's or group's name for each of its partitions. */
-static bool has_too_many_elements(const struct request *request, const struct wire_api *api)
+static bool has_too_many_entries(const struct request *request, const struct wire_api *api,
+                                 int64_t limit)
 {
     struct wire_value body =
         wire_value_of(api->request, request->header.api_version, request->body);
-    return request->frame->size > UNCOUNTED_MAX_BYTES &&
-           wire_value_count_nested(body, LONG_NAME_BYTES) > ELEMENTS_MAX;
+    /* Counting is skipped if even a frame that is half name and half elements is within the limit.
+     */
+    int64_t size = (int64_t)request->frame->size;
+    return size * (2 + size / (4 * (int64_t)LONG_NAME_BYTES)) > limit &&
+           wire_value_count_nested(body, LONG_NAME_BYTES) > limit;
+}
+
+static int16_t reject_large_request(const struct wire_api *api, int64_t limit, struct err_text *why)
+{
+    err_set(why,
+            "the %s request has too many entries (the limit is %lld, or fewer with long names); "
+            "send several smaller requests, or raise max.request.entries",
+            api->name, (long long)limit);
+    return KAFKA_INVALID_REQUEST;
 }
 
 int16_t request_decode_body(struct request *request, struct wire_in *in, struct err_text *why)
@@ -63,18 +118,22 @@ int16_t request_decode_body(struct request *request, struct wire_in *in, struct 
         wire_defaults(api->request, request->body);
         return KAFKA_NONE;
     }
-    enum err error = wire_decode_within(api->request, request->header.api_version, in,
-                                        request->body, &request->arena, API_DECODED_MAX_BYTES);
+    int64_t limit = entry_limit(request);
+    /* Decoding checks every byte of a string, but does not look at records. */
+    if (api->key != WIRE_PRODUCE && (int64_t)request->frame->size / FRAME_BYTES_PER_ENTRY > limit) {
+        return reject_large_request(api, limit, why);
+    }
+    size_t max_bytes = DECODED_MIN_BYTES + (size_t)limit * DECODED_BYTES_PER_ENTRY;
+    enum err error = wire_decode_within(
+        api->request, request->header.api_version, in, request->body, &request->arena,
+        max_bytes < API_DECODED_MAX_BYTES ? max_bytes : API_DECODED_MAX_BYTES);
+    if (error == ERR_TOO_LARGE ||
+        (error == ERR_NONE && has_too_many_entries(request, api, limit))) {
+        return reject_large_request(api, limit, why);
+    }
     if (error != ERR_NONE) {
         err_set(why, "cannot decode %s request version %d: %s", api->name,
                 request->header.api_version, err_name(error));
-        return KAFKA_INVALID_REQUEST;
-    }
-    if (has_too_many_elements(request, api)) {
-        err_set(why,
-                "the %s request has too many entries (the limit is %d, or fewer with long names); "
-                "send several smaller requests",
-                api->name, ELEMENTS_MAX);
         return KAFKA_INVALID_REQUEST;
     }
     return KAFKA_NONE;
@@ -120,8 +179,9 @@ static bool is_authorized_by_controller(const struct request *request)
             handle == api_incremental_alter_configs);
 }
 
-static void authorize_and_handle(struct request *request)
+void request_dispatch(struct request *request)
 {
+    request->dispatched_us = request->api->env->callback_start_us;
     if (precedes_acls(request)) {
         reject_early_request(request);
         return;
@@ -132,11 +192,4 @@ static void authorize_and_handle(struct request *request)
         return;
     }
     request->row->handle(request);
-}
-
-void request_dispatch(struct request *request)
-{
-    request->dispatched_us = request->api->env->callback_start_us;
-    throttling_begin(request);
-    authorize_and_handle(request);
 }

@@ -23,11 +23,11 @@
  * Small reads are therefore copied instead: up to COPY_MAX_BYTES per read and COPIED_MAX_BYTES per
  * response.
  *
- * A Fetch request yields to the event loop after every CHECKS_PER_CALLBACK partitions. */
+ * A Fetch request looks at the clock after every CHECKS_PER_CLOCK_READ partitions. */
 enum {
     COPY_MAX_BYTES = BATCH_CACHE_READ_MAX_BYTES,
     COPIED_MAX_BYTES = 4 << 20,
-    CHECKS_PER_CALLBACK = 256
+    CHECKS_PER_CLOCK_READ = 16
 };
 
 /* Kafka's replica id for tools that compare replicas. They see the log as a follower does. */
@@ -61,13 +61,10 @@ struct fetch {
     struct log *log; /* The log that `read` refers to. */
     int64_t read_started_ms;
     bool reading;
-    /* `timer` fires when max_wait_ms expires. `wake` checks the partitions again after one of them
-     * has changed. */
-    struct env_timer timer;
-    struct env_post wake;
-    /* Continues with the remaining partitions after yielding to the event loop. */
-    struct env_post next;
+    struct env_timer timer; /* Fires at wait_until_ms. */
+    struct turn turn;       /* Starts another pass, or continues the current one. */
     int64_t wait_until_ms;
+    int64_t deadline_ms; /* The end of max_wait_ms or of the SASL session. */
     bool wait_expired;
 };
 
@@ -117,8 +114,7 @@ static void detach(struct fetch *fetch)
     }
     set->fetch = NULL;
     env_timer_cancel(env, &fetch->timer);
-    env_post_cancel(env, &fetch->wake);
-    env_post_cancel(env, &fetch->next);
+    scheduler_cancel_turn(&fetch->turn);
     if (fetch->reading) {
         log_read_cancel(&fetch->read);
     }
@@ -465,7 +461,10 @@ static void requeue_current(struct fetch *fetch, bool more)
     }
 }
 
-static void continue_pass(struct fetch *fetch);
+static void request_turn(struct fetch *fetch)
+{
+    scheduler_request_turn(fetch->request->api->env, fetch->request->client, &fetch->turn);
+}
 
 static void on_read(struct log_read *read)
 {
@@ -473,7 +472,7 @@ static void on_read(struct log_read *read)
     fetch->reading = false;
     apply_read_result(fetch);
     requeue_current(fetch, true);
-    continue_pass(fetch);
+    request_turn(fetch);
 }
 
 /* Starts reading a partition. Returns true if the read completed synchronously. */
@@ -517,7 +516,7 @@ static void wait_for_more(struct fetch *fetch)
     }
     list_splice(&fetch->set->due, &fetch->served);
     if (fetch->changed) {
-        env_post(fetch->request->api->env, &fetch->wake);
+        request_turn(fetch);
     }
 }
 
@@ -546,10 +545,17 @@ static bool has_enough(const struct fetch *fetch)
 static void end_pass(struct fetch *fetch)
 {
     bool all_unknown = !fetch->incremental && fetch->unknown == fetch_set_count(fetch->set);
-    if (fetch->urgent || fetch->wait_expired || all_unknown || has_enough(fetch)) {
-        respond(fetch);
-    } else {
+    if (!fetch->urgent && !fetch->wait_expired && !all_unknown && !has_enough(fetch)) {
         wait_for_more(fetch);
+    } else if (fetch->bytes > 0 && fetch->quota_bytes != INT32_MAX &&
+               throttling_fetch_allowance(fetch->request) == 0) {
+        /* Other connections have used up the quota meanwhile. The next pass reads no records. */
+        fetch->quota_bytes = 0;
+        fetch->wait_expired = true;
+        fetch->changed = true;
+        wait_for_more(fetch);
+    } else {
+        respond(fetch);
     }
 }
 
@@ -566,8 +572,9 @@ static void continue_pass(struct fetch *fetch)
 {
     int checks = 0;
     while (!list_empty(&fetch->todo)) {
-        if (checks++ == CHECKS_PER_CALLBACK) {
-            env_post(fetch->request->api->env, &fetch->next);
+        if (++checks % CHECKS_PER_CLOCK_READ == 0 &&
+            scheduler_turn_is_over(fetch->request->api->env)) {
+            request_turn(fetch);
             return;
         }
         struct list *node = list_pop(&fetch->todo);
@@ -606,37 +613,33 @@ static void run_pass(struct fetch *fetch)
 void fetch_wake(struct fetch *fetch)
 {
     fetch->changed = true;
-    env_post(fetch->request->api->env, &fetch->wake);
-}
-
-static void on_wake(struct env_post *post)
-{
-    struct fetch *fetch = CONTAINER_OF(post, struct fetch, wake);
     if (!fetch->in_pass) {
-        run_pass(fetch);
+        request_turn(fetch);
     }
 }
 
-static void on_resume(struct env_post *post)
+static void on_turn(struct turn *turn)
 {
-    struct fetch *fetch = CONTAINER_OF(post, struct fetch, next);
-    ASSERT(fetch->in_pass && !fetch->reading);
-    continue_pass(fetch);
+    struct fetch *fetch = CONTAINER_OF(turn, struct fetch, turn);
+    ASSERT(!fetch->reading);
+    if (fetch->in_pass) {
+        continue_pass(fetch);
+    } else {
+        run_pass(fetch);
+    }
 }
 
 static void on_timer(struct env_timer *timer)
 {
     struct fetch *fetch = CONTAINER_OF(timer, struct fetch, timer);
-    const struct fetch_request *body = fetch->request->body;
-    int64_t max_wait_until_ms = fetch->request->arrived_ms + body->max_wait_ms;
     fetch->wait_expired = true;
-    fetch->late = fetch->wait_until_ms >= max_wait_until_ms;
-    if (!fetch->late) { /* Disk reads may still take until max_wait_ms. */
-        fetch->wait_until_ms = max_wait_until_ms;
-        env_timer_set(fetch->request->api->env, timer, max_wait_until_ms);
+    fetch->late = fetch->wait_until_ms >= fetch->deadline_ms;
+    if (!fetch->late) { /* Disk reads may still take until the deadline. */
+        fetch->wait_until_ms = fetch->deadline_ms;
+        env_timer_set(fetch->request->api->env, timer, fetch->deadline_ms);
     }
     if (!fetch->in_pass) {
-        run_pass(fetch);
+        request_turn(fetch);
     }
 }
 
@@ -673,15 +676,18 @@ void api_fetch(struct request *request)
     list_init(&fetch->touched);
     list_init(&fetch->todo);
     list_init(&fetch->served);
-    env_post_init(&fetch->wake, on_wake);
-    env_post_init(&fetch->next, on_resume);
+    fetch->turn = (struct turn){.run = on_turn, .activity = "Fetch"};
     request->state = fetch;
     request->cancel = on_cancel;
     /* Respond immediately to a request without partitions, such as one that closes a fetch
      * session. */
     bool has_partitions = fetch_set_count(fetch->set) > 0;
     if (body->max_wait_ms > 0 && has_partitions && fetch->quota_bytes > 0) {
-        fetch->wait_until_ms = request->arrived_ms + body->max_wait_ms;
+        fetch->deadline_ms = request->arrived_ms + body->max_wait_ms;
+        if (fetch->deadline_ms > request->session_end_ms) {
+            fetch->deadline_ms = request->session_end_ms;
+        }
+        fetch->wait_until_ms = fetch->deadline_ms;
         env_timer_set(request->api->env, &fetch->timer, fetch->wait_until_ms);
     } else {
         fetch->wait_expired = true;

@@ -4,9 +4,11 @@
 #include "broker/metrics/counters.h"
 #include "broker/log/frame_summary.h"
 
-/* A token of request_percentage is one percent of a second. As in Kafka, this quota delays a client
- * by at most a second at a time, so that a single slow request cannot end a consumer's session. */
-enum { CPU_US_PER_TOKEN = 10000, CPU_THROTTLE_MAX_MS = 1000 };
+/* A token of request_percentage is one percent of a second. As in Kafka, a response states a
+ * throttle time of at most a second for this quota. A debt beyond CPU_DEBT_MAX_SECONDS is forgiven,
+ * so that a single slow request cannot end a consumer's session. */
+enum { CPU_US_PER_TOKEN = 10000, CPU_THROTTLE_MAX_MS = 1000, CPU_DEBT_MAX_SECONDS = 10 };
+enum { DEBT_RECHECK_MS = 1000, RESERVATION_MS = 50 };
 
 static bool is_cluster_traffic(const struct request *request)
 {
@@ -78,21 +80,51 @@ void throttling_charge(struct request *request, enum quota_kind kind, double tok
     charge(request, kind, tokens);
 }
 
-void throttling_charge_cpu(struct request *request, int64_t cpu_us)
+/* Returns true, and throttles the client, if the quota is in debt or an earlier request waits for
+ * it. Without that order, one connection could take the whole quota. */
+static bool waits_for(struct request *request, enum quota_kind kind, struct token_bucket *bucket)
 {
-    charge(request, QUOTA_REQUEST_TIME, (double)cpu_us / CPU_US_PER_TOKEN);
+    if (bucket == NULL) {
+        return false;
+    }
+    int64_t now_ms = env_now_ms(request->api->env);
+    bool is_first = now_ms >= bucket->reserved_until_ms ||
+                    (request->quota_ticket != 0 && request->quota_ticket <= bucket->first_ticket);
+    if (is_first && bucket->balance >= 0) {
+        bucket->reserved_until_ms = 0;
+        return false;
+    }
+    if (request->quota_ticket == 0) {
+        request->quota_ticket = ++request->api->quota_tickets;
+    }
+    /* The wait is in steps, so that it ends soon after an operator has raised the quota. */
+    int32_t wait_ms = bucket->balance < 0 ? token_bucket_wait_ms(bucket, 0) : 1;
+    wait_ms = wait_ms < DEBT_RECHECK_MS ? wait_ms : DEBT_RECHECK_MS;
+    if (is_first) {
+        bucket->first_ticket = request->quota_ticket;
+        bucket->reserved_until_ms = now_ms + wait_ms + RESERVATION_MS;
+    }
+    throttle(request, kind, wait_ms);
+    return true;
 }
 
-void throttling_begin(struct request *request)
+bool throttling_admit(struct request *request)
 {
-    if (request->header.api_key == WIRE_PRODUCE) {
-        charge(request, QUOTA_PRODUCE, (double)request->frame->size);
-        throttling_charge_cpu(request, frame_summary_cpu_us(request->frame));
-    }
-    /* A request's cost is known only after it has responded, so it delays the next request. */
-    bool has_quota = charge(request, QUOTA_REQUEST_TIME, 0) != NULL;
-    scheduler_client_set_quota(request->client, has_quota ? request->context.principal->name : NULL,
+    bool has_waited = request->quota_ticket != 0;
+    struct token_bucket *cpu = bucket_of(request, QUOTA_REQUEST_TIME);
+    bool waits = waits_for(request, QUOTA_REQUEST_TIME, cpu) ||
+                 (request->header.api_key == WIRE_PRODUCE &&
+                  waits_for(request, QUOTA_PRODUCE, bucket_of(request, QUOTA_PRODUCE)));
+    /* Repeated checks are free. Otherwise many waiting connections could sustain a debt forever. */
+    bool is_charged = cpu != NULL && !(waits && has_waited);
+    scheduler_client_set_quota(request->client,
+                               is_charged ? request->context.principal->name : NULL,
                                request->quota_client_id);
+    if (!waits && request->header.api_key == WIRE_PRODUCE) {
+        charge(request, QUOTA_PRODUCE, (double)request->frame->size);
+        scheduler_charge_quota(request->client, frame_summary_cpu_us(request->frame));
+    }
+    return !waits;
 }
 
 void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, int64_t cpu_us)
@@ -103,7 +135,9 @@ void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, 
     struct token_bucket *bucket = client_quotas_bucket(api->quotas, api->image, QUOTA_REQUEST_TIME,
                                                        names, env_now_ms(api->env));
     if (bucket != NULL) {
-        bucket->balance -= (double)cpu_us / CPU_US_PER_TOKEN;
+        double balance = bucket->balance - (double)cpu_us / CPU_US_PER_TOKEN;
+        double lowest = -bucket->rate * CPU_DEBT_MAX_SECONDS;
+        bucket->balance = balance > lowest ? balance : lowest;
     }
 }
 
@@ -140,6 +174,10 @@ bool throttling_admit_mutation(struct request *request, int32_t partitions)
 
 const void *throttling_finish(struct request *request, const void *response)
 {
+    if (scheduler_client_has_quota(request->client)) {
+        /* This states the debt so far. The current turn is charged only when it ends. */
+        charge(request, QUOTA_REQUEST_TIME, 0);
+    }
     bool forwardable = request->row->listeners & API_IN_ENVELOPE;
     if (request->throttled_until_ms == 0 && !forwardable) {
         return response;

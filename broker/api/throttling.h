@@ -1,21 +1,22 @@
 /* Charges requests to their client's quotas and throttles the client (KIP-219). The response is
  * sent at once and states the throttle time. The broker also stops reading from the connection for
- * that long, in case the client ignores it. Traffic between nodes is exempt. */
+ * that long, in case the client ignores it. Unlike in Kafka, a request also waits for the
+ * debt of the other connections that share its quota. Traffic between nodes is exempt. */
 #ifndef BROKER_API_THROTTLING_H
 #define BROKER_API_THROTTLING_H
 
 #include "broker/api/api.h"
 #include "broker/security/client_quotas.h"
 
-/* Charges the size of a Produce request to producer_byte_rate, and makes the scheduler report the
+/* Decides whether a decoded request may be dispatched. If so, charges a Produce request's size to
+ * producer_byte_rate. If the quota is in debt, through any connection, throttles this connection
+ * and returns false; the caller asks again afterwards. Either way, the scheduler then reports the
  * client's CPU time if request_percentage applies to it. */
-void throttling_begin(struct request *request);
+bool throttling_admit(struct request *request);
 /* The scheduler's quota callback. `ctx` is the struct api_context. */
 void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, int64_t cpu_us);
 /* Charges `tokens` (see client_quotas.h), and throttles the client if it is then over its quota. */
 void throttling_charge(struct request *request, enum quota_kind kind, double tokens);
-/* Charges CPU time that a worker thread spent on the request. */
-void throttling_charge_cpu(struct request *request, int64_t cpu_us);
 /* Returns how many record bytes a Fetch response may hold: 0 if the client is over its quota, and
  * INT32_MAX if it has none. */
 int32_t throttling_fetch_allowance(struct request *request);

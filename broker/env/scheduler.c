@@ -17,6 +17,7 @@ enum {
     /* An idle client saves up this much time. Turns are measured in elapsed time, so a light client
      * would otherwise lose its place whenever the kernel preempts one of its turns. */
     CREDIT_US = 10000,
+    SOCKET_BYTES_PER_US = 4096,
     SLOW_TURN_US = 10000,
     SIMULATED_TURN_US = 50,
     SIMULATED_CHECK_US = SCHEDULER_TURN_US / 4
@@ -112,6 +113,11 @@ void scheduler_client_set_quota(struct scheduler_client *client, const char *use
     client->quota_client_id = user != NULL ? mem_strdup(client_id) : NULL;
 }
 
+bool scheduler_client_has_quota(const struct scheduler_client *client)
+{
+    return client->quota_user != NULL;
+}
+
 void scheduler_charge_quota(const struct scheduler_client *client, int64_t cpu_us)
 {
     const struct scheduler *scheduler = client->tenant->scheduler;
@@ -165,17 +171,22 @@ void scheduler_begin_turn(struct scheduler_client *client, const char *activity)
     begin_turn(client, activity, callback_start_us(client->tenant->scheduler));
 }
 
-static void charge_round(struct scheduler *scheduler, int64_t duration_us)
+static void charge_share(struct scheduler_client *client, int64_t duration_us)
 {
-    struct scheduler_client *client = scheduler->turn.client;
+    struct scheduler *scheduler = client->tenant->scheduler;
     client->virtual_us += duration_us;
     client->tenant->virtual_us += duration_us;
-    client->last_turn_was_long = duration_us >= SCHEDULER_TURN_US;
     scheduler->round_us += duration_us;
     bool is_shared = env_now_ms(scheduler->env) < scheduler->shared_until_ms;
-    if (scheduler->turn.was_cut_short ||
-        scheduler->round_us >= (is_shared ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
+    if (scheduler->round_us >= (is_shared ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
         scheduler->round_is_over = true;
+    }
+}
+
+void scheduler_charge_bytes(struct scheduler_client *client, size_t bytes)
+{
+    if (bytes >= SOCKET_BYTES_PER_US && !client->has_priority) {
+        charge_share(client, (int64_t)(bytes / SOCKET_BYTES_PER_US));
     }
 }
 
@@ -187,7 +198,9 @@ static int64_t end_turn(struct scheduler *scheduler)
     int64_t end_us = read_clock_us(scheduler, SIMULATED_TURN_US);
     int64_t duration_us = end_us - turn->start_us;
     if (!client->has_priority) {
-        charge_round(scheduler, duration_us);
+        charge_share(client, duration_us);
+        client->last_turn_was_long = duration_us >= SCHEDULER_TURN_US;
+        scheduler->round_is_over = scheduler->round_is_over || turn->was_cut_short;
     }
     if (client->quota_user != NULL) {
         /* Reading the CPU clock is a system call, so only clients with a quota pay for it. The turn

@@ -35,6 +35,12 @@ bool scheduler_client_has_priority(const struct scheduler_client *client);
  * these names, which are copied. A NULL `user` ends the reports. */
 void scheduler_client_set_quota(struct scheduler_client *client, const char *user,
                                 const char *client_id);
+bool scheduler_client_has_quota(const struct scheduler_client *client);
+/* Reports CPU time that another thread has spent for the client, if it has a quota. */
+void scheduler_charge_quota(const struct scheduler_client *client, int64_t cpu_us);
+/* Counts the estimated time to receive or send bytes, which is spent outside the client's turns,
+ * towards its share of the loop. */
+void scheduler_charge_bytes(struct scheduler_client *client, size_t bytes);
 
 /* A callback that waits for a turn. The owner embeds and zeroes it, sets `run` and `activity`, and
  * cancels it before freeing it. */

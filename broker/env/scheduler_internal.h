@@ -65,7 +65,6 @@ struct scheduler {
     void *drained_ctx;
 };
 
-void scheduler_charge_quota(const struct scheduler_client *client, int64_t cpu_us);
 /* Forgets that any job waits for a worker or runs on one, and releases the cancelled jobs. */
 void client_jobs_abandon(struct scheduler *scheduler);
 

@@ -211,6 +211,11 @@ bool image_in_transaction(const struct image *image)
     return image->in_transaction;
 }
 
+size_t image_partition_count(const struct image *image)
+{
+    return image->partition_count;
+}
+
 size_t image_topic_count(const struct image *image)
 {
     return image->topics.count;

@@ -176,6 +176,7 @@ int64_t image_timestamp_ms(const struct image *image);
 bool image_in_transaction(const struct image *image);
 
 size_t image_topic_count(const struct image *image);
+size_t image_partition_count(const struct image *image);
 size_t image_broker_count(const struct image *image);
 
 /* In all iterators, `each` returns false to stop. It must not modify or free the image. */

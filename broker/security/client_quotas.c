@@ -36,8 +36,10 @@ void token_bucket_refill(struct token_bucket *bucket, double rate, double window
 {
     double capacity = rate * window_ms / 1000;
     double balance = bucket->balance + rate * (double)(now_ms - bucket->updated_ms) / 1000;
-    *bucket = (struct token_bucket){rate, bucket->used && balance < capacity ? balance : capacity,
-                                    now_ms, true};
+    bucket->rate = rate;
+    bucket->balance = bucket->used && balance < capacity ? balance : capacity;
+    bucket->updated_ms = now_ms;
+    bucket->used = true;
 }
 
 int32_t token_bucket_wait_ms(const struct token_bucket *bucket, double tokens)

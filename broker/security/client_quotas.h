@@ -15,6 +15,10 @@ struct token_bucket {
     double balance; /* Negative while the bucket is overdrawn. */
     int64_t updated_ms;
     bool used; /* False until the first refill, which fills the bucket. */
+    /* The earliest ticket among the requests that wait for the debt to be paid. It is void after
+     * reserved_until_ms, because that request's connection may have closed. */
+    uint64_t first_ticket;
+    int64_t reserved_until_ms;
 };
 
 /* Adds the tokens earned since the last call, up to `window_ms` worth of them. */

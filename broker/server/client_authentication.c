@@ -377,6 +377,12 @@ bool authentication_admit(const struct conn *conn, int16_t api_key, struct err_t
     return admitted;
 }
 
+int64_t authentication_session_end_ms(const struct conn *conn)
+{
+    const struct authentication *auth = conn->authentication;
+    return auth != NULL && auth->state == AUTHENTICATED ? auth->session_end_ms : INT64_MAX;
+}
+
 bool authentication_is_incomplete(const struct conn *conn)
 {
     return conn->authentication != NULL && conn->authentication->state != AUTHENTICATED;

@@ -26,5 +26,7 @@ bool authentication_has_failed(const struct conn *conn);
 /* Returns true if the listener uses SASL and the client has yet to log in or to finish doing so
  * again. */
 bool authentication_is_incomplete(const struct conn *conn);
+/* Returns the monotonic time at which the connection's session expires, or INT64_MAX. */
+int64_t authentication_session_end_ms(const struct conn *conn);
 
 #endif

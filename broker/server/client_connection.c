@@ -12,6 +12,7 @@
 
 #include "broker/api/fetch.h"
 #include "broker/api/frame_inspectors.h"
+#include "broker/api/throttling.h"
 #include "broker/server/client_authentication.h"
 #include "broker/server/network_offload.h"
 #include "broker/server/server_internal.h"
@@ -179,7 +180,9 @@ static void flush_responses(struct conn *conn)
         list_remove(&request->node);
         conn->request_count--;
         conn->request_bytes -= request->frame->size;
-        conn->response_bytes -= response_size(request);
+        size_t size = response_size(request);
+        conn->response_bytes -= size;
+        scheduler_charge_bytes(conn->client, request->frame->size + size);
         if (request->piece_count > 0) {
             client_backlog_on_send(conn, request);
             env_send(conn->broker->env, conn->id, request->pieces, request->piece_count);
@@ -369,22 +372,37 @@ static void account_for_delay(struct conn *conn)
     client_backlog_add(conn, CONTAINER_OF(conn->requests.prev, struct request, node));
 }
 
-static void decode_and_dispatch(struct conn *conn, struct request *request)
+/* Decodes a request. Returns false, and closes the connection, if it is invalid. */
+static bool prepare_request(struct conn *conn, struct request *request)
 {
     struct err_text why;
     request->context.principal = principal_ref(conn->principal);
     request->client = scheduler_client_ref(conn->client);
     request->context.account = memory_account_ref(conn->account);
-    request->arrived_ms = env_now_ms(conn->broker->env);
+    request->session_end_ms = authentication_session_end_ms(conn);
     if (!decode_request(conn, request, &why)) {
         log_closed(conn, authentication_has_failed(conn) ? LOGGER_DEBUG : LOGGER_WARN, why.text);
         request->completed = true;
         close_after_earlier_responses(conn, request);
-        return;
+        return false;
     }
-    conn->handling = request;
     track_heartbeat(conn, request);
     update_priority(conn, request);
+    return true;
+}
+
+static void decode_and_dispatch(struct conn *conn, struct request *request)
+{
+    /* A request that has waited for its quota is already decoded. */
+    if (request->body == NULL && !prepare_request(conn, request)) {
+        return;
+    }
+    if (!throttling_admit(request)) {
+        conn->deferred = request;
+        return;
+    }
+    request->arrived_ms = env_now_ms(conn->broker->env);
+    conn->handling = request;
     request_dispatch(request);
     conn->handling = NULL;
     if (conn->orphaned != NULL) {

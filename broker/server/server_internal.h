@@ -73,7 +73,7 @@ struct conn {
     size_t request_bytes;     /* Total frame size of the pending requests. */
     size_t response_bytes;    /* Total size of the responses queued behind an unfinished request. */
     struct request *handling; /* The request whose handler is currently running. */
-    /* The last of `requests` if it waits for its turn, or NULL. It has not been decoded yet. */
+    /* The last of `requests` if it waits for its turn or its quota, or NULL. */
     struct request *deferred;
     struct turn start_deferred;
     struct scheduler_client *client; /* Belongs to the tenant of `principal`. */

@@ -436,6 +436,7 @@ static void init_api(struct broker *broker)
         .cluster_id = broker->cluster_id,
         .auto_create_topics = settings_bool(values, "auto.create.topics.enable"),
         .fetch_max_bytes = settings_int(values, "fetch.max.bytes"),
+        .max_request_entries = settings_int(values, "max.request.entries"),
         .image = broker->image,
         .authorizer = authorizer_new(broker->settings),
         .dirs = broker->dirs,

@@ -20,7 +20,7 @@ enum {
     NET_ROUND_OUT_BYTES = 1024 * 1024,
     NET_PREFETCH_BYTES = 1024 * 1024, /* bytes loaded into the page cache ahead of sendfile */
     NET_PREFETCH_VALID_MS = 10,       /* after this long, those bytes may have been evicted */
-    NET_ROUND_ACCEPTS = 64,
+    NET_ROUND_ACCEPTS = 16,
     NET_BACKLOG = 4096,
     /* A larger frame never arrives whole in the scratch buffer, so `partial_frame` can delay it. */
     NET_SCRATCH_BYTES = FRAME_FIRST_BYTES,

@@ -150,6 +150,17 @@ static void sessions_expire_unless_renewed(void **state)
     assert_after(200, 6, true);
 }
 
+static void a_waiting_fetch_ends_with_its_session(void **state)
+{
+    (void)state;
+    assert_int_equal(log_in(PLAIN("\0ann\0a"))->error_code, KAFKA_NONE);
+    raw_conn_send(c, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 120000, 1));
+    one_broker_run(b, 59000);
+    assert_int_equal(c->received, 2);
+    one_broker_run(b, 1100);
+    assert_int_equal(c->received, 3);
+}
+
 static void renewal_keeps_the_user_and_mechanism(void **state)
 {
     (void)state;
@@ -182,6 +193,7 @@ int main(void)
         TEST(pipelined_requests_run_only_after_success),
         TEST(unauthenticated_connections_are_limited),
         TEST(sessions_expire_unless_renewed),
+        TEST(a_waiting_fetch_ends_with_its_session),
         TEST(renewal_keeps_the_user_and_mechanism),
         TEST(shutdown_cancels_a_delayed_failure),
     };

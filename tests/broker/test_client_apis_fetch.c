@@ -350,20 +350,22 @@ static struct list_offsets_request *build_list_offsets(struct arena *arena, int6
     return r;
 }
 
-/* A request with millions of array elements closes the connection instead of exhausting memory. */
+/* The limit on entries is the setting plus eight for each of the cluster's two partitions. */
 void test_oversized_array(void **state)
 {
     (void)state;
-    enum { MANY = 3000000 };
-    struct one_broker *b = one_broker_new(28, NULL);
+    enum { LIMIT = 100 + 2 * 8 };
+    struct one_broker *b = one_broker_new(28, (const char *[]){"max.request.entries=100", NULL});
     struct arena arena = {0};
     struct raw_conn *c = raw_conn_new(b);
     struct metadata_request *r = request_new(WIRE_METADATA, &arena);
-    r->topics.count = MANY;
-    r->topics.items = arena_array(&arena, MANY, sizeof *r->topics.items);
+    r->topics.count = LIMIT;
+    r->topics.items = arena_array(&arena, LIMIT + 1, sizeof *r->topics.items);
+    raw_conn_call(c, WIRE_METADATA, 1, r, &arena);
+    r->topics.count++;
     raw_conn_send(c, WIRE_METADATA, 1, r);
     one_broker_run(b, 1000);
-    assert_int_equal(c->received, 0);
+    assert_int_equal(c->received, 1);
     assert_true(c->closed);
     raw_conn_free(c);
     c = raw_conn_new(b);

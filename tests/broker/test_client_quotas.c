@@ -90,10 +90,62 @@ static void test_a_producer_that_ignores_the_throttle_is_slowed(void **state)
     produce(client, 30000);
     assert_in_range(now_ms() - start_ms, 19000, 20000);
     struct raw_conn *second = raw_conn_new(server);
-    assert_true(produce(second, 1) > 2000);
+    start_ms = now_ms();
+    produce(second, 1);
+    assert_true(now_ms() - start_ms > 2000);
     raw_conn_free(second);
     set_quota("user", "producer_byte_rate", 0);
     assert_int_equal(produce(client, 60000), 0);
+}
+
+/* Kafka throttles only the connection that has exceeded a quota. */
+static void test_more_connections_do_not_raise_the_byte_rate(void **state)
+{
+    (void)state;
+    enum { CONNS = 10 };
+    struct raw_conn *conns[CONNS];
+    set_quota("user", "producer_byte_rate", 10000);
+    for (int i = 0; i < CONNS; i++) {
+        conns[i] = raw_conn_new(server);
+    }
+    for (int i = 0; i < 5 * CONNS; i++) {
+        raw_conn_send(conns[i % CONNS], WIRE_PRODUCE, 9, new_produce_request(&arena, 1, 10000));
+    }
+    one_broker_run(server, 500);
+    int received = 0;
+    for (int i = 0; i < CONNS; i++) {
+        received += conns[i]->received;
+    }
+    assert_int_equal(received, 2); /* One from the full bucket, and one as a debt. */
+    /* The connections take turns. */
+    one_broker_run(server, 25000);
+    for (int i = 0; i < CONNS; i++) {
+        assert_in_range(conns[i]->received, 2, 3);
+        raw_conn_free(conns[i]);
+    }
+}
+
+static void test_waiting_fetches_share_the_quota(void **state)
+{
+    (void)state;
+    enum { CONNS = 5 };
+    struct raw_conn *conns[CONNS];
+    set_quota("user", "consumer_byte_rate", 10000);
+    for (int i = 0; i < CONNS; i++) {
+        conns[i] = raw_conn_new(server);
+        raw_conn_send(conns[i], WIRE_FETCH, 12, new_fetch_request(&arena, 0, 5000, 1));
+    }
+    one_broker_run(server, 100);
+    produce(client, 15000);
+    int served = 0;
+    for (int i = 0; i < CONNS; i++) {
+        struct fetch_response *response =
+            raw_conn_receive(conns[i], WIRE_FETCH, 12, conns[i]->next_id - 1, &arena);
+        served += response->responses.items[0].partitions.items[0].records.size > 0;
+        assert_true(response->throttle_time_ms > 0);
+        raw_conn_free(conns[i]);
+    }
+    assert_int_equal(served, 1);
 }
 
 /* Fetches from the start of the log, and returns the number of record bytes. */
@@ -140,6 +192,44 @@ static void test_request_time(void **state)
         raw_conn_call(client, WIRE_METADATA, 1, request_new(WIRE_METADATA, &arena), &arena);
     }
     assert_in_range(count, 100, 110);
+}
+
+static void test_request_time_is_shared_by_connections(void **state)
+{
+    (void)state;
+    enum { CONNS = 30 };
+    struct raw_conn *conns[CONNS];
+    sim_node_env(server->node)->thread_cpu_us = fake_cpu_us;
+    set_quota("user", "request_percentage", 5);
+    for (int i = 0; i < CONNS; i++) {
+        conns[i] = raw_conn_new(server);
+        for (int k = 0; k < 20; k++) {
+            raw_conn_send(conns[i], WIRE_METADATA, 1, request_new(WIRE_METADATA, &arena));
+        }
+    }
+    one_broker_run(server, 40000);
+    int received = 0;
+    for (int i = 0; i < CONNS; i++) {
+        assert_true(conns[i]->received > 0);
+        received += conns[i]->received;
+        raw_conn_free(conns[i]);
+    }
+    assert_in_range(received, 150, 240);
+}
+
+static void test_later_passes_of_a_fetch_are_charged(void **state)
+{
+    (void)state;
+    struct raw_conn *consumer = raw_conn_new(server);
+    sim_node_env(server->node)->thread_cpu_us = fake_cpu_us;
+    set_quota("user", "request_percentage", 0.5);
+    int32_t id = raw_conn_send(consumer, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 3000, 1));
+    raw_conn_receive(consumer, WIRE_FETCH, 12, id, &arena);
+    /* The pass at the end of the wait costs two seconds of the quota, and the bucket holds one. */
+    int64_t start_ms = now_ms();
+    raw_conn_call(client, WIRE_METADATA, 1, request_new(WIRE_METADATA, &arena), &arena);
+    assert_in_range(now_ms() - start_ms, 900, 1200);
+    raw_conn_free(consumer);
 }
 
 /* Creates a topic with 10 partitions. */
@@ -200,7 +290,11 @@ int main(void)
         TEST(test_the_most_specific_quota_applies, NULL),
         TEST(test_a_producer_that_ignores_the_throttle_is_slowed, NULL),
         TEST(test_a_consumer_gets_its_rate_and_no_more, NULL),
+        TEST(test_more_connections_do_not_raise_the_byte_rate, NULL),
+        TEST(test_waiting_fetches_share_the_quota, NULL),
         TEST(test_request_time, NULL),
+        TEST(test_request_time_is_shared_by_connections, NULL),
+        TEST(test_later_passes_of_a_fetch_are_charged, NULL),
         TEST(test_controller_mutations, NULL),
         TEST(test_connection_rate, NULL),
         TEST(test_connection_rate, broker_limit),

@@ -67,7 +67,7 @@ class ClientIsolation(unittest.TestCase):
 
     def test_the_largest_backlogs_are_disconnected(self):
         names = pack('>i', 30) + b''.join(text('%30000d' % i) for i in range(30)) + b'\0'  # The response repeats them.
-        for count, *request in ((1, 1, 7, fetch_body('idle', 28000, wait_ms=600000)), (14, 3, 4, names)):
+        for count, *request in ((1, 1, 7, fetch_body('idle', 19000, wait_ms=600000)), (14, 3, 4, names)):
             broker, conn = self.start_with_topic()
             for _ in range(5):
                 slow = self.enterContext(Conn(broker.address))
