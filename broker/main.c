@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/env/audit.h"
 #include "broker/server/broker.h"
 #include "broker/monitoring.h"
 #include "broker/options.h"
@@ -255,6 +256,7 @@ int main(int argc, char **argv)
     if (os == NULL) {
         return report_error(BROKER_EXIT_FAILED, text.text);
     }
+    audit_set_output(log_output_for_audit());
     hash_set_key(env_random(os_env(os)), env_random(os_env(os)));
     bool inspects = (options.dump_log || options.verify) && !options.help;
     int code = inspects ? inspect(os, &options) : with_settings(os, &logger, &options);

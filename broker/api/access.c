@@ -4,11 +4,10 @@
  * its existence. As in Kafka, an unknown topic id gets UNKNOWN_TOPIC_ID: ids cannot be guessed. */
 #include "broker/api/handlers.h"
 #include "broker/controller/controller.h"
+#include "broker/env/audit.h"
 #include "common/base/assert.h"
 #include "common/wire/acl_operations.h"
 #include "common/wire/reflection.h"
-
-enum { AUDITED_MAX = 100 };
 
 /* The outcome of request_authorize(), which is applied to the response. */
 struct access_state {
@@ -59,11 +58,24 @@ int16_t api_authorize(const struct request *request, enum acl_operation operatio
     }
 }
 
-int16_t api_authorize_idempotence(const struct request *request)
+bool api_may_write_any_topic(const struct request *request)
 {
     struct acl_action write = action_of(request, ACL_WRITE, ACL_TOPIC, WIRE_STR_NULL);
-    if (request->api->authorizer == NULL ||
-        authorizer_allows_any(request->api->authorizer, &write)) {
+    return request->api->authorizer == NULL ||
+           authorizer_allows_any(request->api->authorizer, &write);
+}
+
+int16_t api_admit_change(const struct request *request)
+{
+    bool is_refused =
+        audit_is_backlogged(false) &&
+        audit_is_backlogged(api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME));
+    return is_refused ? KAFKA_POLICY_VIOLATION : KAFKA_NONE;
+}
+
+int16_t api_authorize_idempotence(const struct request *request)
+{
+    if (api_may_write_any_topic(request)) {
         return KAFKA_NONE;
     }
     return api_authorize(request, ACL_IDEMPOTENT_WRITE, ACL_CLUSTER, ACL_CLUSTER_NAME);
@@ -138,6 +150,23 @@ static const char *denial_message(struct request *request, const struct access_c
                         check->resource_type == ACL_CLUSTER ? "cluster" : "resource");
 }
 
+/* Returns a response that rejects the whole request. */
+static void *reject_whole(struct request *request, int16_t error, const char *message)
+{
+    struct api_call call = {.api_key = request->header.api_key,
+                            .version = request->header.api_version,
+                            .request = request->body,
+                            .response = api_response(request),
+                            .arena = &request->arena};
+    if (controller_handles(call.api_key)) {
+        controller_reject(&call, error, message);
+    } else {
+        wire_value_reject(response_of(request, call.response), body_of(request), error, message,
+                          call.arena);
+    }
+    return call.response;
+}
+
 /* Returns the response if the request is denied, otherwise NULL. */
 static void *check_whole(struct request *request, const struct access_check *check)
 {
@@ -146,22 +175,8 @@ static void *check_whole(struct request *request, const struct access_check *che
         error = api_authorize(request, check->operation, check->resource_type,
                               resource_name(request, check, i));
     }
-    if (error == KAFKA_NONE) {
-        return NULL;
-    }
-    struct api_call call = {.api_key = request->header.api_key,
-                            .version = request->header.api_version,
-                            .request = request->body,
-                            .response = api_response(request),
-                            .arena = &request->arena};
-    const char *message = denial_message(request, check);
-    if (controller_handles(call.api_key)) {
-        controller_reject(&call, error, message);
-    } else {
-        wire_value_reject(response_of(request, call.response), body_of(request), error, message,
-                          call.arena);
-    }
-    return call.response;
+    return error != KAFKA_NONE ? reject_whole(request, error, denial_message(request, check))
+                               : NULL;
 }
 
 struct wire_str api_element_name(const struct request *request, struct wire_value element)
@@ -220,19 +235,6 @@ static void check_each(struct request *request, const struct access_check *check
     }
 }
 
-static void log_change(struct request *request, const struct access_check *check)
-{
-    int32_t count = resource_count(request, check);
-    const char *requester = api_requester(request);
-    for (int32_t i = 0; i < count && i < AUDITED_MAX; i++) {
-        struct wire_str name = resource_name(request, check, i);
-        logger_info(env_logger(request->api->env), "%s requested %s on %s:%.*s (resource %d of %d)",
-                    requester, wire_api_of(request->header.api_key)->name,
-                    acl_resource_type_name((int)check->resource_type), (int)name.size, name.data,
-                    i + 1, count);
-    }
-}
-
 void *request_authorize(struct request *request)
 {
     const struct access_check *checks = request->row->access;
@@ -255,9 +257,10 @@ void *request_authorize(struct request *request)
                 return denial;
             }
         }
-        if (check->audit) {
-            log_change(request, check);
-        }
+    }
+    if (checks[0].audit && api_admit_change(request) != KAFKA_NONE) {
+        request_reset_authorization(request);
+        return reject_whole(request, KAFKA_POLICY_VIOLATION, API_AUDIT_BACKLOG_MESSAGE);
     }
     return NULL;
 }

@@ -33,7 +33,7 @@ struct access_check {
     /* The remaining fields are optional. */
     enum acl_operation or_cluster; /* This operation on the cluster also passes the check. */
     bool controller_only;          /* The check applies only on controller listeners. */
-    bool audit; /* Logs allowed resources, for changes that the controller does not log. */
+    bool audit; /* In a row's first check: api_admit_change() must allow the request too. */
     /* Replaces the decision for one element of ACCESS_EACH. Returns 0 or its error code. */
     int16_t (*decide)(struct request *request, void *element);
 };
@@ -58,6 +58,13 @@ int16_t api_authorize(const struct request *request, enum acl_operation operatio
 /* Authorizes an idempotent producer, which needs IdempotentWrite on the cluster or Write on any
  * topic (KIP-679). The result is that of api_authorize(). */
 int16_t api_authorize_idempotence(const struct request *request);
+/* Returns true if the client may write to at least one topic. Logs nothing. */
+bool api_may_write_any_topic(const struct request *request);
+/* Returns 0 if the audit log (broker/env/audit.h) has room for the client's next change, and
+ * otherwise POLICY_VIOLATION, whose message is API_AUDIT_BACKLOG_MESSAGE. */
+int16_t api_admit_change(const struct request *request);
+#define API_AUDIT_BACKLOG_MESSAGE                                                                  \
+    "the node cannot audit the change, because the reader of its log is blocked or too slow"
 /* Returns the authorized-operations field (KIP-430) for a topic, a group or the cluster. */
 int32_t api_authorized_operations(const struct request *request, bool requested,
                                   enum acl_resource_type type, struct wire_str name);

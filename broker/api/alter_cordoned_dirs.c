@@ -14,7 +14,11 @@ enum { SET = 0, APPEND = 2 };
 static struct setting_list split(struct arena *arena, struct wire_str value)
 {
     size_t size = value.size > 0 ? (size_t)value.size : 0;
-    const char **items = arena_array(arena, size + 1, sizeof *items);
+    size_t capacity = 1;
+    for (size_t i = 0; i < size; i++) {
+        capacity += value.data[i] == ',';
+    }
+    const char **items = arena_array(arena, capacity, sizeof *items);
     struct setting_list list = {items, 0};
     for (const char *at = size > 0 ? wire_str_dup(arena, value) : NULL; at != NULL;) {
         at += strspn(at, " ");
@@ -29,15 +33,9 @@ static struct setting_list split(struct arena *arena, struct wire_str value)
     return list;
 }
 
-static int16_t check_value(struct request *request, struct wire_str broker, struct wire_str value,
-                           bool appends, struct err_text *text)
+static int16_t check_paths(struct request *request, struct arena *arena, struct wire_str broker,
+                           struct wire_str value, bool appends, struct err_text *text)
 {
-    struct arena *arena = &request->arena;
-    /* The controller rejects a cluster-wide or oversized value. */
-    if (request->envelope != NULL || broker.size <= 0 || value.size <= 0 ||
-        value.size > INT16_MAX) {
-        return KAFKA_NONE;
-    }
     const char *stored = image_config_value(request->api->image, IMAGE_RESOURCE_BROKER,
                                             wire_str_dup(arena, broker), KEY);
     if (stored != NULL && wire_str_is(value, stored)) {
@@ -60,6 +58,22 @@ static int16_t check_value(struct request *request, struct wire_str broker, stru
     }
     err_set(text, "only a broker itself can check its " KEY "; send the request to that broker");
     return on_controller ? KAFKA_INVALID_CONFIG : KAFKA_INVALID_REQUEST;
+}
+
+static int16_t check_value(struct request *request, struct wire_str broker, struct wire_str value,
+                           bool appends, struct err_text *text)
+{
+    /* The result reveals this node's paths, so only a client that may make the change gets it. The
+     * controller rejects the other clients, and a cluster-wide or oversized value. */
+    if (request->envelope != NULL ||
+        !api_is_allowed(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME) ||
+        broker.size <= 0 || value.size <= 0 || value.size > INT16_MAX) {
+        return KAFKA_NONE;
+    }
+    struct arena arena = {0};
+    int16_t error = check_paths(request, &arena, broker, value, appends, text);
+    arena_free(&arena);
+    return error;
 }
 
 /* Responds with one error for every resource. Both config APIs use the same field names. */

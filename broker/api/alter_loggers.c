@@ -3,6 +3,7 @@
  * results are merged. */
 
 #include "broker/api/handlers.h"
+#include "broker/env/audit.h"
 
 typedef struct incremental_alter_configs_request_resource request_resource;
 typedef struct incremental_alter_configs_response_response resource_result;
@@ -53,10 +54,15 @@ static const char *alter_logger(struct request *request, request_resource *resou
             return "unknown log level (expected FATAL, ERROR, WARN, INFO, DEBUG or TRACE)";
         }
     }
-    *error = KAFKA_NONE;
+    *error = api_admit_change(request);
+    if (*error != KAFKA_NONE) {
+        return API_AUDIT_BACKLOG_MESSAGE;
+    }
     if (resource->configs.count > 0 && !body->validate_only) {
-        logger_warn(env_logger(request->api->env), "log level changed to %s by %s",
-                    logger_level_name(level), api_requester(request));
+        struct audit_batch audit = {0};
+        audit_add(&audit, api_requester(request), "changed the log level to %s",
+                  logger_level_name(level));
+        audit_write(request->api->env, &audit, true);
         env_set_log_level(request->api->env, level);
     }
     return NULL;

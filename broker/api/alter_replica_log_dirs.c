@@ -5,6 +5,7 @@
  * reassignment. An existing replica moves in the background (replica/dir_move.c). */
 #include "broker/api/handlers.h"
 #include "broker/config/cordoned_dirs.h"
+#include "broker/env/audit.h"
 
 /* Returns the log directory with this path, or NULL. */
 static struct log_dir *find_dir(const struct api_context *api, struct wire_str path)
@@ -17,10 +18,16 @@ static struct log_dir *find_dir(const struct api_context *api, struct wire_str p
     return NULL;
 }
 
-static int16_t assign_dir(struct request *request, struct log_dir *dir, struct wire_str name,
+struct dir_changes {
+    struct request *request;
+    const char *requester;
+    struct audit_batch audit;
+};
+
+static int16_t assign_dir(struct dir_changes *changes, struct log_dir *dir, struct wire_str name,
                           int32_t partition)
 {
-    struct api_context *api = request->api;
+    struct api_context *api = changes->request->api;
     const struct image_topic *topic = api_topic(api->image, name, NULL);
     if (dir == NULL) {
         return KAFKA_LOG_DIR_NOT_FOUND;
@@ -39,11 +46,17 @@ static int16_t assign_dir(struct request *request, struct log_dir *dir, struct w
     if (topic == NULL || partition < 0 || partition >= topic->partition_count) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
+    int16_t error = KAFKA_REPLICA_NOT_AVAILABLE;
     if (replica == NULL) {
         replicas_set_preferred_dir(api->replicas, &topic->id, partition, dir);
-        return KAFKA_REPLICA_NOT_AVAILABLE;
+    } else {
+        error = replica_move_to_dir(replica, dir);
     }
-    return replica_move_to_dir(replica, dir);
+    if (replica == NULL || error == KAFKA_NONE) {
+        audit_add(&changes->audit, changes->requester, "assigned %s-%d to the log directory %s",
+                  topic->name, (int)partition, log_dir_path(dir));
+    }
+    return error;
 }
 
 void api_alter_replica_log_dirs(struct request *request)
@@ -51,14 +64,11 @@ void api_alter_replica_log_dirs(struct request *request)
     const struct alter_replica_log_dirs_request *body = request->body;
     struct alter_replica_log_dirs_response *response = api_response(request);
     int16_t denied = api_authorize(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    denied = denied != KAFKA_NONE ? denied : api_admit_change(request);
+    struct dir_changes changes = {.request = request, .requester = api_requester(request)};
     int32_t count = 0;
     for (int32_t i = 0; i < body->dirs.count; i++) {
         count += body->dirs.items[i].topics.count;
-    }
-    if (denied == KAFKA_NONE) {
-        logger_info(env_logger(request->api->env),
-                    "%s requested AlterReplicaLogDirs for %d topic(s)", api_requester(request),
-                    count);
     }
     API_ARRAY(request, response->results, count);
     struct alter_replica_log_dirs_response_result *result = response->results.items;
@@ -74,9 +84,10 @@ void api_alter_replica_log_dirs(struct request *request)
                 result->partitions.items[k].partition_index = partition;
                 result->partitions.items[k].error_code =
                     denied != KAFKA_NONE ? denied
-                                         : assign_dir(request, dir, requested->name, partition);
+                                         : assign_dir(&changes, dir, requested->name, partition);
             }
         }
     }
+    audit_write(request->api->env, &changes.audit, true);
     request_respond(request, response);
 }

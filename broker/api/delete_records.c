@@ -6,6 +6,7 @@
  * Failure modes: an error affects only its partition. A timeout returns REQUEST_TIMED_OUT, although
  * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */
 #include "broker/api/handlers.h"
+#include "broker/env/audit.h"
 #include "common/base/assert.h"
 
 enum { NO_LOW_WATERMARK = -1 };
@@ -28,6 +29,8 @@ struct delete_records {
     int32_t part_count;
     int32_t waiting;
     struct env_timer timeout;
+    const char *requester;
+    struct audit_batch audit;
 };
 
 static void fail(struct delete_part *part, int16_t error)
@@ -116,6 +119,20 @@ static void on_cancel(struct request *request)
     cancel_waits(operation);
 }
 
+/* The deletion cannot be undone, so it is audited without waiting for the followers. */
+static int16_t advance_log_start(struct delete_part *part, struct replica *replica)
+{
+    struct delete_records *operation = part->operation;
+    int64_t previous = replica_log(replica) != NULL ? log_start(replica_log(replica)) : INT64_MAX;
+    int16_t error = replica_delete_records(replica, &part->offset);
+    if (error == KAFKA_NONE && part->offset > previous) {
+        audit_add(&operation->audit, operation->requester,
+                  "deleted the records of %s-%d below offset %lld", replica_topic(replica),
+                  (int)part->out->partition_index, (long long)part->offset);
+    }
+    return error;
+}
+
 static void delete_one(struct delete_part *part, const struct image_topic *topic, int64_t offset)
 {
     struct request *request = part->operation->request;
@@ -128,7 +145,7 @@ static void delete_one(struct delete_part *part, const struct image_topic *topic
     if (error == KAFKA_NONE) {
         part->offset = offset;
         part->topic_id = topic->id;
-        error = replica_delete_records(replica, &part->offset);
+        error = advance_log_start(part, replica);
     }
     if (error != KAFKA_NONE) {
         fail(part, error);
@@ -171,7 +188,9 @@ void api_delete_records(struct request *request)
     struct delete_records *operation = arena_alloc(&request->arena, sizeof *operation);
     operation->request = request;
     operation->response = api_response(request);
+    operation->requester = api_requester(request);
     delete_all(operation);
+    audit_write(request->api->env, &operation->audit, true);
     if (operation->waiting == 0) {
         request_respond(request, operation->response);
         return;

@@ -40,6 +40,9 @@ void api_describe_acls(struct request *request)
         response->error_code = KAFKA_SECURITY_DISABLED;
         response->error_message =
             wire_str("this node has no authorizer; set authorizer.class.name");
+    } else if (acl_check_unknown(&filter) != NULL) {
+        response->error_code = KAFKA_INVALID_REQUEST;
+        response->error_message = wire_str(acl_check_unknown(&filter));
     } else {
         const struct acl_index *acls = authorizer_acls(request->api->authorizer);
         size_t count = acl_index_count(acls, &filter);

@@ -78,6 +78,9 @@ void api_quorum_call(struct request *request)
     struct api_call *call = prepare_call(request, cancel_quorum_call);
     ASSERT(request->api->quorum != NULL && call->done != NULL);
     call->listener = request->context.listener_name;
+    if (request->row->handle == api_voter_call) {
+        call->principal = api_requester(request);
+    }
     quorum_submit(request->api->quorum, call);
 }
 

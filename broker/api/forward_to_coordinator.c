@@ -82,43 +82,13 @@ static bool is_from_coordinator(struct request *request)
            api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
-/* The request is logged rather than its result, because a marker is written even if the client
- * disconnects before the response. */
-static void log_markers(struct request *request)
-{
-    enum { MAX_LINES = 100 };
-    const struct write_txn_markers_request *body = request->body;
-    const struct logger *logger = env_logger(request->api->env);
-    const char *requester = api_requester(request);
-    int count = 0;
-    for (int32_t m = 0; m < body->markers.count; m++) {
-        const struct write_txn_markers_request_marker *marker = &body->markers.items[m];
-        for (int32_t i = 0; i < marker->topics.count; i++) {
-            const struct write_txn_markers_request_topic *topic = &marker->topics.items[i];
-            for (int32_t j = 0; j < topic->partition_indexes.count; j++) {
-                if (++count <= MAX_LINES) {
-                    logger_info(logger,
-                                "%s requested %s marker for producer %lld (epoch %d) in %.*s-%d",
-                                requester, marker->transaction_result ? "a commit" : "an abort",
-                                (long long)marker->producer_id, marker->producer_epoch,
-                                (int)topic->name.size, topic->name.data,
-                                (int)topic->partition_indexes.items[j]);
-                }
-            }
-        }
-    }
-    if (count > MAX_LINES) {
-        logger_info(logger, "%s requested %d more transaction markers", requester,
-                    count - MAX_LINES);
-    }
-}
-
 void api_write_txn_markers(struct request *request)
 {
-    if (!is_from_coordinator(request)) {
-        log_markers(request);
+    struct coordinator_call *call = api_coordinator_call(request);
+    if (is_from_coordinator(request)) {
+        call->principal = NULL; /* A coordinator's markers are not audited. */
     }
-    api_transaction_call(request);
+    transactions_submit(request->api->transactions, call);
 }
 
 void api_init_producer_id(struct request *request)

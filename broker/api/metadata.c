@@ -102,7 +102,8 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
     out->is_internal = api_topic_internal(name);
     out->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     int32_t partitions = settings_int(request->api->settings->values, "num.partitions");
-    if (may_create && throttling_admit_mutation(request, partitions)) {
+    if (may_create && api_admit_change(request) == KAFKA_NONE &&
+        throttling_admit_mutation(request, partitions)) {
         request->api->auto_create(request->api->ctx, name, api_requester(request));
     }
 }

@@ -379,7 +379,10 @@ static void complete_next_part(struct produce *produce, const struct validation_
     }
     if (idempotent && append->error == KAFKA_NONE) {
         sequence_guard_remove(&api->sequence_guard, &key);
-    } else if (idempotent && kafka_error_retriable(append->error)) {
+    } else if (idempotent && kafka_error_retriable(append->error) &&
+               /* An unknown topic id precedes authorization, and all clients share the guard. */
+               (append->error != KAFKA_UNKNOWN_TOPIC_ID ||
+                api_may_write_any_topic(produce->request))) {
         sequence_guard_add(&api->sequence_guard, &key, sequence, now_ms);
     }
     if (part->waiting) {

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "broker/api/handlers.h"
+#include "broker/env/audit.h"
 #include "broker/log/damage.h"
 #include "common/base/mem.h"
 
@@ -21,6 +22,7 @@ struct pending_skip {
     struct api_context *api;
     struct request *request; /* NULL once the request has ended. */
     struct env_timer timeout;
+    struct audit_batch audit;
     char description[]; /* For the broker's log. */
 };
 
@@ -70,6 +72,11 @@ static void on_skipped(void *ctx, enum err error, const struct err_text *text)
     struct request *request = skip->request;
     const char *message = error == ERR_NONE ? "done" : text->text;
     logger_warn(env_logger(skip->api->env), "%s: %s", skip->description, message);
+    if (kafka_error_of(error) == KAFKA_NONE || kafka_error_of(error) == KAFKA_KAFKA_STORAGE_ERROR) {
+        audit_write(skip->api->env, &skip->audit, error == ERR_NONE);
+    } else {
+        audit_discard(&skip->audit);
+    }
     env_timer_cancel(skip->api->env, &skip->timeout);
     list_remove(&skip->node);
     mem_free(skip);
@@ -88,6 +95,9 @@ static void start_skip(struct request *request, struct replica *replica)
     size_t size = strlen(description) + 1;
     struct pending_skip *skip = mem_zalloc(sizeof *skip + size);
     memcpy(skip->description, description, size);
+    audit_add(&skip->audit, api_requester(request),
+              "skipped the damaged offsets %lld to %lld of %s-%d", (long long)body->first_offset,
+              (long long)(body->next_offset - 1), replica_topic(replica), (int)body->partition);
     skip->api = request->api;
     skip->request = request;
     skip->timeout.fire = on_timeout;
@@ -134,6 +144,7 @@ void api_free_pending_skips(struct api_context *api)
 {
     while (api->skips.next != NULL && !list_empty(&api->skips)) {
         struct pending_skip *skip = CONTAINER_OF(api->skips.next, struct pending_skip, node);
+        audit_write(api->env, &skip->audit, false);
         list_remove(&skip->node);
         mem_free(skip);
     }

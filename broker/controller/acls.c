@@ -16,14 +16,6 @@
 /* The limit on the matches that one DeleteAcls response reports, over all of its filters. */
 enum { MATCHES_MAX = 10 * CONTROLLER_RECORDS_PER_CALL_MAX };
 
-static void log_change(const struct controller *controller, struct api_call *call, const char *verb,
-                       const struct acl *acl)
-{
-    logger_info(controller_logger(controller), "controller: %s %s the ACL \"%s\"",
-                call->principal != NULL ? call->principal : "a client", verb,
-                acl_format(acl, call->arena));
-}
-
 /* The stored ACLs that a request can affect. Indexing them takes one pass over the image, however
  * many elements the request has. */
 struct candidates {
@@ -69,6 +61,19 @@ static bool accept_request(const struct controller *controller, struct api_call 
                           "the request has more than 10000 elements; split it");
     }
     return call->error_code == KAFKA_NONE;
+}
+
+/* Returns false after rejecting the request if one of its elements has the code UNKNOWN. */
+static bool accept_codes(struct api_call *call, const struct acl *acls, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const char *problem = acl_check_unknown(&acls[i]);
+        if (problem != NULL) {
+            controller_reject(call, KAFKA_INVALID_REQUEST, problem);
+            return false;
+        }
+    }
+    return true;
 }
 
 void create_acls_reject(struct api_call *call, int16_t error, const char *message)
@@ -136,6 +141,9 @@ void create_acls_handle(struct controller *controller, struct api_call *call,
                                .principal = wire_str_dup(call->arena, in->principal),
                                .host = wire_str_dup(call->arena, in->host)};
     }
+    if (!accept_codes(call, acls, count)) {
+        return;
+    }
     struct acl_index *existing = index_candidates(controller->image, acls, count);
     response->results.count = (int32_t)count;
     response->results.items = arena_array(call->arena, count, sizeof *response->results.items);
@@ -145,7 +153,8 @@ void create_acls_handle(struct controller *controller, struct api_call *call,
             acl_index_count(existing, &acls[i]) == 0) {
             acl_index_add(existing, &acls[i]);
             add_creation_record(controller, &acls[i], records);
-            log_change(controller, call, "created", &acls[i]);
+            controller_audit(controller, call, "created the ACL \"%s\"",
+                             acl_format(&acls[i], call->arena));
         }
     }
     acl_index_free(existing);
@@ -234,6 +243,9 @@ void delete_acls_handle(struct controller *controller, struct api_call *call,
     for (size_t i = 0; i < count; i++) {
         filters[i] = ACL_FILTER_OF(call->arena, &request->filters.items[i]);
     }
+    if (!accept_codes(call, filters, count)) {
+        return;
+    }
     struct acl_index *index = index_candidates(controller->image, filters, count);
     struct deletion deletion = {.arena = call->arena};
     fill_filter_results(call, KAFKA_NONE, NULL);
@@ -241,7 +253,8 @@ void delete_acls_handle(struct controller *controller, struct api_call *call,
         for (size_t i = 0; i < deletion.count; i++) {
             struct remove_access_control_entry_record record = {.id = deletion.acls[i]->id};
             record_list_add(records, RECORD_REMOVE_ACCESS_CONTROL_ENTRY, 0, &record);
-            log_change(controller, call, "deleted", deletion.acls[i]);
+            controller_audit(controller, call, "deleted the ACL \"%s\"",
+                             acl_format(deletion.acls[i], call->arena));
         }
     } else {
         controller_reject(call, KAFKA_INVALID_REQUEST,

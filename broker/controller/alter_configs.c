@@ -82,6 +82,7 @@ struct change {
     struct err_text text;
     /* The config names already seen for this resource, to detect duplicates. Each is stored with
      * its terminating NUL, so that an empty name is a valid key too. */
+    struct bytes summary; /* the changed keys, for the audit log */
     struct name_set keys;
 };
 
@@ -220,6 +221,15 @@ static int16_t check_entry(struct change *change, struct wire_str key, enum oper
     return 0;
 }
 
+/* `value` is NULL for a deletion. The audit log omits it, because it may be a password. */
+static void add_change(struct change *change, const char *key, const char *value)
+{
+    add_config_record(change->records, change->type, change->resource, wire_str(key),
+                      wire_str(value));
+    bytes_printf(&change->summary, "%s%s %s", change->summary.size > 0 ? ", " : "",
+                 value != NULL ? "set" : "deleted", key);
+}
+
 /* Validates the new value of one config, and adds a ConfigRecord if it differs from the current
  * value. Returns 0 or a Kafka error code. The entry must have passed check_entry(). */
 static int16_t apply_entry(struct change *change, struct wire_str key, enum operation operation,
@@ -247,8 +257,7 @@ static int16_t apply_entry(struct change *change, struct wire_str key, enum oper
     /* As in Kafka, setting a store's location to its current value makes the broker reload it. */
     bool reloads = new_value != NULL && strstr(name, "store.location") != NULL;
     if (!same || reloads) {
-        add_config_record(change->records, change->type, change->resource, key,
-                          wire_str(new_value));
+        add_change(change, name, new_value);
     }
     return 0;
 }
@@ -319,8 +328,7 @@ static int16_t check_combination(struct change *change)
     return error;
 }
 
-static void log_result(const struct change *change, int16_t error, size_t changed,
-                       bool validate_only)
+static void log_result(const struct change *change, int16_t error, bool validate_only)
 {
     const char *kind = change->type == IMAGE_RESOURCE_TOPIC    ? "topic"
                        : change->type == IMAGE_RESOURCE_BROKER ? "broker"
@@ -330,11 +338,9 @@ static void log_result(const struct change *change, int16_t error, size_t change
         logger_info(controller_logger(change->controller),
                     "controller: rejected a config change for %s \"%s\": %s", kind, change->name,
                     change->text.text);
-    } else if (!validate_only) {
-        logger_info(controller_logger(change->controller),
-                    "controller: changed %zu config(s) of %s \"%s\" (requested by %s)", changed,
-                    kind, change->name,
-                    change->call->principal == NULL ? "a client" : change->call->principal);
+    } else if (!validate_only && change->summary.size > 0) {
+        controller_audit(change->controller, change->call, "changed the configs of %s \"%s\": %s",
+                         kind, change->name, (const char *)change->summary.data);
     }
 }
 
@@ -355,8 +361,7 @@ static int16_t delete_omitted_configs(struct change *change)
         if (error != 0) {
             return error;
         }
-        add_config_record(change->records, change->type, change->resource, wire_str(key),
-                          WIRE_STR_NULL);
+        add_change(change, key, NULL);
     }
     return 0;
 }
@@ -365,7 +370,8 @@ static int16_t delete_omitted_configs(struct change *change)
  * Returns the error message for the response. */
 static struct wire_str finish_resource(struct change *change, int16_t error, bool validate_only)
 {
-    log_result(change, error, change->records->count - change->first_record, validate_only);
+    log_result(change, error, validate_only);
+    bytes_free(&change->summary);
     if (error != 0 || validate_only) {
         record_list_truncate(change->records, change->first_record);
     }

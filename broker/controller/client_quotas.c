@@ -130,10 +130,9 @@ static void add_records(struct controller *controller, const struct api_call *ca
         record.value = op->remove ? 0 : op->value;
         record.remove = op->remove;
         record_list_add(records, RECORD_CLIENT_QUOTA, 0, &record);
-        logger_info(controller_logger(controller),
-                    "controller: %s the quota %s=%.15g of %.300s (requested by %s)",
-                    op->remove ? "removed" : "set", key, op->remove ? old->value : op->value,
-                    a->description, call->principal == NULL ? "a client" : call->principal);
+        controller_audit(controller, call, "%s the quota %s=%.15g of %s",
+                         op->remove ? "removed" : "set", key, op->remove ? old->value : op->value,
+                         a->description);
     }
 }
 

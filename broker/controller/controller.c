@@ -89,6 +89,7 @@ static void drop_uncommitted(struct controller *controller)
     while (!list_empty(&controller->uncommitted)) {
         struct uncommitted_batch *appended =
             CONTAINER_OF(list_pop(&controller->uncommitted), struct uncommitted_batch, node);
+        audit_write(controller->env, &appended->audit, false); /* The next leader may commit it. */
         image_free(appended->image);
         mem_free(appended);
     }
@@ -125,6 +126,7 @@ enum err controller_committed(struct controller *controller, const void *batches
         }
         image_free(controller->committed);
         controller->committed = first->image;
+        audit_write(controller->env, &first->audit, true);
         list_remove(&first->node);
         mem_free(first);
         appended_locally = true;

@@ -5,6 +5,7 @@
 #define BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 
 #include "broker/controller/controller.h"
+#include "broker/env/audit.h"
 #include "common/base/hash.h"
 #include "broker/metadata/copy_on_write_map.h"
 #include "broker/metadata/record_serde.h"
@@ -37,6 +38,7 @@ struct uncommitted_batch {
     struct list node;
     int64_t last_offset;
     struct image *image;
+    struct audit_batch audit;
 };
 
 /* A broker's heartbeat session. Sessions exist only in the active controller's memory. */
@@ -99,6 +101,7 @@ struct controller {
     struct list completed; /* finished requests whose completion callback has not run yet */
     struct env_post completion;
     struct partition_failures failures;
+    struct audit_batch audit; /* the lines of the request that is being handled */
     struct session *sessions;
     struct broker_load *loads;
     struct env_timer session_timer;
@@ -132,6 +135,10 @@ enum err controller_append(struct controller *controller, const struct record_li
 struct image *controller_image_with(const struct controller *controller,
                                     const struct record_list *records, size_t from);
 const struct logger *controller_logger(const struct controller *controller);
+/* Adds an audit line for the request that is being handled. `fmt` begins with a verb. The line is
+ * written when the request's records are committed, and discarded if they are not appended. */
+void controller_audit(struct controller *controller, const struct api_call *call, const char *fmt,
+                      ...) __attribute__((format(printf, 3, 4)));
 
 /* Adds the records needed on activation: an abort of any open metadata transaction, and the feature
  * levels of a new cluster. */

@@ -273,14 +273,14 @@ void create_partitions_handle(struct controller *controller, struct api_call *ca
         if (error != 0 || request->validate_only) {
             record_list_truncate(records, before);
         }
-        logger_info(controller_logger(controller),
-                    "controller: request to grow topic %.*s to %" PRId32
-                    " partitions: %s (requested by %s)",
-                    (int)requested->name.size, requested->name.data, requested->count,
-                    error != 0               ? growth.text.text
-                    : request->validate_only ? "validated only"
-                                             : "accepted",
-                    call->principal != NULL ? call->principal : "a client");
+        if (error != 0) {
+            logger_info(controller_logger(controller),
+                        "controller: cannot add partitions to topic %.*s: %s",
+                        (int)requested->name.size, requested->name.data, growth.text.text);
+        } else if (!request->validate_only) {
+            controller_audit(controller, call, "increased the partitions of topic %.*s to %" PRId32,
+                             (int)requested->name.size, requested->name.data, requested->count);
+        }
         add_result(call->response, requested->name, error,
                    arena_strdup(call->arena, growth.text.text));
     }

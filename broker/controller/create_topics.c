@@ -274,12 +274,10 @@ static void log_result(const struct creation *creation, int16_t error)
                     (int)creation->requested->name.size, creation->requested->name.data,
                     creation->text.text);
     } else if (!request->validate_only) {
-        logger_info(logger,
-                    "controller: created topic %s with %" PRId32
-                    " partition(s) and replication factor %d (requested by %s)",
-                    creation->name, creation->result->num_partitions,
-                    creation->result->replication_factor,
-                    call->principal == NULL ? "a client" : call->principal);
+        controller_audit(creation->controller, call,
+                         "created topic %s with %" PRId32 " partition(s) and replication factor %d",
+                         creation->name, creation->result->num_partitions,
+                         creation->result->replication_factor);
     }
 }
 

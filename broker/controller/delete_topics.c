@@ -148,10 +148,8 @@ static void delete_one(struct controller *controller, struct api_call *call, int
     wire_defaults(&wire_remove_topic_record, &record);
     record.topic_id = topic->id;
     record_list_add(records, RECORD_REMOVE_TOPIC, 0, &record);
-    logger_info(controller_logger(controller),
-                "controller: deleted topic %s with %" PRId32 " partition(s) (requested by %s)",
-                topic->name, topic->partition_count,
-                call->principal == NULL ? "a client" : call->principal);
+    controller_audit(controller, call, "deleted topic %s with %" PRId32 " partition(s)",
+                     topic->name, topic->partition_count);
     add_result(call, name, &topic->id, 0, NULL);
 }
 

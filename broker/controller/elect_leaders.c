@@ -71,9 +71,7 @@ struct election_request {
     struct record_list *records;
     bool unclean;
     struct name_set moved; /* partitions for which this request has already elected a leader */
-    int32_t elected;
-    int32_t failed;
-    const char *reason; /* the error message of the latest failed election */
+    const char *reason;    /* the error message of the latest failed election */
     const struct image_topic *last;
     size_t topics;
 };
@@ -114,13 +112,11 @@ static int16_t elect(struct election_request *election, const struct image_topic
     }
     ASSERT(after.leader != partition->leader && after.leader_epoch > partition->leader_epoch);
     name_set_add(&election->moved, key, sizeof key);
+    controller_audit(election->controller, election->call,
+                     "elected broker %" PRId32 " as the leader of %s-%" PRId32 " in %s election",
+                     after.leader, topic->name, id,
+                     election->unclean ? "an unclean" : "a preferred");
     return 0;
-}
-
-static void count(struct election_request *election, int16_t error)
-{
-    election->elected += error == 0;
-    election->failed += error != 0;
 }
 
 static void elect_named(struct election_request *election)
@@ -137,7 +133,6 @@ static void elect_named(struct election_request *election)
             add_topic(election->call, requested->topic, requested->partitions.count);
         for (int32_t k = 0; k < requested->partitions.count; k++) {
             int16_t error = elect(election, topic, requested->partitions.items[k]);
-            count(election, error);
             add_result(out, requested->partitions.items[k], error, election->reason);
         }
     }
@@ -167,7 +162,6 @@ static bool elect_partition(void *ctx, const struct image_topic *topic,
         add_topic(election->call, wire_str(name), topic->partition_count);
         election->last = topic;
     }
-    count(election, error);
     add_result(
         &response->replica_election_results.items[response->replica_election_results.count - 1],
         partition->partition, error, election->reason);
@@ -208,14 +202,5 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
     } else {
         elect_named(&election);
     }
-    /* There can be more records than elected leaders, because a PartitionChangeRecord may change
-     * fields other than the leader. */
-    ASSERT((size_t)election.elected <= records->count);
-    logger_info(controller_logger(controller),
-                "controller: %s leader election for %s partitions: %" PRId32 " elected, %" PRId32
-                " unchanged (requested by %s)",
-                election.unclean ? "unclean" : "preferred", all ? "all" : "selected",
-                election.elected, election.failed,
-                call->principal != NULL ? call->principal : "a client");
     name_set_free(&election.moved);
 }

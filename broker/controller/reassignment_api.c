@@ -26,9 +26,6 @@ struct reassign_context {
     struct record_list *records;
     const struct image_topic *topic; /* NULL if the topic does not exist */
     struct name_set seen;
-    int32_t started;
-    int32_t completed; /* reassignments that completed immediately or changed nothing */
-    int32_t cancelled;
     int32_t rejected;
     struct err_text text; /* the error message for the current partition */
     struct err_text first_error;
@@ -125,10 +122,16 @@ static int16_t start_reassignment(struct reassign_context *context,
                             "a reassignment was requested");
     reassign_to(&change, target);
     struct image_partition after;
-    bool changed = partition_change_add(&change, context->records, &after);
-    bool in_progress = changed ? is_reassigning(&after) : is_reassigning(current);
-    context->started += in_progress;
-    context->completed += !in_progress;
+    if (partition_change_add(&change, context->records, &after)) {
+        struct bytes ids = {0};
+        for (int32_t i = 0; i < target.count; i++) {
+            bytes_printf(&ids, "%s%" PRId32, i > 0 ? "," : "", target.ids[i]);
+        }
+        controller_audit(context->controller, context->call,
+                         "reassigned %s-%" PRId32 " to brokers %s", context->topic->name,
+                         current->partition, (const char *)ids.data);
+        bytes_free(&ids);
+    }
     return 0;
 }
 
@@ -156,7 +159,9 @@ static int16_t cancel_reassignment(struct reassign_context *context,
     struct image_partition after;
     bool changed = partition_change_add(&change, context->records, &after);
     ASSERT(changed && !is_reassigning(&after));
-    context->cancelled++;
+    controller_audit(context->controller, context->call,
+                     "cancelled the reassignment of %s-%" PRId32, context->topic->name,
+                     current->partition);
     return 0;
 }
 
@@ -202,13 +207,11 @@ void alter_partition_reassignments_handle(struct controller *controller, struct 
 {
     struct reassign_context context = {.controller = controller, .call = call, .records = records};
     fill_response(call, handle_partition, &context);
-    logger_info(
-        controller_logger(controller),
-        "controller: reassignments: %" PRId32 " started, %" PRId32
-        " completed immediately, %" PRId32 " cancelled, %" PRId32 " rejected%s%s (requested by %s)",
-        context.started, context.completed, context.cancelled, context.rejected,
-        context.rejected > 0 ? ": " : "", context.rejected > 0 ? context.first_error.text : "",
-        call->principal != NULL ? call->principal : "a client");
+    if (context.rejected > 0) {
+        logger_info(controller_logger(controller),
+                    "controller: rejected %" PRId32 " reassignment(s); the first: %s",
+                    context.rejected, context.first_error.text);
+    }
     name_set_free(&context.seen);
 }
 

@@ -317,10 +317,9 @@ void unregister_broker_handle(struct controller *controller, struct api_call *ca
     record.broker_id = broker->id;
     record.broker_epoch = broker->epoch;
     record_list_add(records, RECORD_UNREGISTER_BROKER, 0, &record);
-    logger_info(controller_logger(controller),
-                "controller: broker %" PRId32
-                " was unregistered; %zu partition(s) updated (requested by %s)",
-                broker->id, changed, call->principal != NULL ? call->principal : "a client");
+    controller_audit(controller, call,
+                     "unregistered broker %" PRId32 ", which changed %zu partition(s)", broker->id,
+                     changed);
 }
 
 void controller_registration_reject(struct api_call *call, int16_t error, const char *message)
@@ -394,8 +393,7 @@ void unregister_controller_handle(struct controller *controller, struct api_call
                                                   record.controller_id));
     } else {
         record_list_add(records, RECORD_UNREGISTER_CONTROLLER, 0, &record);
-        logger_info(controller_logger(controller),
-                    "controller: controller %" PRId32 " was unregistered (requested by %s)",
-                    record.controller_id, call->principal != NULL ? call->principal : "a client");
+        controller_audit(controller, call, "unregistered controller %" PRId32,
+                         record.controller_id);
     }
 }

@@ -97,6 +97,32 @@ static void reject_failed_append(struct controller *controller, struct api_call 
     }
 }
 
+void controller_audit(struct controller *controller, const struct api_call *call, const char *fmt,
+                      ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    audit_vadd(&controller->audit, call->principal != NULL ? call->principal : "this node", fmt,
+               args);
+    va_end(args);
+}
+
+/* Attaches the request's audit lines to its last batch. */
+static void finish_audit(struct controller *controller, bool is_accepted, bool has_records)
+{
+    if (!is_accepted) {
+        audit_discard(&controller->audit);
+    } else if (has_records) {
+        ASSERT(!list_empty(&controller->uncommitted));
+        CONTAINER_OF(controller->uncommitted.prev, struct uncommitted_batch, node)->audit =
+            controller->audit;
+        controller->audit = (struct audit_batch){0};
+    } else {
+        /* The quorum writes an upgrade of kraft.version itself, and does not report the commit. */
+        audit_write(controller->env, &controller->audit, false);
+    }
+}
+
 void controller_submit(struct controller *controller, struct api_call *call)
 {
     const struct controller_api *api = api_of(call->api_key);
@@ -126,6 +152,7 @@ void controller_submit(struct controller *controller, struct api_call *call)
             reject_failed_append(controller, call, error);
         }
     }
+    finish_audit(controller, ok, records.count > 0);
     record_list_free(&records);
     /* Reset the counts of offline partitions and unclean elections. If this request's records were
      * not appended, the counts would otherwise be logged for the next request. */

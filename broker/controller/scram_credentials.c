@@ -151,10 +151,8 @@ void alter_user_scram_credentials_handle(struct controller *controller, struct a
             struct remove_user_scram_credential_record record = {result->user, change->mechanism};
             record_list_add(records, RECORD_REMOVE_USER_SCRAM_CREDENTIAL, 0, &record);
         }
-        logger_info(controller_logger(controller),
-                    "controller: %s the %s credential of user '%.200s', requested by %s",
-                    change->upsertion != NULL ? "set" : "deleted",
-                    sasl_mechanism_name((enum sasl_mechanism)change->mechanism), change->user,
-                    call->principal != NULL ? call->principal : "a client");
+        controller_audit(controller, call, "%s the %s credential of user '%s'",
+                         change->upsertion != NULL ? "set" : "deleted",
+                         sasl_mechanism_name((enum sasl_mechanism)change->mechanism), change->user);
     }
 }

@@ -331,18 +331,17 @@ void update_features_handle(struct controller *controller, struct api_call *call
         struct update update =
             update_of(controller, call, &request->feature_updates.items[i], records);
         int16_t current = current_level(&update);
-        if (update.level == current) {
+        if (update.level == current || request->validate_only) {
             continue;
         }
-        logger_info(controller_logger(controller),
-                    "controller: %s %s from level %d to %d (requested by %s)",
-                    request->validate_only ? "validated an update of" : "updating", update.name,
-                    current, update.level, call->principal != NULL ? call->principal : "a client");
-        if (is_kraft_version(&update) && !request->validate_only) {
+        controller_audit(controller, call, "changed feature %s from level %d to %d", update.name,
+                         current, update.level);
+        if (is_kraft_version(&update)) {
             upgrade_quorum(&update, false);
             error = update.error;
         }
         if (error != 0) {
+            audit_discard(&controller->audit);
             reject_request(&update);
         }
     }

@@ -2,8 +2,12 @@
  * standard error is a regular file. A pipe, a terminal or the journal can stop reading, so their
  * messages are queued for a writer thread. That thread also writes the summaries of repeats.
  *
- * Failure modes: when the queue is full, messages are dropped until it has drained, and a warning
- * then reports their number. If the thread cannot start, messages are written directly. */
+ * A batch of audit lines is one entry of the queue, which the thread formats line by line. A large
+ * batch is queued even for a regular file. Audit lines have a limit of their own (env/audit.h).
+ *
+ * Failure modes: when the queue is full, other messages are dropped until it has drained, and a
+ * warning then reports their number. So does one for audit lines whose write failed, as on a full
+ * disk. If the thread cannot start, messages are written directly. */
 #include "broker/os/log_output.h"
 
 #define SD_JOURNAL_SUPPRESS_LOCATION
@@ -19,17 +23,25 @@
 #include <systemd/sd-journal.h>
 #include <unistd.h>
 
+#include "broker/env/audit.h"
 #include "broker/os/log_format.h"
 #include "broker/os/log_repeats.h"
 #include "broker/os/os.h"
 #include "common/base/mem.h"
 
-enum { QUEUE_MAX_BYTES = 1 << 20, CLOSE_TIMEOUT_MS = 2000 };
+enum {
+    QUEUE_MAX_BYTES = 1 << 20,
+    AUDIT_BACKLOG_MAX_BYTES = 16 << 20,
+    AUDIT_DIRECT_MAX_LINES = 16,
+    CLOSE_TIMEOUT_MS = 2000
+};
 
 struct message {
     struct message *next;
     bool has_journal_fields;
     struct bytes text;
+    struct audit_batch audit; /* If this is not empty, `text` holds one of its lines at a time. */
+    struct timespec time;
 };
 
 static void emit(void *ctx, const struct logger_record *record);
@@ -44,8 +56,10 @@ static struct {
     struct log_repeats repeats;
     struct message *first; /* stays in the queue while it is being written */
     struct message *last;
-    size_t queued_bytes;
+    size_t queued_bytes; /* without audit lines */
+    size_t audit_bytes;
     long long dropped;
+    long long failed_audit_lines;
     pthread_t thread;
     bool has_thread;
     bool closing;
@@ -73,7 +87,8 @@ static bool wait_for_change(int64_t deadline_ms)
     return pthread_cond_clockwait(&output.changed, &output.mutex, CLOCK_MONOTONIC, &deadline) == 0;
 }
 
-static void write_stderr(const char *text)
+/* Returns false if the write failed. */
+static bool write_stderr(const char *text)
 {
     while (*text != '\0') {
         ssize_t written = write(STDERR_FILENO, text, strlen(text));
@@ -82,17 +97,17 @@ static void write_stderr(const char *text)
         } else if (errno == EAGAIN) {
             (void)poll(&(struct pollfd){.fd = STDERR_FILENO, .events = POLLOUT}, 1, -1);
         } else if (errno != EINTR) {
-            return; /* There is nowhere to report the failure. */
+            return false;
         }
     }
+    return true;
 }
 
-static void write_message(const struct message *message)
+static bool write_message(const struct message *message)
 {
     char *text = (char *)message->text.data;
     if (!message->has_journal_fields) {
-        write_stderr(text);
-        return;
+        return write_stderr(text);
     }
     struct iovec fields[LOG_JOURNAL_FIELDS_MAX];
     int count = 0;
@@ -100,13 +115,79 @@ static void write_message(const struct message *message)
         fields[count] = (struct iovec){text, strcspn(text, "\n")};
         text += fields[count++].iov_len + 1;
     } while (*text != '\0' && count < LOG_JOURNAL_FIELDS_MAX);
-    if (sd_journal_sendv(fields, count) < 0) {
-        write_stderr((const char *)fields[count - 1].iov_base + strlen("MESSAGE="));
+    return sd_journal_sendv(fields, count) >= 0 ||
+           write_stderr((const char *)fields[count - 1].iov_base + strlen("MESSAGE="));
+}
+
+static struct message *new_message(void)
+{
+    struct message *message = mem_zalloc(sizeof *message);
+    clock_gettime(CLOCK_REALTIME, &message->time);
+    return message;
+}
+
+static void format_message(const struct logger_record *record, struct message *message)
+{
+    message->text.size = 0;
+    message->has_journal_fields =
+        output.has_journal_socket && output.config.format == LOG_OUTPUT_AUTO;
+    if (message->has_journal_fields) {
+        log_format_journal(record, output.config.node_id, &message->text);
+        return;
     }
+    if (output.is_journal) {
+        bytes_printf(&message->text, "<%d>", log_format_priority(record->level));
+    }
+    if (output.config.format == LOG_OUTPUT_JSON) {
+        log_format_json(record, message->time, output.config.node_id, &message->text);
+    } else if (output.is_journal) {
+        bytes_printf(&message->text, "%s\n", record->message);
+    } else {
+        log_format_text(record, message->time, &message->text);
+    }
+}
+
+static bool write_unlocked(const struct message *message)
+{
+    pthread_mutex_unlock(&output.mutex);
+    bool is_written = write_message(message);
+    pthread_mutex_lock(&output.mutex);
+    pthread_cond_broadcast(&output.changed);
+    return is_written;
+}
+
+/* Writes a message, or all lines of a batch, with `write_text`. The caller holds the mutex. */
+static void write_entry(struct message *message, bool (*write_text)(const struct message *))
+{
+    bool is_written = message->audit.line_count == 0 && write_text(message);
+    struct bytes buffer = {0};
+    struct logger_record record;
+    for (size_t at = 0; audit_next_record(&message->audit, &at, &buffer, &record);) {
+        format_message(&record, message);
+        is_written = write_text(message);
+        output.failed_audit_lines += !is_written;
+    }
+    long long failed = output.failed_audit_lines;
+    if (is_written && failed > 0) {
+        buffer.size = 0;
+        bytes_printf(&buffer, "lost %lld audit line(s) because writing to the log failed", failed);
+        record = (struct logger_record){LOGGER_ERROR, LOGGER_CONTEXT(NULL, 0), (char *)buffer.data};
+        format_message(&record, message);
+        output.failed_audit_lines = 0;
+        failed = write_text(message) ? 0 : failed;
+        output.failed_audit_lines += failed;
+    }
+    bytes_free(&buffer);
+}
+
+static size_t audit_size(const struct message *message)
+{
+    return message->audit.line_count > 0 ? sizeof *message + message->audit.text.capacity : 0;
 }
 
 static void free_message(struct message *message)
 {
+    audit_discard(&message->audit);
     bytes_free(&message->text);
     mem_free(message);
 }
@@ -132,13 +213,13 @@ static void *run_writer(void *ctx)
             (void)wait_for_change(next_summary_ms);
             continue;
         }
-        pthread_mutex_unlock(&output.mutex);
-        write_message(message);
-        pthread_mutex_lock(&output.mutex);
+        size_t size = message->text.size;
+        write_entry(message, write_unlocked);
         output.first = message->next;
-        output.queued_bytes -= message->text.size;
+        output.queued_bytes -= size;
+        output.audit_bytes -= audit_size(message);
         free_message(message);
-        if (output.first == NULL && output.dropped > 0) {
+        if (output.queued_bytes == 0 && output.dropped > 0) {
             report_dropped();
         }
         pthread_cond_broadcast(&output.changed);
@@ -157,40 +238,45 @@ static bool wake_writer(void)
     return output.has_thread;
 }
 
-static struct message *format_message(const struct logger_record *record)
-{
-    struct message *message = mem_zalloc(sizeof *message);
-    if (output.has_journal_socket && output.config.format == LOG_OUTPUT_AUTO) {
-        message->has_journal_fields = true;
-        log_format_journal(record, output.config.node_id, &message->text);
-        return message;
-    }
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    if (output.is_journal) {
-        bytes_printf(&message->text, "<%d>", log_format_priority(record->level));
-    }
-    if (output.config.format == LOG_OUTPUT_JSON) {
-        log_format_json(record, now, output.config.node_id, &message->text);
-    } else if (output.is_journal) {
-        bytes_printf(&message->text, "%s\n", record->message);
-    } else {
-        log_format_text(record, now, &message->text);
-    }
-    return message;
-}
-
 /* Writes or queues a message. The caller holds the mutex, here and in emit(). */
 static void submit(struct message *message)
 {
-    if (!output.use_queue || !wake_writer()) {
-        write_message(message);
+    size_t audit_lines = message->audit.line_count;
+    bool is_queued = output.use_queue || audit_lines > AUDIT_DIRECT_MAX_LINES ||
+                     (audit_lines > 0 && output.first != NULL);
+    if (!is_queued || !wake_writer()) {
+        write_entry(message, write_message);
         free_message(message);
         return;
     }
     *(output.first != NULL ? &output.last->next : &output.first) = message;
     output.last = message;
     output.queued_bytes += message->text.size;
+    output.audit_bytes += audit_size(message);
+}
+
+static void submit_audit(struct audit_batch batch)
+{
+    struct message *message = new_message();
+    message->audit = batch;
+    pthread_mutex_lock(&output.mutex);
+    submit(message);
+    pthread_mutex_unlock(&output.mutex);
+}
+
+static size_t audit_backlog_bytes(void)
+{
+    pthread_mutex_lock(&output.mutex);
+    size_t size = output.audit_bytes;
+    pthread_mutex_unlock(&output.mutex);
+    return size;
+}
+
+const struct audit_output *log_output_for_audit(void)
+{
+    static const struct audit_output audit = {submit_audit, audit_backlog_bytes,
+                                              AUDIT_BACKLOG_MAX_BYTES};
+    return &audit;
 }
 
 static void emit(void *ctx, const struct logger_record *record)
@@ -199,7 +285,9 @@ static void emit(void *ctx, const struct logger_record *record)
     if (output.dropped > 0 || output.queued_bytes >= QUEUE_MAX_BYTES) {
         output.dropped++;
     } else {
-        submit(format_message(record));
+        struct message *message = new_message();
+        format_message(record, message);
+        submit(message);
     }
 }
 
@@ -271,7 +359,7 @@ bool stdout_is_blocked(void)
 
 void log_output_print(const char *text)
 {
-    struct message *message = mem_zalloc(sizeof *message);
+    struct message *message = new_message();
     bytes_printf(&message->text, "barnabasd: %.*s\n", (int)strcspn(text, "\r\n"), text);
     pthread_mutex_lock(&output.mutex);
     submit(message);

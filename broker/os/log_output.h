@@ -21,6 +21,8 @@ struct log_output_config {
 /* Applies `config` to later messages. From the first call on, a slow reader no longer delays the
  * threads that log, and the process must call log_output_close() before it exits. */
 void log_output_configure(struct log_output_config config);
+/* Returns the output for audit_set_output(). Its use requires a call of log_output_close(). */
+const struct audit_output *log_output_for_audit(void);
 /* Returns true if the log is plain text, which may be mixed with other output for a person. */
 bool log_output_is_plain(void);
 /* Returns true while messages are dropped because the reader has stopped. */

@@ -14,7 +14,7 @@ enum {
     LOG_REPEATS_WINDOW_MS = 10000,
     LOG_REPEATS_IDENTICAL_MAX = 5, /* consecutive messages with the same text */
     LOG_REPEATS_BULK_MAX = 100,    /* warnings, and INFO messages about single partitions */
-    LOG_REPEATS_OTHER_MAX = 1000,  /* errors, and INFO messages such as administrative changes */
+    LOG_REPEATS_OTHER_MAX = 1000,  /* errors, and other INFO messages */
 };
 
 /* Set `summarize` and `ctx`, and zero the other fields. */

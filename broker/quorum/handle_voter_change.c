@@ -58,6 +58,11 @@ void quorum_change_end(struct quorum *quorum, int16_t error, const char *why)
     if (quorum->leader.change.api_key == 0) {
         return;
     }
+    if (quorum->leader.change.offset >= 0) {
+        audit_write(quorum->env, &quorum->leader.change.audit, error == KAFKA_NONE);
+    } else {
+        audit_discard(&quorum->leader.change.audit);
+    }
     respond_to_change(quorum, error, why);
     if (error != KAFKA_NONE) {
         logger_warn(env_logger(quorum->env), "quorum: voter change failed with %s: %s",
@@ -110,15 +115,19 @@ static int16_t check_change_allowed(const struct quorum *quorum, struct err_text
     return KAFKA_NONE;
 }
 
-static void begin_change(struct quorum *quorum, struct quorum_pending *pending)
+static void begin_change(struct quorum *quorum, struct quorum_pending *pending, int32_t voter_id)
 {
+    const struct api_call *call = pending->call;
     ASSERT(quorum->leader.change.api_key == 0);
     quorum->leader.change = (struct quorum_change){
-        .api_key = pending->call->api_key,
+        .api_key = call->api_key,
         .pending = pending,
         .offset = -1,
         .deadline_ms = env_now_ms(quorum->env) + quorum->config.request_timeout_ms};
     list_push(&quorum->requests.voter_changes, &pending->node);
+    audit_add(&quorum->leader.change.audit, call->principal != NULL ? call->principal : "this node",
+              "%s voter %" PRId32, call->api_key == WIRE_ADD_RAFT_VOTER ? "added" : "removed",
+              voter_id);
 }
 
 /* Appends a VotersRecord for the pending voter change. Returns false if the append failed, which
@@ -189,7 +198,7 @@ void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pendi
         respond(pending, error, why.text);
         return;
     }
-    begin_change(quorum, pending);
+    begin_change(quorum, pending, request->voter_id);
     quorum->leader.change.voter = voter;
     quorum->leader.change.awaiting_versions = true;
     quorum->leader.change.ack_on_append =
@@ -338,7 +347,7 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
         respond(pending, error, why.text);
         return;
     }
-    begin_change(quorum, pending);
+    begin_change(quorum, pending, request->voter_id);
     logger_info(env_logger(quorum->env),
                 "quorum: node %" PRId32 " is being removed from the voter set", request->voter_id);
     struct quorum_voter_set *set = mem_zalloc(sizeof *set);

@@ -223,6 +223,7 @@ void quorum_free(struct quorum *quorum)
     mem_free(quorum->snapshots.items);
     quorum_history_free(&quorum->history);
     mem_free(quorum->leader.reported_voters);
+    audit_discard(&quorum->leader.change.audit);
     bytes_free(&quorum->state_file.content);
     if (quorum->log != NULL) {
         log_free(quorum->log);

@@ -3,6 +3,7 @@
 #ifndef BROKER_QUORUM_STATE_TYPES_H
 #define BROKER_QUORUM_STATE_TYPES_H
 
+#include "broker/env/audit.h"
 #include "broker/env/worker_task.h"
 #include "broker/quorum/quorum.h"
 
@@ -124,6 +125,7 @@ struct quorum_change {
     bool ack_on_append;        /* respond without waiting for the commit */
     int64_t offset;            /* offset of the VotersRecord; -1 until appended */
     int64_t deadline_ms;
+    struct audit_batch audit;
 };
 
 /* A batch appended by this leader, cached until delivery to avoid reading it back. */

@@ -2,6 +2,7 @@
  * AutoTopicCreationManager). At most one CreateTopics request per topic is in flight. */
 #include <string.h>
 
+#include "broker/env/audit.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
@@ -20,8 +21,9 @@ static void on_created(struct api_call *call)
     const struct create_topics_response *response = call->response;
     int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_NONE;
     if (error == KAFKA_NONE) {
-        logger_info(env_logger(topic->broker->env), "auto-created topic %s for %s", topic->name,
-                    topic->requester);
+        struct audit_batch audit = {0};
+        audit_add(&audit, topic->requester, "auto-created topic %s", topic->name);
+        audit_write(topic->broker->env, &audit, true);
     } else if (error != KAFKA_TOPIC_ALREADY_EXISTS) {
         struct wire_str message = response->topics.items[0].error_message;
         const char *remedy = error == KAFKA_INVALID_REPLICATION_FACTOR

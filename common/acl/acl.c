@@ -59,6 +59,15 @@ static const char *validate_codes(const struct acl *acl, int lowest)
     return NULL;
 }
 
+const char *acl_check_unknown(const struct acl *acl)
+{
+    return acl->resource_type == 0     ? "the request has the resource type UNKNOWN"
+           : acl->pattern_type == 0    ? "the request has the pattern type UNKNOWN"
+           : acl->operation == 0       ? "the request has the operation UNKNOWN"
+           : acl->permission_type == 0 ? "the request has the permission type UNKNOWN"
+                                       : NULL;
+}
+
 const char *acl_validate_filter(const struct acl *filter)
 {
     return validate_codes(filter, ACL_ANY);

@@ -78,6 +78,10 @@ char *acl_format(const struct acl *acl, struct arena *arena);
  * Otherwise they return a static message. Source: Kafka 4.4.0's AclControlManager. */
 const char *acl_validate(const struct acl *acl);
 const char *acl_validate_filter(const struct acl *filter);
+/* Returns a static message if an ACL or filter has the code UNKNOWN (0), otherwise NULL. Such an
+ * element fails its whole request. Source: Kafka 4.4.0's DescribeAclsRequest, CreateAclsRequest and
+ * DeleteAclsRequest, which treat other undefined codes element by element. */
+const char *acl_check_unknown(const struct acl *acl);
 /* Applies a filter. Principals and hosts are compared as text, without wildcards or ranges. */
 bool acl_filter_matches(const struct acl *filter, const struct acl *acl);
 

@@ -238,6 +238,19 @@ static void expect_logger_denied(struct raw_conn *c, int32_t node_id, const char
     assert_int_equal(out->responses.items[0].error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
 }
 
+/* The error must not tell whether a path is a log directory. */
+static void expect_cordon_denied(struct raw_conn *c, int32_t node_id)
+{
+    struct incremental_alter_configs_request_config config = {wire_str("cordoned.log.dirs"), 0,
+                                                              wire_str("/absent")};
+    struct incremental_alter_configs_request_resource resource = {
+        IMAGE_RESOURCE_BROKER, wire_str(arena_printf(&arena, "%d", node_id)), {&config, 1}};
+    struct incremental_alter_configs_response *out = raw_conn_call(
+        c, WIRE_INCREMENTAL_ALTER_CONFIGS, 1,
+        &(struct incremental_alter_configs_request){.resources = {&resource, 1}}, &arena);
+    assert_int_equal(out->responses.items[0].error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+}
+
 /* Every node gives the same responses, whether or not it is the active controller. */
 static void test_forwarding(void **state)
 {
@@ -260,6 +273,7 @@ static void test_forwarding(void **state)
         assert_int_equal(try_create_acl(c, ACL_ALLOW, ACL_READ),
                          KAFKA_CLUSTER_AUTHORIZATION_FAILED);
         expect_logger_denied(c, id, name);
+        expect_cordon_denied(c, id);
         raw_conn_free(c);
     }
     assert_null(brokers_partition(t, brokers_active_controller(t), "other"));
@@ -317,6 +331,41 @@ static void test_cached_decisions(void **state)
     one_broker_free(b);
 }
 
+/* Kafka 4.4.0 refuses the whole request, by closing the connection. */
+static void test_unknown_acl_codes(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(8, (const char *[]){AUTHORIZER, SUPER_USERS, NULL});
+    create_acl(b, ACL_ALLOW, ACL_READ);
+    struct raw_conn *c = raw_conn_new(b);
+    for (int i = 0; i < 4; i++) {
+        int8_t type = i != 0, pattern = i != 1, operation = i != 2, permission = i != 3;
+        struct describe_acls_request describe = {
+            type, WIRE_STR_NULL, pattern, WIRE_STR_NULL, WIRE_STR_NULL, operation, permission};
+        struct describe_acls_response *described =
+            raw_conn_call(c, WIRE_DESCRIBE_ACLS, 3, &describe, &arena);
+        assert_int_equal(described->error_code, KAFKA_INVALID_REQUEST);
+        struct delete_acls_request_filter filters[] = {
+            {ACL_ANY, WIRE_STR_NULL, ACL_ANY, WIRE_STR_NULL, WIRE_STR_NULL, ACL_ANY, ACL_ANY},
+            {type, WIRE_STR_NULL, pattern, WIRE_STR_NULL, WIRE_STR_NULL, operation, permission}};
+        struct delete_acls_response *deleted = raw_conn_call(
+            c, WIRE_DELETE_ACLS, 3, &(struct delete_acls_request){{filters, 2}}, &arena);
+        assert_int_equal(deleted->filter_results.items[0].error_code, KAFKA_INVALID_REQUEST);
+        struct create_acls_request_creation acls[] = {
+            {ACL_TOPIC, wire_str("t"), ACL_LITERAL, wire_str("User:bob"), wire_str("*"), ACL_READ,
+             ACL_ALLOW},
+            {type ? ACL_TOPIC : 0, wire_str("t"), pattern ? ACL_LITERAL : 0, wire_str("User:bob"),
+             wire_str("*"), operation ? ACL_READ : 0, permission ? ACL_ALLOW : 0}};
+        struct create_acls_response *created =
+            raw_conn_call(c, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{acls, 2}}, &arena);
+        assert_int_equal(created->results.items[0].error_code, KAFKA_INVALID_REQUEST);
+    }
+    assert_int_equal(fetch_as(b, "alice"), KAFKA_NONE);
+    assert_int_equal(fetch_as(b, "bob"), KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
 static void keep_line(void *ctx, const struct logger_record *record)
 {
     *(const char **)ctx = arena_strdup(&arena, record->message);
@@ -361,6 +410,7 @@ int main(void)
         cmocka_unit_test(test_forwarding),
         cmocka_unit_test(test_restart_with_outdated_acls),
         cmocka_unit_test(test_cached_decisions),
+        cmocka_unit_test(test_unknown_acl_codes),
         cmocka_unit_test(test_denial_log),
     };
     int failures = cmocka_run_group_tests(tests, NULL, NULL);

@@ -112,7 +112,7 @@ class Transactions(IncidentTest):
         self.assertRaises((KafkaException, SystemError), lambda: self.begin(idle, 'live').commit_transaction())
         self.assertEqual(self.committed_values('stuck'), [b'later'])
         if not JARS:
-            self.assertIn('User:ANONYMOUS at 127.0.0.1 requested an abort marker for producer 900000 (epoch 0) in stuck-0', self.broker_logs())
+            self.assertIn('User:ANONYMOUS at 127.0.0.1 wrote an abort marker for producer 900000 (epoch 0) in stuck-0', self.broker_logs())
 
     def busy_producer(self):
         producer, stop, statuses = self.producer('busy'), threading.Event(), []

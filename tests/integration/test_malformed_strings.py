@@ -211,7 +211,7 @@ class Operator(Fixture):
         group = 'forged\n1\r2\x1b3\x854\u20285\u202e6\0\u00e9'
         self.assertEqual(self.commit(group, 1), 0)
         self.call(DELETE_GROUPS, 0, array(string(group)))
-        self.assertIn('group forged?1?2?3?4?5?6?\u00e9: deleting the group', self.broker.log())
+        self.assertIn('deleted group forged?1?2?3?4?5?6?\u00e9\n', self.broker.log())
 
     def test_string_too_long_after_replacement_closes_the_connection(self):
         longest = b'\xff' * 10922 + b'a'

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
@@ -254,10 +255,19 @@ struct held_result {
     struct held_result *next_shard; /* Used only in the first result of each shard. */
 };
 
+struct shard_audit {
+    struct coordinator_shard *shard;
+    int64_t start_offset;
+    struct audit_batch batch;
+    struct shard_audit *next;
+};
+
 struct group_deletion {
     struct group_loop loop;
-    bool in_progress;         /* A part of the current group's offsets has been deleted. */
-    struct held_result *held; /* The results of the current slice. */
+    bool in_progress;           /* A part of the current group's offsets has been deleted. */
+    struct held_result *held;   /* The results of the current slice. */
+    struct shard_audit *audits; /* The audit lines of the current slice. */
+    const char *requester;
 };
 
 static void hold_result(struct coordinator_call *call, struct coordinator_shard *shard,
@@ -285,9 +295,37 @@ static void fail_results(void *first, int16_t error)
 static void await_results(struct coordinator_call *call)
 {
     struct group_deletion *deletion = call->state;
+    for (; deletion->audits != NULL; deletion->audits = deletion->audits->next) {
+        struct shard_audit *audit = deletion->audits;
+        coordinator_audit(audit->shard, &audit->batch, audit->start_offset, KAFKA_NONE);
+    }
     for (; deletion->held != NULL; deletion->held = deletion->held->next_shard) {
         coordinator_call_await_part(call, deletion->held->shard, fail_results, deletion->held);
     }
+}
+
+/* Each part of a large group is audited, because the client may disconnect before the last one. */
+static int16_t remove_and_audit(struct coordinator_call *call, struct group *group,
+                                struct wire_str id, bool *finished)
+{
+    struct group_deletion *deletion = call->state;
+    struct coordinator_shard *shard = &group->shard->base;
+    int64_t start_offset = coordinator_end_offset(shard);
+    int16_t error = group_remove(group, finished);
+    if (coordinator_end_offset(shard) == start_offset) {
+        return error;
+    }
+    struct shard_audit **audit = &deletion->audits;
+    while (*audit != NULL && (*audit)->shard != shard) {
+        audit = &(*audit)->next;
+    }
+    if (*audit == NULL) {
+        *audit = arena_alloc(call->arena, sizeof **audit);
+        **audit = (struct shard_audit){.shard = shard, .start_offset = start_offset};
+    }
+    audit_add(&(*audit)->batch, deletion->requester, "deleted %sgroup %.*s",
+              *finished && error == KAFKA_NONE ? "" : "some offsets of ", (int)id.size, id.data);
+    return error;
 }
 
 /* A group that is listed twice gets only one result, because the second would report the deleted
@@ -311,11 +349,7 @@ static bool delete_entry(struct coordinator_call *call)
     if (group != NULL && !group->type->summarize(group).empty) {
         out->error_code = KAFKA_NON_EMPTY_GROUP;
     } else if (group != NULL) {
-        if (!deletion->in_progress) {
-            logger_info(env_logger(service->env),
-                        "group %s: deleting the group for a DeleteGroups request", group->id);
-        }
-        out->error_code = group_remove(group, &finished);
+        out->error_code = remove_and_audit(call, group, id, &finished);
     } else if (shard != NULL) {
         out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
     }
@@ -337,6 +371,7 @@ void group_delete(struct groups *service, struct coordinator_call *call)
     response->results.count = 0;
     struct group_deletion *deletion =
         group_loop_new(service, call, sizeof *deletion, request->groups_names.count, delete_entry);
+    deletion->requester = coordinator_requester(call);
     deletion->loop.end_slice = await_results;
     group_loop_run(call);
 }

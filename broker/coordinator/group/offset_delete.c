@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
 
 /* A group with no more offsets than this is always handled within one turn. */
 enum { OFFSETS_PER_CHECK = 512 };
@@ -140,6 +141,10 @@ static int16_t delete_requested(struct group *group, struct coordinator_call *ca
     struct string_set subscribed = {0};
     bool subscriptions_known = list_subscriptions(group, &subscribed);
     uint64_t serial = ++service->last_serial;
+    int64_t start_offset = coordinator_end_offset(batch.shard);
+    struct audit_batch audit = {0};
+    const char *subject = arena_printf(call->arena, "%s deleted from group %s the offset of",
+                                       coordinator_requester(call), group->id);
     int16_t error = KAFKA_NONE;
     ALLOC_ITEMS(call->arena, response->topics, request->topics.count);
     for (int32_t i = 0; i < request->topics.count; i++) {
@@ -161,12 +166,16 @@ static int16_t delete_requested(struct group *group, struct coordinator_call *ca
                                                            : KAFKA_NONE;
             if (error == KAFKA_NONE && offset != NULL &&
                 !mark_visited(&offset->visited_by, serial)) {
+                audit_add(&audit, subject, "%.*s-%d", (int)in->name.size, in->name.data,
+                          (int)partition);
                 error = add_tombstone(&batch, group, in->name, partition);
             }
         }
     }
     string_set_free(&subscribed);
-    return warn_if_failed(group, error != KAFKA_NONE ? error : coordinator_append(&batch));
+    error = warn_if_failed(group, error != KAFKA_NONE ? error : coordinator_append(&batch));
+    coordinator_audit(batch.shard, &audit, start_offset, error);
+    return error;
 }
 
 void group_offset_delete(struct groups *service, struct coordinator_call *call)

@@ -6,6 +6,7 @@
  *
  * Failure modes: an ongoing transaction is aborted first, and the producer retries after
  * CONCURRENT_TRANSACTIONS. A producer that names an outdated ID or epoch is fenced. */
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "common/base/assert.h"
 
@@ -69,13 +70,18 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
         return KAFKA_THROTTLING_QUOTA_EXCEEDED; /* Producers retry until their own timeout. */
     }
     bool was_ongoing = txn != NULL && txn->state.transaction_status == TXN_ONGOING;
+    if (was_ongoing && audit_is_backlogged(false)) {
+        return KAFKA_CONCURRENT_TRANSACTIONS; /* The transaction's timeout still aborts it. */
+    }
+    int64_t start_offset = coordinator_end_offset(&shard->base);
     int16_t error = txn != NULL ? assign_next_epoch(txn, request, response)
                                 : assign_new_id(shard->service, response);
     if (was_ongoing && txn->state.transaction_status != TXN_ONGOING) {
-        logger_info(env_logger(shard->service->env),
-                    "%s at %s fenced the producer of transactional id %s, which aborts its open "
-                    "transaction",
-                    call->principal, call->client_host, txn->id);
+        struct audit_batch audit = {0};
+        audit_add(&audit, coordinator_requester(call),
+                  "fenced the producer of transactional id %s, which aborts its open transaction",
+                  txn->id);
+        coordinator_audit(&shard->base, &audit, start_offset, KAFKA_NONE);
     }
     if (error != KAFKA_NONE) {
         return error;

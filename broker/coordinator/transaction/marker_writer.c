@@ -3,6 +3,7 @@
  *
  * Failure modes: errors are reported per partition. A marker with an outdated producer epoch or
  * coordinator epoch is rejected, because it could end a later transaction of the producer. */
+#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/log/txn_marker.h"
 #include "common/base/assert.h"
@@ -10,6 +11,7 @@
 struct marker_writes {
     struct transactions *service;
     struct coordinator_call *call;
+    const char *requester; /* NULL for a coordinator, whose markers are not audited. */
     struct list pending;
     struct env_timer timeout;
 };
@@ -18,6 +20,7 @@ struct marker_write {
     struct replica_append append;
     struct list node;
     int16_t *error;
+    struct audit_batch audit;
 };
 
 static void cancel_writes(struct coordinator_call *call)
@@ -27,6 +30,7 @@ static void cancel_writes(struct coordinator_call *call)
     LIST_FOREACH(node, &writes->pending) {
         struct marker_write *write = CONTAINER_OF(node, struct marker_write, node);
         replica_append_cancel(&write->append);
+        audit_write(writes->service->env, &write->audit, false);
         *write->error = KAFKA_REQUEST_TIMED_OUT;
     }
 }
@@ -48,6 +52,7 @@ static void on_appended(struct replica_append *append)
     struct marker_writes *writes = append->ctx;
     ASSERT(!list_empty(&writes->pending));
     *write->error = append->error;
+    audit_write(writes->service->env, &write->audit, append->error == KAFKA_NONE);
     list_remove(&write->node);
     if (list_empty(&writes->pending)) {
         finish(writes);
@@ -105,6 +110,9 @@ static int16_t append_marker(struct marker_writes *writes,
     if (error == KAFKA_NONE) {
         error = check_epochs(replica_log(replica), marker);
     }
+    if (error == KAFKA_NONE && writes->requester != NULL && audit_is_backlogged(true)) {
+        error = KAFKA_POLICY_VIOLATION;
+    }
     if (error != KAFKA_NONE) {
         return error;
     }
@@ -120,11 +128,22 @@ static int16_t append_marker(struct marker_writes *writes,
     write->append = (struct replica_append){.done = on_appended, .ctx = writes};
     write->error = &out->error_code;
     struct buf *buf = build_marker(marker, env_wall_ms(service->env));
+    if (writes->requester != NULL) {
+        audit_add(&write->audit, writes->requester,
+                  "wrote %s marker for producer %lld (epoch %d) in %s-%d",
+                  marker->transaction_result ? "a commit" : "an abort",
+                  (long long)marker->producer_id, marker->producer_epoch, topic->name,
+                  (int)out->partition_index);
+    }
     if (!replica_append(replica, buf, 0, buf->size, -1, &write->append)) {
         list_push(&writes->pending, &write->node);
         if (shard != NULL) {
             coordinator_replay_appended(shard, buf);
         }
+    } else if (write->append.error == KAFKA_NONE) {
+        audit_write(service->env, &write->audit, true);
+    } else {
+        audit_discard(&write->audit);
     }
     buf_unref(buf);
     return write->append.error;
@@ -136,6 +155,7 @@ void txn_write_markers(struct transactions *service, struct coordinator_call *ca
     struct write_txn_markers_response *response = call->response;
     struct marker_writes *writes = arena_alloc(call->arena, sizeof *writes);
     *writes = (struct marker_writes){.service = service, .call = call, .timeout.fire = on_timeout};
+    writes->requester = call->principal != NULL ? coordinator_requester(call) : NULL;
     list_init(&writes->pending);
     call->state = writes;
     call->cancel = cancel_writes;

@@ -6,6 +6,7 @@ import dataclasses
 
 from .batch_codec import TRANSACTIONAL, new_batch
 from .broker_fixtures import NODE_ID, TIMEOUT_MS
+from .compare_responses import outcomes
 from .normalize_ids import LOG_DIR, UNKNOWN_UUID
 
 USER = 'alice'
@@ -109,6 +110,18 @@ FILTERS = [acl_filter(ResourceNameFilter='mine', PatternTypeFilter=pattern) for 
 CREATIONS = [acl('Read Topic', **overrides) for overrides in (
     {}, {}, dict(ResourceName=''), dict(ResourceType=4), dict(Principal='alice'), dict(Operation=9), dict(Operation=99), dict(ResourceType=7),
     *(dict(Host=host) for host in ('', 'example.org', '10.1.2.3/8', '10.0.0.0/33', '10.0.0.0/', '2001:db8::/32', '::/129', '::ffff:10.0.0.0/104')))]
+ALL_ON_CLUSTER = ['All Cluster']
+UNKNOWN_CODES = [request for in_acl, in_filter in (('ResourceType', 'ResourceTypeFilter'), ('ResourcePatternType', 'PatternTypeFilter'),
+                                                   ('Operation', 'Operation'), ('PermissionType', 'PermissionType'))
+                 for request in (('DescribeAcls', acl_filter(**{in_filter: 0})),
+                                 ('CreateAcls', dict(Creations=[acl('Read Topic'), acl('Write Topic', **{in_acl: 0})])),
+                                 ('DeleteAcls', dict(Filters=[FILTERS[0], acl_filter(**{in_filter: 0})])))]
+
+
+def refusal(apis, response):
+    """Reduces a response to whether all of the request was refused, by closing the connection or with errors."""
+    return dict(Refused=not outcomes(response) & {0, 'NONE'})
+
 
 CASES = [
     Case('ApiVersions', [], dict(ClientSoftwareName='a', ClientSoftwareVersion='1'), verdict_only=True),
@@ -186,6 +199,8 @@ CASES = [
     *(Case('DescribeAcls', ['Describe Cluster'], one, also=[['Describe Cluster'] + STORED], since=3) for one in (FILTERS[1], FILTERS[-1])),
     Case('CreateAcls', ['Alter Cluster'], dict(Creations=CREATIONS)),
     Case('DeleteAcls', ['Alter Cluster'], dict(Filters=FILTERS[:1])),
+    # Kafka closes the connection before it authorizes these requests, so they list no right.
+    *(Case(api, [], body, also=[ALL_ON_CLUSTER], since=3, listener='broker', label='unknown code', decode=refusal) for api, body in UNKNOWN_CODES),
     Case('DeleteAcls', ['Alter Cluster'], dict(Filters=FILTERS), also=[['Alter Cluster'] + STORED], since=3, listener='broker'),
     Case('DescribeClientQuotas', ['DescribeConfigs Cluster'], {}),
     Case('AlterClientQuotas', ['AlterConfigs Cluster'], dict(ValidateOnly=True, Entries=[dict(Entity=[dict(EntityType='user', EntityName='bob')])])),

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "broker/env/audit.h"
 #include "broker/os/log_format.h"
 #include "broker/os/log_output.h"
 #include "broker/os/log_repeats.h"
@@ -72,7 +73,7 @@ static void repeats_are_counted(void **state)
 static void a_blocked_reader_loses_only_counted_messages(void **state)
 {
     (void)state;
-    enum { MESSAGES = 4000 };
+    enum { MESSAGES = 4000, AUDIT_LINES = 2000 };
     int ends[2];
     assert_int_equal(pipe(ends), 0);
     int original = dup(STDERR_FILENO);
@@ -83,6 +84,14 @@ static void a_blocked_reader_loses_only_counted_messages(void **state)
         logger_info(&logger, "%900d", i);
     }
     bool was_dropping = log_output_is_dropping();
+    struct env env = {.logger = &logger};
+    audit_set_output(log_output_for_audit());
+    struct audit_batch batch = {0};
+    for (int i = 0; i < AUDIT_LINES; i++) {
+        audit_add(&batch, "User:a at host", "deleted topic t");
+    }
+    audit_write(&env, &batch, true);
+    size_t backlog_bytes = log_output_for_audit()->backlog_bytes();
     FILE *reader = fdopen(ends[0], "r");
     char line[1100] = "";
     int received = 0;
@@ -91,10 +100,17 @@ static void a_blocked_reader_loses_only_counted_messages(void **state)
            number == received && received < MESSAGES - 1) {
         received++;
     }
+    int audited = 0;
+    while (strstr(line, " INFO audit: User:a at host deleted topic t\n") != NULL &&
+           fgets(line, sizeof line, reader) != NULL) {
+        audited++;
+    }
     log_output_close();
     dup2(original, STDERR_FILENO);
     assert_int_equal(sscanf(line, "%*s WARN dropped %d", &number), 1);
     assert_int_equal(received + number, MESSAGES);
+    assert_int_equal(audited, AUDIT_LINES);
+    assert_true(backlog_bytes > 0 && log_output_for_audit()->backlog_bytes() == 0);
     assert_true(was_dropping && !log_output_is_dropping());
     fclose(reader);
     close(ends[1]);

@@ -1,0 +1,48 @@
+#include "broker/coordinator/runtime/coordinator_audit.h"
+
+#include "broker/coordinator/runtime/runtime_internal.h"
+#include "common/base/mem.h"
+
+struct audit_wait {
+    struct coordinator_wait wait;
+    struct env *env;
+    struct audit_batch batch;
+};
+
+const char *coordinator_requester(const struct coordinator_call *call)
+{
+    return call->principal != NULL
+               ? arena_printf(call->arena, "%s at %s", call->principal, call->client_host)
+               : "this node";
+}
+
+static void on_committed(struct coordinator_wait *base, int16_t error)
+{
+    struct audit_wait *wait = CONTAINER_OF(base, struct audit_wait, wait);
+    audit_write(wait->env, &wait->batch, error == KAFKA_NONE);
+    mem_free(wait);
+}
+
+int64_t coordinator_end_offset(const struct coordinator_shard *shard)
+{
+    const struct log *log = replica_log(shard->replica);
+    return log != NULL ? log_assigned_end(log) : -1;
+}
+
+void coordinator_audit(struct coordinator_shard *shard, struct audit_batch *batch,
+                       int64_t start_offset, int16_t error)
+{
+    if (coordinator_end_offset(shard) == start_offset) {
+        audit_discard(batch);
+        return;
+    }
+    if (error != KAFKA_NONE) {
+        audit_write(shard->coordinator->env, batch, false);
+        return;
+    }
+    struct audit_wait *wait = mem_alloc(sizeof *wait);
+    *wait = (struct audit_wait){
+        .wait.done = on_committed, .env = shard->coordinator->env, .batch = *batch};
+    *batch = (struct audit_batch){0};
+    coordinator_await(shard, &wait->wait);
+}

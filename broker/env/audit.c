@@ -1,0 +1,84 @@
+#include "broker/env/audit.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/printable.h"
+
+static const struct audit_output *process_output;
+
+void audit_set_output(const struct audit_output *output)
+{
+    process_output = output;
+}
+
+void audit_vadd(struct audit_batch *batch, const char *subject, const char *fmt, va_list args)
+{
+    if (batch->line_count++ == 0) {
+        bytes_append(&batch->text, subject, strlen(subject) + 1);
+    }
+    va_list copy;
+    va_copy(copy, args);
+    int length = vsnprintf(NULL, 0, fmt, copy);
+    va_end(copy);
+    ASSERT(length >= 0);
+    size_t size = (size_t)length + 1;
+    vsnprintf((char *)bytes_extend(&batch->text, size), size, fmt, args);
+}
+
+void audit_add(struct audit_batch *batch, const char *subject, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    audit_vadd(batch, subject, fmt, args);
+    va_end(args);
+}
+
+void audit_discard(struct audit_batch *batch)
+{
+    bytes_free(&batch->text);
+    *batch = (struct audit_batch){0};
+}
+
+bool audit_next_record(const struct audit_batch *batch, size_t *at, struct bytes *buffer,
+                       struct logger_record *record)
+{
+    if (*at == batch->text.size) {
+        return false;
+    }
+    const char *subject = (const char *)batch->text.data;
+    const char *line = subject + (*at > 0 ? *at : strlen(subject) + 1);
+    *at = (size_t)(line - subject) + strlen(line) + 1;
+    buffer->size = 0;
+    bytes_printf(buffer, "audit%s: %s %s", batch->is_unconfirmed ? " (unconfirmed)" : "", subject,
+                 line);
+    printable_replace((char *)buffer->data);
+    /* The log takes a message's module from its file name. */
+    *record = (struct logger_record){LOGGER_INFO, {.file = "broker/audit/"}, (char *)buffer->data};
+    return true;
+}
+
+void audit_write(struct env *env, struct audit_batch *batch, bool is_confirmed)
+{
+    batch->is_unconfirmed = !is_confirmed;
+    if (process_output != NULL && batch->line_count > 0) {
+        process_output->submit(*batch);
+        *batch = (struct audit_batch){0};
+        return;
+    }
+    struct bytes buffer = {0};
+    struct logger_record record;
+    for (size_t at = 0; env->logger != NULL && audit_next_record(batch, &at, &buffer, &record);) {
+        env->logger->sink(env->logger->ctx, &record);
+    }
+    bytes_free(&buffer);
+    audit_discard(batch);
+}
+
+bool audit_is_backlogged(bool is_administrator)
+{
+    const struct audit_output *output = process_output;
+    return output != NULL &&
+           output->backlog_bytes() >= output->backlog_max_bytes * (is_administrator ? 2 : 1);
+}
