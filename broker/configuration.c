@@ -7,11 +7,26 @@
 
 #include "broker/config/config_loader.h"
 #include "broker/os/log_output.h"
+#include "common/secrets/secrets.h"
 
 static enum err read_file(void *ctx, const char *path, struct bytes *out, struct err_text *text)
 {
     enum { CONFIG_MAX_BYTES = 1 << 20 };
     return env_fs_read_file(ctx, path, CONFIG_MAX_BYTES, out, text);
+}
+
+static void warn_if_exposed(struct config_report *report, const char *path, const char *what)
+{
+    size_t size = strlen(path);
+    for (size_t i = 0; i < report->count; i++) {
+        const char *earlier = report->items[i].message.text;
+        if (strncmp(earlier, path, size) == 0 && strncmp(earlier + size, " holds ", 7) == 0) {
+            return;
+        }
+    }
+    if (secrets_file_is_exposed(path)) {
+        config_report_add(report, CONFIG_WARNING, SECRETS_EXPOSED_FORMAT, path, what);
+    }
 }
 
 static struct broker_settings *read_sources(struct os *os, const struct options *options,
@@ -25,6 +40,7 @@ static struct broker_settings *read_sources(struct os *os, const struct options 
         .assignments = options->sets,
         .assignment_count = (size_t)options->set_count,
         .read_file = read_file,
+        .found_secret = warn_if_exposed,
         .ctx = os_fs(os),
     };
     struct broker_settings *settings = broker_settings_new();

@@ -1,4 +1,5 @@
 /* The entry point of barnabasd: parses the arguments, loads the settings and runs the node. */
+#include <errno.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@
 #include "broker/configuration.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/secrets/secrets.h"
 
 struct program {
     struct os *os;
@@ -229,6 +231,10 @@ static enum err read_scram_files(struct options *options, struct err_text *text)
             err_wrap(text, "--add-scram");
             return error;
         }
+        if (secrets_file_is_exposed(options->scram[i] + 1)) {
+            fprintf(stderr, "barnabasd: " SECRETS_EXPOSED_FORMAT "\n", options->scram[i] + 1,
+                    "a password");
+        }
         options->scram[i] = lines[i];
     }
     return ERR_NONE;
@@ -238,6 +244,9 @@ int main(int argc, char **argv)
 {
     struct options options;
     struct err_text text = {""};
+    if (!secrets_exclude_from_core_dumps()) {
+        fprintf(stderr, "barnabasd: cannot keep secrets out of core dumps: %s\n", strerror(errno));
+    }
     if (options_parse(argc, argv, &options, &text) != ERR_NONE ||
         read_scram_files(&options, &text) != ERR_NONE) {
         return report_error(BROKER_EXIT_USAGE, text.text);

@@ -393,6 +393,8 @@ void options_man(struct bytes *to)
              "for an underscore and ___ for a hyphen, as in KAFKA_NODE_ID.");
     man_term(to, "CREDENTIALS_DIRECTORY",
              "The directory from which ${credential:NAME} in a value is read.");
+    man_term(to, "BARNABAS_CORE_DUMPS",
+             "If 1, a crash may write a core dump, which contains passwords and keys.");
     man_term(to, "STATE_DIRECTORY", "The default log directory.");
     man_heading(to, "EXIT STATUS");
     for (size_t i = 0; i < sizeof exits / sizeof exits[0]; i++) {

@@ -9,7 +9,7 @@ module(console_model FOLDERS model USES acl sasl base)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_mock FOLDERS mock USES console_model net wire LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
-module(console_config FOLDERS cluster/config USES sasl_client client net_layers net
+module(console_config FOLDERS cluster/config USES sasl_client client net_layers net secrets
   LINKS PkgConfig::CURL PkgConfig::JANSSON)
 module(console_responses FOLDERS cluster/responses USES console_model wire)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV)

@@ -1,4 +1,5 @@
 /* Entry point of barnabas, the operator console. */
+#include <errno.h>
 #include <locale.h>
 #ifdef __GLIBC__
 #include <malloc.h>
@@ -6,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/secrets/secrets.h"
 #include "console/app/interactive_main_loop.h"
 #include "console/app/health_check.h"
 #include "console/app/migration_check.h"
@@ -145,6 +147,9 @@ int main(int argc, char **argv)
 {
     struct options o;
     struct err_text text;
+    if (!secrets_exclude_from_core_dumps()) {
+        fprintf(stderr, "barnabas: cannot keep secrets out of core dumps: %s\n", strerror(errno));
+    }
     configure_allocator();
     setlocale(LC_ALL, "");
     setlocale(LC_NUMERIC, "C"); /* Number formats must not depend on the locale. */

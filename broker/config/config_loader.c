@@ -9,6 +9,8 @@
 #include "common/base/ini.h"
 #include "common/base/mem.h"
 #include "common/base/properties.h"
+#include "common/sasl/jaas_variables.h"
+#include "common/sasl/secret_text.h"
 
 #define KAFKA_DEFAULT_LOG_DIR "/tmp/kafka-logs"
 
@@ -89,6 +91,13 @@ char *loader_read_secret(struct config_loader *loader, const char *path, struct 
     return secret;
 }
 
+void loader_found_secret(const struct config_loader *loader, const char *path, const char *what)
+{
+    if (loader->sources->found_secret != NULL) {
+        loader->sources->found_secret(loader->report, path, what);
+    }
+}
+
 static void report_error(void *ctx, const struct err_text *text)
 {
     struct config_loader *loader = ctx;
@@ -101,8 +110,11 @@ static enum err add_file_entry(void *ctx, int line, const char *key, const char 
     (void)text;
     struct config_loader *loader = ctx;
     const char *origin = arena_printf(&loader->arena, "%.200s:%d", loader->sources->file, line);
-    bool is_known = settings_table_resolve(loader->settings->broker_table, key) != NULL;
-    const struct config_entry *earlier = is_known ? loader_find(loader, key) : NULL;
+    const struct setting_def *def = settings_table_resolve(loader->settings->broker_table, key);
+    const struct config_entry *earlier = def != NULL ? loader_find(loader, key) : NULL;
+    if (def != NULL && secret_text_is_in_setting(def, value)) {
+        loader_found_secret(loader, loader->sources->file, def->name);
+    }
     if (earlier != NULL && !loader->is_properties) {
         config_report_add(loader->report, CONFIG_ERROR,
                           "%s: %s is given twice (first at %s): keep one", origin, key,
@@ -220,6 +232,8 @@ static bool apply_entries(struct config_loader *loader)
                                           entry->source, entry->origin, &text) != ERR_NONE) {
             report_error(loader, &text);
             has_topology = has_topology && !affects_topology(entry->name);
+        } else if (ends_with(entry->name, "ssl.keystore.location")) {
+            loader_found_secret(loader, value, "a private key");
         }
     }
     return has_topology;
@@ -300,7 +314,11 @@ static bool read_jaas_file(struct config_loader *loader)
         report_error(loader, &text);
         return false;
     }
-    bs->jaas_file = mem_strdup(contents);
+    if (jaas_has_password(contents)) {
+        loader_found_secret(loader, path, "passwords");
+    }
+    const char *options = loader_getenv(loader, "KAFKA_OPTS");
+    bs->jaas_file = jaas_expand_properties(contents, options != NULL ? options : "");
     return true;
 }
 

@@ -9,6 +9,8 @@
 
 #include "broker/config/broker_config.h"
 
+struct config_report;
+
 struct config_sources {
     const char *file; /* Java properties if the name ends in ".properties", else INI; or NULL */
     const char *const *environment; /* "NAME=VALUE" strings that end with NULL; or NULL */
@@ -18,6 +20,8 @@ struct config_sources {
     size_t assignment_count;
     /* Appends a file's contents to `out`. The error message names the path. */
     enum err (*read_file)(void *ctx, const char *path, struct bytes *out, struct err_text *text);
+    /* Told about each file that holds a secret, which `what` describes. May be NULL. */
+    void (*found_secret)(struct config_report *report, const char *path, const char *what);
     void *ctx;
 };
 

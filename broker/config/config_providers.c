@@ -2,13 +2,15 @@
  * config providers (KIP-421, KIP-632, KIP-887, KIP-993), and resolves systemd credentials.
  *
  * Failure modes: a variable that its provider cannot resolve is an error. Kafka keeps the text of
- * the variable, which would then serve as a password. Replacements are not searched again. */
+ * the variable, which would then serve as a password. For the same reason, a password setting may
+ * not contain a variable that has no provider. Replacements are not searched again. */
 #include <string.h>
 
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
 #include "broker/regex/regex.h"
 #include "common/base/properties.h"
+#include "common/sasl/secret_text.h"
 
 #define PROVIDER_PACKAGE "org.apache.kafka.common.config.provider."
 
@@ -17,6 +19,7 @@ struct variable {
     const char *alias;
     const char *path; /* "" if the variable has none */
     const char *key;
+    const char *file;  /* the file that the value was read from, or NULL */
     const char *found; /* the value of `key`, while a properties file is being read */
 };
 
@@ -52,8 +55,7 @@ static char *option_of(const struct variable *v, const char *option)
                       arena_printf(&v->loader->arena, "config.providers.%s.%s", v->alias, option));
 }
 
-static const char *read_allowed_file(const struct variable *v, const char *path,
-                                     struct err_text *text)
+static const char *read_allowed_file(struct variable *v, const char *path, struct err_text *text)
 {
     char *rest = option_of(v, "param.allowed.paths");
     bool is_allowed = rest == NULL;
@@ -67,6 +69,7 @@ static const char *read_allowed_file(const struct variable *v, const char *path,
         err_set(text, "%s is outside config.providers.%s.param.allowed.paths", path, v->alias);
         return NULL;
     }
+    v->file = path;
     return loader_read_text(v->loader, path, text);
 }
 
@@ -142,8 +145,8 @@ static const char *from_credential(struct variable *v, struct err_text *text)
     if (dir == NULL) {
         return NULL;
     }
-    return loader_read_secret(v->loader, arena_printf(&v->loader->arena, "%s/%s", dir, v->key),
-                              text);
+    v->file = arena_printf(&v->loader->arena, "%s/%s", dir, v->key);
+    return loader_read_secret(v->loader, v->file, text);
 }
 
 static const char *from_declared_provider(struct variable *v, struct err_text *text)
@@ -207,6 +210,41 @@ bool has_provider_variable(const char *value)
     return false;
 }
 
+/* Returns the replacement of the text "${...}", or NULL with a message in `text`. */
+static const char *resolve_variable(struct config_loader *loader, const struct config_entry *entry,
+                                    const char *literal, struct err_text *text)
+{
+    const struct setting_def *def =
+        settings_table_resolve(loader->settings->broker_table, entry->name);
+    struct variable variable = {.loader = loader};
+    char *body = arena_printf(&loader->arena, "%.*s", (int)strlen(literal) - 3, literal + 2);
+    provider resolve = parse_variable(body, &variable);
+    if (resolve != NULL) {
+        const char *value = resolve(&variable, text);
+        /* Within a JAAS config, the variable may be a single password or the whole config. */
+        if (value != NULL && variable.file != NULL && def != NULL &&
+            (secret_text_is_in_setting(def, value) || strcmp(def->name, "sasl.jaas.config") == 0)) {
+            loader_found_secret(loader, variable.file, def->name);
+        }
+        return value;
+    }
+    if (def != NULL && def->type == SETTING_PASSWORD && def->effect != EFFECT_IGNORED &&
+        secret_text_has_placeholder(literal)) {
+        err_set(text,
+                "a ${...} variable would become part of a password, because config.providers does "
+                "not list its alias: "
+                "declare the provider, or pass the value as ${env:NAME} or ${credential:NAME}");
+        return NULL;
+    }
+    if (variable.key != NULL) {
+        config_report_add(loader->report, CONFIG_WARNING,
+                          "%s: a ${ALIAS:...} variable is used as literal text, because its "
+                          "alias is not listed in config.providers",
+                          entry->origin);
+    }
+    return literal;
+}
+
 const char *loader_resolve_variables(struct config_loader *loader, const struct config_entry *entry,
                                      struct err_text *text)
 {
@@ -214,20 +252,8 @@ const char *loader_resolve_variables(struct config_loader *loader, const struct 
     const char *rest = entry->value;
     size_t size;
     for (const char *start; (start = find_variable(rest, &size)) != NULL; rest = start + size) {
-        struct variable variable = {.loader = loader};
-        char *body = arena_printf(&loader->arena, "%.*s", (int)size - 3, start + 2);
-        provider resolve = parse_variable(body, &variable);
-        if (resolve == NULL && variable.key != NULL) {
-            config_report_add(loader->report,
-                              ends_with(entry->name, "sasl.jaas.config") ? CONFIG_INSECURE
-                                                                         : CONFIG_WARNING,
-                              "%s: a ${ALIAS:...} variable is used as literal text, because its "
-                              "alias is not listed in config.providers",
-                              entry->origin);
-        }
-        const char *value = resolve != NULL
-                                ? resolve(&variable, text)
-                                : arena_printf(&loader->arena, "%.*s", (int)size, start);
+        const char *value = resolve_variable(
+            loader, entry, arena_printf(&loader->arena, "%.*s", (int)size, start), text);
         if (value == NULL) {
             err_wrap(text, "%s: %.*s", entry->origin, (int)strcspn(entry->name, " \t"),
                      entry->name);

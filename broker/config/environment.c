@@ -84,6 +84,9 @@ static void add_secret_files(struct config_loader *loader)
         struct err_text text = {""};
         const char *value = arena_printf(&loader->arena, SECRETS_DIR "/%s", file);
         if (ends_with(variable, "_CREDENTIALS")) {
+            if (strstr(variable, "TRUSTSTORE") == NULL) {
+                loader_found_secret(loader, value, SECRET_FILES[i].setting);
+            }
             value = loader_read_secret(loader, value, &text);
         }
         if (value != NULL) {

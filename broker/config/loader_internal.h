@@ -32,6 +32,9 @@ char *loader_read_text(struct config_loader *loader, const char *path, struct er
 /* Like loader_read_text, but removes the line ends at the end of the file. */
 char *loader_read_secret(struct config_loader *loader, const char *path, struct err_text *text);
 
+/* Reports a file to sources->found_secret. */
+void loader_found_secret(const struct config_loader *loader, const char *path, const char *what);
+
 /* Returns the value of an environment variable, or NULL. */
 const char *loader_getenv(const struct config_loader *loader, const char *name);
 void loader_add_environment(struct config_loader *loader);

@@ -11,6 +11,7 @@
 #include "broker/config/sasl_config.h"
 #include "common/base/assert.h"
 #include "common/base/utf8.h"
+#include "common/sasl/secret_text.h"
 
 /* Checks one PARTITION:BROKER entry of a throttled replicas list. */
 static bool is_replica(const char *item)
@@ -118,6 +119,13 @@ static enum err check_value(const struct setting_def *def, const char *name, con
     if (!dynamic && def->type != SETTING_PASSWORD &&
         utf8_convert(UTF8_INTERNAL, value, strlen(value), UTF8_STANDARD, NULL) > INT16_MAX) {
         err_set(text, "%.150s: the value exceeds %d bytes: shorten it", name, INT16_MAX);
+        return ERR_INVALID;
+    }
+    if (def->type == SETTING_PASSWORD && def->effect == EFFECT_IMPLEMENTED &&
+        (dynamic ? secret_text_has_placeholder(value) : secret_text_is_placeholder(value))) {
+        err_set(text, "%.150s: a ${...} placeholder was not replaced%s", name,
+                dynamic ? "; variables work only in the static configuration"
+                        : ": supply the secret itself");
         return ERR_INVALID;
     }
     struct setting_value parsed;

@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
 #include "common/sasl/scram.h"
+#include "common/sasl/secret_text.h"
 
 enum field { NAME, PASSWORD, SALT, SALTED_PASSWORD, ITERATIONS, FIELDS };
 enum { GENERATED_SALT_BYTES = 24, NAME_MAX_BYTES = 1024 };
@@ -51,6 +52,9 @@ static const char *add_credential(struct env *env, enum sasl_mechanism mechanism
     if (values[NAME] == NULL || strlen(values[NAME]) > NAME_MAX_BYTES ||
         !utf8_is_plain(values[NAME], strlen(values[NAME]))) {
         return "name is missing, too long or not valid UTF-8";
+    }
+    if (values[PASSWORD] != NULL && secret_text_is_placeholder(values[PASSWORD])) {
+        return "the password is a ${...} placeholder that was not replaced";
     }
     struct alter_user_scram_credentials_request_upsertion user = {
         .name = wire_str(values[NAME]),

@@ -5,6 +5,8 @@
 #include <strings.h>
 
 #include "common/base/mem.h"
+#include "common/sasl/jaas_variables.h"
+#include "common/sasl/secret_text.h"
 
 #define SPACES " \t\n\v\f\r"
 
@@ -148,6 +150,9 @@ static const char *read_options(struct parser *p, struct jaas *out)
         if (strcmp(name, "tokenauth") == 0 && strcasecmp(value, "true") == 0) {
             return "delegation tokens (tokenauth) are not supported";
         }
+        if (secret_text_is_placeholder(value)) {
+            return "a value is a ${...} placeholder that was not replaced";
+        }
         *MEM_PUSH(out->options, out->count, capacity) = (struct jaas_option){name, value};
     }
     p->at += *p->at == ';';
@@ -183,14 +188,132 @@ static bool skip_entry(struct parser *p)
     return true;
 }
 
+/* Returns the first NAME=VALUE pair in `text` for which `matches` is true, as its name, which the
+ * caller frees. Returns NULL if there is none. The text may be malformed. */
+static char *find_option(const char *text, bool (*matches)(const char *name, const char *value))
+{
+    struct jaas tokens = {.strings = buf_new(2 * strlen(text) + 1)};
+    struct parser p = {text, (char *)tokens.strings->data};
+    const char *end = text + strlen(text);
+    char *found = NULL;
+    while (found == NULL && p.at < end && peek(&p) != '\0') {
+        const char *name = read_token(&p);
+        if (name == NULL) {
+            p.at += p.at < end;
+        } else if (peek(&p) == '=') {
+            p.at++;
+            const char *value = read_token(&p);
+            found = value != NULL && matches(name, value) ? mem_strdup(name) : NULL;
+        }
+    }
+    jaas_free(&tokens);
+    return found;
+}
+
+static bool is_password(const char *name, const char *value)
+{
+    return (strcmp(name, "password") == 0 || strcmp(name, "clientSecret") == 0 ||
+            strncmp(name, "user_", strlen("user_")) == 0) &&
+           !secret_text_has_placeholder(value);
+}
+
+bool jaas_has_password(const char *text)
+{
+    char *name = find_option(text, is_password);
+    bool found = name != NULL;
+    mem_free(name);
+    return found;
+}
+
+static bool names_property(const char *name, const char *value)
+{
+    (void)name;
+    const char *start = strstr(value, "${");
+    return start != NULL && strchr(start, '}') != NULL;
+}
+
+static enum err check_expanded(const char *entry, struct err_text *text)
+{
+    char *name = find_option(entry, names_property);
+    if (name == NULL) {
+        return ERR_NONE;
+    }
+    err_set(text,
+            "option %.100s refers to a ${...} system property that has no value: add "
+            "-DNAME=VALUE to KAFKA_OPTS, or write the value itself",
+            name);
+    mem_free(name);
+    return ERR_INVALID;
+}
+
+/* Returns the last definition of a property, which ends at white space, or NULL. */
+static const char *find_property(const char *options, const char *name, size_t size)
+{
+    const char *value = size == 1 && *name == '/' ? "/" : NULL; /* Java's file separator */
+    for (const char *at = options + strspn(options, SPACES); *at != '\0';
+         at += strspn(at, SPACES)) {
+        if (strncmp(at, "-D", 2) == 0 && strncmp(at + 2, name, size) == 0 && at[2 + size] == '=') {
+            value = at + 3 + size;
+        }
+        at += strcspn(at, SPACES);
+    }
+    return value != NULL && strcspn(value, SPACES) > 0 ? value : NULL;
+}
+
+/* Copies the quoted string at `at` with its properties replaced, and returns its end. */
+static const char *expand_string(const char *at, const char *options, struct bytes *out)
+{
+    char quote = *at;
+    bytes_append(out, at++, 1);
+    while (*at != '\0' && *at != quote) {
+        size_t size = strncmp(at, "${", 2) == 0 ? strcspn(at + 2, "}\"'") : 0;
+        const char *value =
+            size > 0 && at[2 + size] == '}' ? find_property(options, at + 2, size) : NULL;
+        if (value == NULL) {
+            size = at[0] == '\\' && at[1] != '\0' ? 2 : 1;
+            bytes_append(out, at, size);
+            at += size;
+            continue;
+        }
+        for (const char *end = value + strcspn(value, SPACES); value < end; value++) {
+            bytes_printf(out, "%s%c", *value == quote || *value == '\\' ? "\\" : "", *value);
+        }
+        at += size + 3;
+    }
+    bytes_append(out, at, *at == quote);
+    return at + (*at == quote);
+}
+
+char *jaas_expand_properties(const char *file, const char *java_options)
+{
+    struct bytes out = {0};
+    for (struct parser p = {file, NULL}; *p.at != '\0';) {
+        const char *start = p.at;
+        char next = peek(&p);
+        bool is_quote = next == '"' || next == '\'';
+        if (!is_quote && next != '\0') {
+            size_t size = strcspn(p.at, SPACES "=;");
+            p.at += size > 0 ? size : 1;
+        }
+        bytes_append(&out, start, (size_t)(p.at - start));
+        p.at = is_quote ? expand_string(p.at, java_options, &out) : p.at;
+    }
+    bytes_append(&out, "", 1);
+    char *expanded = mem_strdup((const char *)out.data);
+    explicit_bzero(out.data, out.size);
+    bytes_free(&out);
+    return expanded;
+}
+
 /* Parses the entry in [start, end), and stores it in `out` if it is for `module`. */
 static enum err select_entry(const char *start, const char *end, enum jaas_module module,
                              struct jaas *out, struct err_text *text)
 {
     size_t size = (size_t)(end - start);
     char *config = memcpy(mem_zalloc(size + 1), start, size);
-    struct jaas entry;
-    enum err error = jaas_read(config, &entry, text);
+    struct jaas entry = {0};
+    enum err error = check_expanded(config, text);
+    error = error != ERR_NONE ? error : jaas_read(config, &entry, text);
     explicit_bzero(config, size);
     mem_free(config);
     if (error == ERR_NONE && entry.module == module) {

@@ -29,6 +29,7 @@ secure_brokers() {
     settings=$(<conf/demo/secure.ini)
     settings=${settings//@WORK@/"$WORK"}
     print_line "${settings//@PASSWORD@/$node_password}" >>"$WORK/broker.ini"
+    chmod 600 "$WORK/broker.ini"
     for n in $BROKERS; do
         set_broker_options "$n"
         quietly "$PROGRAM" format "${BROKER_OPTIONS[@]}" --cluster-id barnabas-secure-demo-A \

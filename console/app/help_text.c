@@ -303,6 +303,8 @@ void help_append_manual(struct bytes *to)
     }
     man_heading(to, "ENVIRONMENT");
     man_term(to, "BARNABAS_PASSWORD", "the password of the user in sasl.jaas.config");
+    man_term(to, "BARNABAS_CORE_DUMPS",
+             "if 1, a crash may write a core dump, which contains passwords and keys");
     man_term(to, "NO_COLOR", "when set, no colours are used");
     man_term(to, "LC_ALL, LC_CTYPE, LANG",
              "a UTF-8 locale enables Unicode lines and symbols; other locales use ASCII");

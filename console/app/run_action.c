@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "common/base/assert.h"
+#include "common/secrets/secrets.h"
 #include "console/actions/action.h"
 #include "console/actions/offsets_csv.h"
 #include "console/model/clock.h"
@@ -513,7 +514,11 @@ static bool read_password(struct action_run *p, struct err_text *text)
     if (!p->spec.needs_password || p->options->dry_run) {
         return true;
     }
-    if (password_get_new(p->options->new_password_file, &p->password, text) != ERR_NONE) {
+    const char *file = p->options->new_password_file;
+    if (file != NULL && secrets_file_is_exposed(file)) {
+        fprintf(stderr, "barnabas: " SECRETS_EXPOSED_FORMAT "\n", file, "a password");
+    }
+    if (password_get_new(file, &p->password, text) != ERR_NONE) {
         return false;
     }
     err_set(text,

@@ -16,6 +16,8 @@ import apache_kafka_fixture
 import cluster_fixture
 from socks_proxy import Proxy
 
+os.umask(0o077)  # The console warns about secret files that others can read.
+
 SECURITY = 'org.apache.kafka.common.security.'
 PLAIN = SECURITY + 'plain.PlainLoginModule required'
 SCRAM = SECURITY + 'scram.ScramLoginModule required'

@@ -1,8 +1,11 @@
 """Runs barnabasd on a configuration that was written for Apache Kafka."""
 import glob
 import os
+import re
+import resource
 import subprocess
 import unittest
+import unittest.mock
 
 import cluster_fixture
 from cluster_fixture import BARNABASD, Broker, free_ports
@@ -65,6 +68,34 @@ class KafkaConfig(unittest.TestCase):
         broker.settings = [f'listeners=SASL_PLAINTEXT://{broker.address},PLAINTEXT://127.0.0.1:{free_ports(1)[0]}',
                            'sasl.enabled.mechanisms=PLAIN', 'java.security.auth.login.config=' + file.name]
         self.assertIn(b'1 brokers', broker.start().kcat('-L', '-m', '60', *LOGIN))
+
+    def test_readable_secret_files_cause_a_warning(self):
+        root = self.broker.root
+        files = {'jaas': 'KafkaServer { a.PlainLoginModule required user_a="hush"; };', 'secret': 'hush', 'rack': 'a', 'store': ''}
+        for name, contents in files.items():
+            with open(f'{root}/{name}', 'w') as file:
+                file.write(contents)
+        common = [f'java.security.auth.login.config={root}/jaas', 'ssl.key.password=${credential:secret}',
+                  'broker.rack=${credential:rack}', f'listener.name.a.ssl.keystore.location={root}/store']
+        for mode, settings, expected in ((0o644, [], 'jaas secret store'), (0o640, ['ssl.keystore.password=hush'], ''),
+                                         (0o604, ['ssl.keystore.password=hush'], 'jaas secret server.properties store')):
+            self.broker.settings = common + settings
+            self.broker.arguments()
+            for name in [*files, 'server.properties']:
+                os.chmod(f'{root}/{name}', mode)
+            done = self.broker.run('--check-config', CREDENTIALS_DIRECTORY=root)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual(sorted(re.findall(r'WARN .*/(\S+) holds .* every user can read', done.stderr)), expected.split())
+
+    def test_core_dumps_are_off_unless_requested(self):
+        def core_settings():
+            pid = self.broker.start().process.pid
+            found = resource.prlimit(pid, resource.RLIMIT_CORE)[0], int(cluster_fixture.read(f'/proc/{pid}/coredump_filter'), 16)
+            self.assertEqual(self.broker.stop(), 0)
+            return found
+        self.assertEqual(core_settings(), (0, 0))
+        with unittest.mock.patch.dict(os.environ, BARNABAS_CORE_DUMPS='1'):
+            self.assertEqual(core_settings()[1], int(cluster_fixture.read('/proc/self/coredump_filter'), 16))
 
     def test_misspelt_security_setting_fails_only_the_check(self):
         self.broker.settings = ['zookeeper.connect=a']

@@ -3,7 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/arena.h"
 #include "common/base/mem.h"
+#include "common/sasl/secret_text.h"
+#include "common/secrets/secrets.h"
 #include "console/cluster/config/read_file.h"
 #include "common/base/properties.h"
 
@@ -180,5 +183,57 @@ enum err client_config_load(struct settings *s, struct bytes *unused, struct err
         file_wipe(data, size);
     }
     mem_free(path);
+    return e;
+}
+
+/* Returns the file that holds the secret of a setting, or NULL. */
+static const char *secret_file_of(const struct setting_info *info, struct arena *arena)
+{
+    const char *value = info->effective_text;
+    if (strcmp(info->name, "password.file") == 0 ||
+        strcmp(info->name, "ssl.keystore.location") == 0) {
+        return value;
+    }
+    if (strcmp(info->name, "sasl.oauthbearer.token.endpoint.url") == 0) {
+        return strncmp(value, "file:", strlen("file:")) == 0 ? value + strlen("file:") : NULL;
+    }
+    const char *line = strrchr(info->origin, ':');
+    bool has_userinfo =
+        strcmp(info->name, "schema.registry.url") == 0 && strchr(value, '@') != NULL;
+    if (info->source != SETTING_FROM_FILE || line == NULL ||
+        !(has_userinfo || secret_text_is_in_setting(info->def, value))) {
+        return NULL;
+    }
+    return arena_printf(arena, "%.*s", (int)(line - info->origin), info->origin);
+}
+
+enum err client_config_check_secrets(const struct settings *s, struct bytes *notice,
+                                     struct err_text *text)
+{
+    struct arena arena = {0};
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < settings_count(s); i++) {
+        struct setting_info info = settings_info(s, i);
+        if (info.effective_text == NULL) {
+            continue;
+        }
+        if (info.def->type == SETTING_PASSWORD &&
+            secret_text_has_placeholder(info.effective_text)) {
+            err_set(text,
+                    "%s: %s contains a ${...} variable, which the console does not resolve: write "
+                    "the value "
+                    "itself, or omit a login's password and use --password-file",
+                    info.origin, info.name);
+            e = ERR_INVALID;
+        }
+        const char *path = secret_file_of(&info, &arena);
+        if (path != NULL && secrets_file_is_exposed(path)) {
+            const char *warning = arena_printf(&arena, SECRETS_EXPOSED_FORMAT, path, "a secret");
+            if (notice->size == 0 || strstr((const char *)notice->data, warning) == NULL) {
+                bytes_printf(notice, "%s%s", notice->size > 0 ? "; " : "", warning);
+            }
+        }
+    }
+    arena_free(&arena);
     return e;
 }

@@ -20,5 +20,9 @@ void client_config_free(struct settings *s);
  * Appends the names of ignored properties to `unused`, separated by commas. Returns a file_read()
  * error, or ERR_INVALID with `text` set to "FILE:LINE: ...". */
 enum err client_config_load(struct settings *s, struct bytes *unused, struct err_text *text);
+/* Returns ERR_INVALID if a password setting contains a ${...} variable, which the console does not
+ * resolve. Appends a warning to `notice` for each file with a secret that every user can read. */
+enum err client_config_check_secrets(const struct settings *s, struct bytes *notice,
+                                     struct err_text *text);
 
 #endif

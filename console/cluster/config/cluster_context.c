@@ -159,6 +159,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
                      settings_string(c->settings, "command.config"), (char *)unused.data);
     }
     bytes_free(&unused);
+    e = e != ERR_NONE ? e : client_config_check_secrets(c->settings, &c->notice, text);
     if (e != ERR_NONE || t->bootstrap != NULL) {
         return e;
     }

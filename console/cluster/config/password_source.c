@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "common/sasl/secret_text.h"
 #include "console/cluster/config/read_file.h"
 
 enum { MAX_TYPED_BYTES = 1024, CTRL_C = 3, CTRL_D = 4, CTRL_U = 21, BACKSPACE = 8, DELETE = 127 };
@@ -20,6 +21,18 @@ void password_free(char *secret)
     }
 }
 
+/* Frees *password if it is a placeholder. */
+static enum err reject_placeholder(const char *source, char **password, struct err_text *text)
+{
+    if (!secret_text_is_placeholder(*password)) {
+        return ERR_NONE;
+    }
+    err_set(text, "%.300s holds a ${...} placeholder instead of a password", source);
+    password_free(*password);
+    *password = NULL;
+    return ERR_INVALID;
+}
+
 static enum err from_file(const char *path, char **out, struct err_text *text)
 {
     size_t size = 0;
@@ -27,6 +40,7 @@ static enum err from_file(const char *path, char **out, struct err_text *text)
     if (e == ERR_NONE) {
         size_t line = strcspn(*out, "\r\n");
         explicit_bzero(*out + line, size - line);
+        e = reject_placeholder(path, out, text);
     }
     return e;
 }
@@ -100,7 +114,7 @@ enum err password_get(const char *file, const char *user, char **out, struct err
     }
     if (set != NULL) {
         *out = mem_strdup(set);
-        return ERR_NONE;
+        return reject_placeholder("BARNABAS_PASSWORD", out, text);
     }
     char prompt[128];
     snprintf(prompt, sizeof prompt, "Password for %.100s", user);
@@ -133,7 +147,7 @@ enum err password_get_new(const char *file, char **out, struct err_text *text)
     }
     if (!isatty(STDIN_FILENO)) {
         *out = from_standard_input();
-        return ERR_NONE;
+        return reject_placeholder("standard input", out, text);
     }
     *out = NULL;
     enum err e = from_terminal("New password", out, text);

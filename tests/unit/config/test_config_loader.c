@@ -178,6 +178,23 @@ static void variables_are_resolved(void **state)
     }
 }
 
+static void placeholder_is_never_a_password(void **state)
+{
+    (void)state;
+    static const char *const WRONG[] = {
+        "ssl.key.password=${HUSH}", "ssl.keystore.password=hush${y:z}", "ssl.key.password=${e:A}",
+        "listener.name.a.plain.sasl.jaas.config=" PLAIN "user_u=\"hush${file:/s:k}\";",
+        "listener.name.a.plain.sasl.jaas.config=" PLAIN "user_u=\"${e:A}\";"};
+    for (size_t i = 0; i < sizeof WRONG / sizeof WRONG[0]; i++) {
+        assert_false(load_with_providers(WRONG[i]));
+        assert_problems(LIST("a ${...} "));
+    }
+    assert_true(load_with_providers("ssl.key.password=hush${#}${"));
+    assert_int_equal(broker_settings_override_check(bs, "ssl.key.password", SETTING_LAYER_BROKER,
+                                                    "hush${A}", NULL),
+                     ERR_INVALID);
+}
+
 static bool load_with_jaas(const char *jaas)
 {
     return load(
@@ -186,7 +203,7 @@ static bool load_with_jaas(const char *jaas)
              "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,A:SASL_SSL,B:SASL_SSL,C:SASL_SSL\n"
              "listener.name.c.plain.sasl.jaas.config=" PLAIN "user_u=c;",
              "/j", jaas),
-        LIST("KAFKA_OPTS=-Da=b -Djava.security.auth.login.config=/j -Dc"), NULL);
+        LIST("KAFKA_OPTS=-Da=b -Djava.security.auth.login.config=/j -Dc -Da=\"\\; -De="), NULL);
 }
 
 static void jaas_file_applies_to_listeners_without_a_setting(void **state)
@@ -206,6 +223,24 @@ static void jaas_file_applies_to_listeners_without_a_setting(void **state)
     assert_problems(LIST("/j: line 2: Kerberos"));
     assert_false(load_with_jaas("KafkaServer { " PLAIN "user_u=\"hush"));
     assert_problems(LIST("/j: line 1: expected SECTION"));
+}
+
+/* Source: the documentation of javax.security.auth.login.Configuration in Java 17. */
+static void jaas_file_expands_system_properties(void **state)
+{
+    (void)state;
+    assert_true(load_with_jaas("// it's ${a}\nOther { " PLAIN "p=\"${x}\"; };\nKafkaServer { " PLAIN
+                               "user_u=\"<${a}${/}${a}>${\"; };"));
+    struct jaas jaas = sasl_listener_jaas(bs, "A", SASL_PLAIN);
+    assert_string_equal(jaas_option(&jaas, "user_u"), "<\"\\;/\"\\;>${");
+    jaas_free(&jaas);
+    static const char *const WRONG[] = {"KafkaServer { " PLAIN "user_u=\"hush${x}\"; };",
+                                        "KafkaServer { " PLAIN "user_u='${e}'; };",
+                                        "KafkaServer { " PLAIN "user_u=${a}; };"};
+    for (size_t i = 0; i < sizeof WRONG / sizeof WRONG[0]; i++) {
+        assert_false(load_with_jaas(WRONG[i]));
+        assert_problems(LIST("/j: line 1: option user_u refers to a ${...} system property"));
+    }
 }
 
 static void different_defaults_are_explained(void **state)
@@ -237,6 +272,8 @@ int main(void)
         cmocka_unit_test(all_errors_are_reported),
         cmocka_unit_test(environment_overrides_the_file_but_not_arguments),
         cmocka_unit_test(variables_are_resolved),
+        cmocka_unit_test(placeholder_is_never_a_password),
+        cmocka_unit_test(jaas_file_expands_system_properties),
         cmocka_unit_test(jaas_file_applies_to_listeners_without_a_setting),
         cmocka_unit_test(different_defaults_are_explained),
     };

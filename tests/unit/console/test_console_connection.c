@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <cmocka.h>
 #include <uv.h>
 
@@ -146,6 +147,34 @@ static void test_setting_precedence(void **state)
     context_free(&c);
 }
 
+static void test_secret_files(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        mode_t mode;
+        enum err error;
+        bool warns;
+    } rows[] = {
+        {"ssl.key.password=hush", 0644, ERR_NONE, true},
+        {"ssl.key.password=hush", 0640, ERR_NONE, false},
+        {"sasl.jaas.config=a.PlainLoginModule required password=hush;", 0604, ERR_NONE, true},
+        {"sasl.jaas.config=a.PlainLoginModule required username=a;", 0644, ERR_NONE, false},
+        {"basic.auth.user.info=a:${file:/s:k}", 0600, ERR_INVALID, false}};
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const char *file = write_file("secret.properties", rows[i].text);
+        assert_int_equal(chmod(file, rows[i].mode), 0);
+        struct context c;
+        struct target o = {.bootstrap = "b:1",
+                           .set = {{"command-config", "command.config", file}},
+                           .set_count = 1};
+        assert_int_equal(apply(&o, &c), rows[i].error);
+        assert_int_equal(strstr(o.notice, "secret.properties holds a secret") != NULL,
+                         rows[i].warns);
+        context_free(&c);
+    }
+}
+
 static struct connection_options *options_of(const char *const *pairs, enum err expected)
 {
     struct settings *s = client_config_new();
@@ -193,6 +222,10 @@ static void test_invalid_settings_are_named(void **state)
     setenv("BARNABAS_PASSWORD", "secret", 1);
     connection_options_free(OPTIONS(ERR_NONE, "security.protocol", "SASL_PLAINTEXT",
                                     "sasl.mechanism", "PLAIN", "sasl.jaas.config", user));
+    setenv("BARNABAS_PASSWORD", "${PASSWORD}", 1);
+    assert_null(OPTIONS(ERR_INVALID, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism",
+                        "PLAIN", "sasl.jaas.config", user));
+    assert_error_contains("BARNABAS_PASSWORD holds a ${...} placeholder");
     unsetenv("BARNABAS_PASSWORD");
 }
 
@@ -251,6 +284,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_properties_are_read_as_java_does),
         cmocka_unit_test_setup_teardown(test_setting_precedence, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_secret_files, setup, teardown),
         cmocka_unit_test_setup_teardown(test_invalid_settings_are_named, setup, teardown),
         cmocka_unit_test(test_address_mapping_and_proxy),
     };

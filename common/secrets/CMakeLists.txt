@@ -1,0 +1,1 @@
+module(secrets USES base)
