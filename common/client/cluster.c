@@ -151,7 +151,14 @@ static void complete_failed(struct cluster *c)
 static void pending_on_response(void *ctx, const struct client_result *result)
 {
     struct pending_request *pending = ctx;
+    const struct cluster_options *options = &pending->cluster->options;
+    struct client_result rejection = {.error = ERR_TOO_LARGE, .version = result->version};
     list_remove(&pending->node);
+    if (result->response != NULL && options->check_response != NULL) {
+        rejection.error_message =
+            options->check_response(pending->request.api_key, result->version, result->response);
+        result = rejection.error_message != NULL ? &rejection : result;
+    }
     if (result->response != NULL) {
         discovery_apply_response(pending->cluster, pending->request.api_key, result->response);
     }

@@ -60,6 +60,9 @@ struct cluster_options {
     /* Advice for the user that is appended to the error message when a broker's advertised address
      * is unreachable. A static string, or NULL. */
     const char *unreachable_hint;
+    /* Examines each response before anything uses it. Returns NULL to accept it, or else a static
+     * reason, and the request then fails with ERR_TOO_LARGE. May be NULL. */
+    const char *(*check_response)(int16_t api_key, int16_t version, const void *response);
 };
 /* Returns the defaults: a 10 s connect timeout, backoff from 100 ms to 2 s, no client ID and no
  * SASL. */

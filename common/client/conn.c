@@ -336,13 +336,17 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
     return e;
 }
 
+/* A decoded response can be many times the size of its frame. Record bytes are not copied. */
+enum { DECODED_MAX_BYTES = 512 << 20 };
+
 static enum err handle_response(struct client_conn *c, struct call *call, struct buf *frame,
                                 struct wire_in *in, struct err_text *text)
 {
     struct arena arena = {0};
     const struct wire_message *message = call->api->response;
     void *response = arena_alloc(&arena, wire_message_size(message));
-    enum err e = wire_decode(message, call->version, in, response, &arena);
+    enum err e =
+        wire_decode_within(message, call->version, in, response, &arena, DECODED_MAX_BYTES);
     struct client_result result = {
         .error_message = "", .version = call->version, .response = response, .frame = frame};
     if (e == ERR_NONE && wire_in_left(in) == 0) {

@@ -13,6 +13,8 @@
 #include "common/client/conn_internal.h"
 #include "common/wire/kafka_error.h"
 
+enum { VERSIONS_MAX_BYTES = 1 << 20 }; /* The decoded list is kept for each connection. */
+
 static void send_request(struct client_conn *c, int16_t api_key, int16_t version, const void *body,
                          int64_t now_ms)
 {
@@ -90,8 +92,8 @@ static enum err handle_api_versions(struct client_conn *c, struct buf *frame, st
         err_set(&why, "ApiVersions: %s", kafka_error_name(code));
         return client_conn_fail(c, ERR_UNSUPPORTED, why.text, text);
     }
-    enum err e =
-        wire_decode(&wire_api_versions_response, tried, &in, &c->versions, &c->versions_arena);
+    enum err e = wire_decode_within(&wire_api_versions_response, tried, &in, &c->versions,
+                                    &c->versions_arena, VERSIONS_MAX_BYTES);
     if (e != ERR_NONE || wire_in_left(&in) != 0) {
         err_set(&why, "malformed response to ApiVersions version %d: is this a Kafka broker?",
                 tried);

@@ -158,8 +158,8 @@ void copy_progress_update(struct action *a, const struct model *m)
                                 : predict_seconds(a, m);
     c->bytes_per_s = MODEL_UNKNOWN;
     if (elapsed_ms >= MIN_MEASURED_MS) {
-        c->bytes_per_s =
-            (int64_t)((double)(c->copied_bytes - c->baseline_bytes) * 1000 / (double)elapsed_ms);
+        c->bytes_per_s = model_from_double((double)(c->copied_bytes - c->baseline_bytes) * 1000 /
+                                           (double)elapsed_ms);
     }
     if (c->bytes_per_s > 0 && c->copied_bytes < c->total_bytes) {
         seconds = (double)(c->total_bytes - c->copied_bytes) / (double)c->bytes_per_s;

@@ -112,7 +112,7 @@ static bool is_torn(int fd)
 
 enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text)
 {
-    char *json = json_dumps(line, JSON_COMPACT);
+    char *json = json_dumps(line, JSON_COMPACT | JSON_ENSURE_ASCII);
     ASSERT(json != NULL);
     size_t size = strlen(json);
     json[size++] = '\n'; /* The newline replaces the terminating NUL. */

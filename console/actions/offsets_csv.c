@@ -6,6 +6,7 @@
 
 #include "common/base/mem.h"
 #include "console/actions/journal_entry.h"
+#include "console/model/text_format.h"
 
 enum { LINE_BYTES = 512 };
 
@@ -70,10 +71,11 @@ enum err offsets_csv_read(const char *path, struct journal_entry **out, struct e
 
 void offsets_csv_write(const struct action_plan *plan, FILE *to)
 {
+    char safe[TEXT_MAX];
     for (int i = 0; i < plan->row_count; i++) {
         if (model_known(plan->rows[i].after)) {
-            fprintf(to, "%s,%d,%" PRId64 "\n", plan->rows[i].topic, (int)plan->rows[i].partition,
-                    plan->rows[i].after);
+            fprintf(to, "%s,%d,%" PRId64 "\n", text_sanitize(plan->rows[i].topic, safe),
+                    (int)plan->rows[i].partition, plan->rows[i].after);
         }
     }
 }

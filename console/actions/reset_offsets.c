@@ -145,6 +145,13 @@ static const struct action_row *find_row(const struct action_row *rows, int coun
     return NULL;
 }
 
+/* Any member of a group can commit the largest offset. */
+static int64_t shift(int64_t offset, int64_t by)
+{
+    int64_t sum = 0;
+    return __builtin_add_overflow(offset, by, &sum) ? (by < 0 ? 0 : INT64_MAX) : sum;
+}
+
 /* Returns the offset to commit for partition `p`, MODEL_NONE if the committed offset is to be
  * deleted, or MODEL_UNKNOWN if the offsets needed to compute it have not been fetched. */
 static int64_t target_of(const struct action_spec *spec, const struct model_partition *p,
@@ -181,7 +188,8 @@ static int64_t target_of(const struct action_spec *spec, const struct model_part
     case ACTION_TO_OFFSET:
         return clamp(spec->offset, start, end);
     case ACTION_TO_SHIFT:
-        return model_known(committed) ? clamp(committed + spec->offset, start, end) : MODEL_UNKNOWN;
+        return model_known(committed) ? clamp(shift(committed, spec->offset), start, end)
+                                      : MODEL_UNKNOWN;
     }
     UNREACHABLE("unknown offset reset target");
 }

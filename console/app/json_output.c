@@ -589,8 +589,7 @@ static json_t *dir_replicas(const struct model *m, const struct view_target *tar
 /* Prints the document and releases it. */
 static void print(json_t *document, FILE *to)
 {
-    json_dumpf(document, to, JSON_INDENT(2));
-    fputc('\n', to);
+    json_text_print(document, to);
     json_decref(document);
 }
 

@@ -90,8 +90,7 @@ int migration_check_run(const struct options *o)
     if (findings != NULL) {
         json_t *document =
             json_pack("{s:s, s:o}", "status", severities[report.worst].name, "findings", findings);
-        json_dumpf(document, stdout, JSON_INDENT(2));
-        putchar('\n');
+        json_text_print(document, stdout);
         json_decref(document);
     } else {
         puts(severities[report.worst].conclusion);

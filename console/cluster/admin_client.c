@@ -10,6 +10,7 @@
 #include "common/net/net.h"
 #include "common/wire/messages.h"
 #include "console/cluster/config/connection_options.h"
+#include "console/cluster/responses/response_limits.h"
 
 /* The default limit on the size of a response. It leaves ample headroom: a Metadata response for
  * 100,000 partitions is smaller than 20 MB. */
@@ -136,11 +137,17 @@ static void close_link(void *ctx, void *handle)
 
 static const struct cluster_transport transport = {open_link, send_frame, close_link};
 
+static const char *check_response(int16_t api_key, int16_t version, const void *response)
+{
+    return response_limits_check(&response_limits_default, api_key, version, response);
+}
+
 static enum err new_cluster(struct admin_client *a, const char *bootstrap, struct cluster **out,
                             struct err_text *text)
 {
     struct cluster_options options = cluster_options_default();
     options.client_id = "barnabas";
+    options.check_response = check_response;
     options.unreachable_hint = "check the broker's advertised.listeners, or use --map or --socks5";
     connection_options_apply(a->connection, &options);
     return cluster_new(bootstrap, &options, &transport, a, out, text);

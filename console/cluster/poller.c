@@ -510,6 +510,17 @@ static void record_failure(struct call *c, const char *why)
     }
 }
 
+/* Groups stop growing at the snapshot's budget, so only other data can reach this limit. Metadata
+ * is always applied, because it removes what no longer exists. */
+static bool has_room(const struct call *c)
+{
+    const struct poll *p = c->poll;
+    size_t used = p->draft->arena.used_bytes + p->listing.arena.used_bytes +
+                  p->listing.group_count * sizeof(struct model_group) +
+                  p->transactions.scan.arena.used_bytes;
+    return c->stage == STAGE_CLUSTER || used / 2 < p->draft->max_bytes;
+}
+
 static void on_response(void *ctx, const struct client_result *result)
 {
     struct call *c = ctx;
@@ -529,7 +540,9 @@ static void on_response(void *ctx, const struct client_result *result)
         (result->not_sent || result->error == ERR_UNSUPPORTED || result->error == ERR_CORRUPT)) {
         p->draft->quorum.unanswered_ms = 0;
     }
-    if (result->error == ERR_NONE) {
+    if (result->error == ERR_NONE && !has_room(c)) {
+        record_failure(c, "the cluster's data exceeds the console's memory limit");
+    } else if (result->error == ERR_NONE) {
         clear_late(p, c->broker);
         c->handler(c, result->response);
     } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&

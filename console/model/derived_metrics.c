@@ -191,14 +191,14 @@ void model_derive(struct model *draft)
     for (int i = 0; i < draft->group_count; i++) {
         derive_group(draft, &draft->groups[i]);
     }
+    int64_t leader_end = MODEL_UNKNOWN;
     for (int i = 0; i < draft->quorum.node_count; i++) {
-        struct model_voter *leader = NULL;
-        for (int j = 0; j < draft->quorum.node_count; j++) {
-            leader = draft->quorum.nodes[j].node == draft->quorum.leader ? &draft->quorum.nodes[j]
-                                                                         : leader;
-        }
+        const struct model_voter *v = &draft->quorum.nodes[i];
+        leader_end = v->node == draft->quorum.leader ? v->end_offset : leader_end;
+    }
+    for (int i = 0; i < draft->quorum.node_count; i++) {
         struct model_voter *v = &draft->quorum.nodes[i];
-        v->lag = lag_behind(leader == NULL ? MODEL_UNKNOWN : leader->end_offset, v->end_offset);
+        v->lag = lag_behind(leader_end, v->end_offset);
     }
     draft->derived = true;
 }
@@ -326,7 +326,7 @@ static int64_t written_in(int64_t rate_milli, int64_t gap_ms)
     if (!model_known(rate_milli) || gap_ms < 0) {
         return MODEL_UNKNOWN;
     }
-    return (int64_t)((double)rate_milli * (double)gap_ms / 1e6 + 0.999);
+    return model_from_double((double)rate_milli * (double)gap_ms / 1e6 + 0.999);
 }
 
 struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "common/base/printable.h"
 #include "common/base/utf8.h"
 
 json_t *json_text_encode(const char *text)
@@ -29,4 +30,27 @@ const char *json_text_decode(struct arena *arena, const json_t *value)
         arena_alloc(arena, utf8_convert(UTF8_STANDARD, data, size, UTF8_INTERNAL, NULL) + 1);
     utf8_convert(UTF8_STANDARD, data, size, UTF8_INTERNAL, text);
     return text;
+}
+
+/* Jansson escapes only the characters below U+0020, and never splits a character between calls. */
+static int write_escaped(const char *data, size_t size, void *ctx)
+{
+    size_t written = 0;
+    for (size_t at = 0, used = 0; at < size; at += used) {
+        uint32_t code;
+        used = utf8_next(UTF8_STANDARD, data + at, size - at, &code);
+        if (code >= ' ' && !printable_allows(code)) {
+            fwrite(data + written, 1, at - written, ctx);
+            fprintf(ctx, "\\u%04X", (unsigned)code);
+            written = at + used;
+        }
+    }
+    fwrite(data + written, 1, size - written, ctx);
+    return 0; /* Callers check the stream for errors. */
+}
+
+void json_text_print(const json_t *document, FILE *to)
+{
+    json_dump_callback(document, write_escaped, to, JSON_INDENT(2));
+    fputc('\n', to);
 }

@@ -16,4 +16,8 @@ json_t *json_text_encode(const char *text);
  * with JSON_ALLOW_NUL. */
 const char *json_text_decode(struct arena *arena, const json_t *value);
 
+/* Prints an indented document and a newline. Characters that could control a terminal are escaped.
+ */
+void json_text_print(const json_t *document, FILE *to);
+
 #endif

@@ -13,6 +13,7 @@ struct model *model_new(void)
 {
     struct model *m = mem_zalloc(sizeof *m);
     m->refs = 1;
+    m->max_bytes = MODEL_DEFAULT_MAX_BYTES;
     m->quorum.leader = MODEL_NO_BROKER;
     m->quorum.leader_epoch = MODEL_UNKNOWN;
     m->quorum.high_watermark = MODEL_UNKNOWN;
@@ -173,6 +174,14 @@ static const char *copy_text(struct arena *a, const char *s)
     return s == NULL ? NULL : arena_strdup(a, s);
 }
 
+const char *model_copy_name(struct arena *arena, const char **last, const char *name)
+{
+    if (*last == NULL || strcmp(*last, name) != 0) {
+        *last = arena_strdup(arena, name);
+    }
+    return *last;
+}
+
 static void *copy_array(struct arena *a, const void *items, int count, size_t item_bytes)
 {
     return count == 0 ? NULL : arena_dup(a, items, (size_t)count * item_bytes);
@@ -204,6 +213,7 @@ static void copy_topics(struct model *to, const struct model *from)
 
 static void copy_group(struct arena *a, struct model_group *g)
 {
+    const char *topic = NULL;
     g->group = copy_text(a, g->group);
     g->state = copy_text(a, g->state);
     g->type = copy_text(a, g->type);
@@ -217,13 +227,13 @@ static void copy_group(struct arena *a, struct model_group *g)
         mb->host = copy_text(a, mb->host);
         mb->partitions = copy_array(a, mb->partitions, mb->partition_count, sizeof *mb->partitions);
         for (int j = 0; j < mb->partition_count; j++) {
-            mb->partitions[j].topic = copy_text(a, mb->partitions[j].topic);
+            mb->partitions[j].topic = model_copy_name(a, &topic, mb->partitions[j].topic);
         }
     }
     g->offsets = copy_array(a, g->offsets, g->offset_count, sizeof *g->offsets);
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
-        o->topic = copy_text(a, o->topic);
+        o->topic = model_copy_name(a, &topic, o->topic);
         if (o->backlog != NULL) {
             o->backlog = arena_dup(a, o->backlog, sizeof *o->backlog);
             o->backlog->transactional_id = copy_text(a, o->backlog->transactional_id);
@@ -244,6 +254,7 @@ static struct dir_integrity *copy_integrity(struct arena *a, const struct dir_in
 
 static void copy_dirs(struct arena *a, struct model_broker *b)
 {
+    const char *topic = NULL;
     b->dirs = copy_array(a, b->dirs, b->dir_count, sizeof *b->dirs);
     for (int i = 0; i < b->dir_count; i++) {
         b->dirs[i].path = copy_text(a, b->dirs[i].path);
@@ -254,7 +265,7 @@ static void copy_dirs(struct arena *a, struct model_broker *b)
             d->contents =
                 arena_dup(a, d->contents, ((size_t)d->content_count + 1) * sizeof *d->contents);
             for (int k = 0; k < d->content_count; k++) {
-                d->contents[k].topic = copy_text(a, d->contents[k].topic);
+                d->contents[k].topic = model_copy_name(a, &topic, d->contents[k].topic);
             }
         }
     }
@@ -279,6 +290,7 @@ struct model *model_copy(const struct model *from)
 {
     struct model *to = model_new();
     struct arena *a = &to->arena;
+    to->max_bytes = from->max_bytes;
     to->taken_ms = from->taken_ms;
     to->unreachable_ms = from->unreachable_ms;
     to->unreachable_error = copy_text(a, from->unreachable_error);

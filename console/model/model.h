@@ -44,7 +44,14 @@ static inline int64_t model_sum(int64_t a, int64_t b)
     return __builtin_add_overflow(a, b, &sum) ? (a < 0 ? -INT64_MAX / 2 : INT64_MAX) : sum;
 }
 
-enum { MODEL_NO_BROKER = -1 };
+/* Converts an estimate, saturating at a magnitude that leaves room for arithmetic. */
+static inline int64_t model_from_double(double value)
+{
+    const double limit = 1e18;
+    return value < -limit ? (int64_t)-limit : value < limit ? (int64_t)value : (int64_t)limit;
+}
+
+enum { MODEL_NO_BROKER = -1, MODEL_DEFAULT_MAX_BYTES = 512 << 20 };
 
 enum model_trend { MODEL_STEADY, MODEL_GROWING, MODEL_SHRINKING };
 
@@ -442,6 +449,8 @@ struct model {
     bool frozen;
     bool derived;
     struct arena arena;
+    /* The memory budget, from which the limits on groups, responses and trends are derived. */
+    size_t max_bytes;
     int64_t taken_ms; /* The time of the newest response in the cluster snapshot. */
     /* The time and error message of the latest poll if it reached no broker; otherwise 0 and NULL.
      * When they are set, all other cluster data is stale. */
@@ -486,6 +495,9 @@ struct model {
 struct model *model_new(void);
 /* Returns a mutable deep copy of `from`. */
 struct model *model_copy(const struct model *from);
+/* Copies the topic name of the next element of an array that is grouped by topic. Equal neighbours
+ * share one copy. *last starts as NULL. */
+const char *model_copy_name(struct arena *arena, const char **last, const char *name);
 /* Recomputes derived values such as lag and per-broker totals. */
 void model_derive(struct model *draft);
 /* Computes a group's lag from the partitions' latest offsets, which must have been read just after

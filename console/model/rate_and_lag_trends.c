@@ -4,7 +4,8 @@
  * stored in the new cluster snapshot. Partitions and groups that were not polled keep their
  * previous values.
  * Failure modes: a series restarts when its log is truncated or recreated. The series of deleted
- * topics and groups expire after about an hour. */
+ * topics and groups expire after about an hour. While the series fill their budget, idle ones
+ * expire after STALE_MS, and new objects have no trends. */
 #include "console/model/rate_and_lag_trends.h"
 
 #include <string.h>
@@ -27,7 +28,8 @@ enum {
     STALE_MS = 90000,
     EXPIRY_MS = 4000000,
     SWEEP_EVERY = 512,
-    ALL_POINTS = 400000
+    ALL_POINTS = 400000,
+    BUDGET_DIVISOR = 2 /* The series may use this part of a snapshot's budget. */
 };
 
 enum kind {
@@ -54,6 +56,8 @@ struct trends {
     const struct model *last; /* A reference to the previous cluster snapshot, or NULL. */
     int64_t spark_ms;
     uint64_t update_count;
+    size_t bytes;
+    size_t max_bytes;
 };
 
 struct trends *trends_new(void)
@@ -61,8 +65,20 @@ struct trends *trends_new(void)
     return mem_zalloc(sizeof(struct trends));
 }
 
+static size_t entry_bytes(size_t key_bytes)
+{
+    return sizeof(struct entry) + key_bytes +
+           TIME_SERIES_MIN_POINTS * sizeof(struct time_series_point);
+}
+
+size_t trends_bytes(const struct trends *h)
+{
+    return h->bytes;
+}
+
 static void drop(struct trends *h, struct entry *e)
 {
+    h->bytes -= entry_bytes(e->hh.keylen);
     HASH_DEL(h->entries, e);
     time_series_free(&e->series);
     mem_free(e);
@@ -91,7 +107,7 @@ void trends_keep_snapshot(struct trends *h, const struct model *m)
 }
 
 /* Finds the time series of one metric for a partition, replica or group. If there is none, creates
- * it if `create` is true, and otherwise returns NULL. */
+ * it if `create` is true and the budget allows it, and otherwise returns NULL. */
 static struct time_series *find_series(struct trends *h, enum kind kind, int32_t partition,
                                        int32_t broker, const char *first, const char *second,
                                        bool create)
@@ -109,7 +125,8 @@ static struct time_series *find_series(struct trends *h, enum kind kind, int32_t
     memcpy(key + 1 + 2 * sizeof partition + first_size, second, second_size);
     struct entry *e = NULL;
     HASH_FIND(hh, h->entries, key, size, e);
-    if (e == NULL && create) {
+    if (e == NULL && create && h->bytes < h->max_bytes) {
+        h->bytes += entry_bytes(size);
         e = mem_zalloc(sizeof *e + size);
         memcpy(e->key, key, size);
         HASH_ADD_KEYPTR(hh, h->entries, e->key, size, e);
@@ -161,7 +178,7 @@ static enum model_trend trend_of(const struct time_series *t, int64_t noise)
     int64_t larger = from > to ? from : to;
     int64_t slack = larger / 20;
     slack = model_known(noise) && noise > slack ? noise : slack;
-    if (to > from + slack) {
+    if (to - from > slack) {
         return MODEL_GROWING;
     }
     return to < from - slack ? MODEL_SHRINKING : MODEL_STEADY;
@@ -180,8 +197,10 @@ static void update_follower(struct trends *h, struct model *draft, const struct 
     }
     struct model_replica_progress *progress = model_set_replica_progress(draft, r);
     struct time_series *lags = get_series(h, KIND_LAG, p->partition, r->broker, p->topic->name, "");
-    time_series_add(lags, lag.taken_ms, lag.records, point_limit(h));
-    progress->lag_trend = trend_of(lags, lag.noise);
+    if (lags != NULL) {
+        time_series_add(lags, lag.taken_ms, lag.records, point_limit(h));
+    }
+    progress->lag_trend = lags != NULL ? trend_of(lags, lag.noise) : MODEL_STEADY;
     int64_t was_ms = time_series_time_of(ends, r->end_offset);
     bool exact = model_known(was_ms) && !r->end_is_lower_bound;
     int64_t behind_ms = exact ? r->sampled_ms - was_ms : MODEL_UNKNOWN;
@@ -204,6 +223,9 @@ static void update_copy_rates(struct trends *h, struct model_partition *p)
         }
         struct time_series *sizes =
             get_series(h, KIND_SIZE, p->partition, r->broker, p->topic->name, "");
+        if (sizes == NULL) {
+            continue;
+        }
         add_monotonic(h, sizes, r->progress->size_ms, r->size_bytes);
         int64_t milli = time_series_rate_milli(sizes, COPY_WINDOW_MS);
         r->progress->size_rate = model_known(milli) ? milli / 1000 : milli;
@@ -279,6 +301,9 @@ static void update_partition(struct trends *h, struct model *m, struct model_par
         return;
     }
     struct time_series *ends = get_series(h, KIND_END, p->partition, 0, p->topic->name, "");
+    if (ends == NULL) {
+        return;
+    }
     add_monotonic(h, ends, leader->sampled_ms, leader->end_offset);
     for (int i = 0; i < p->replica_count; i++) {
         if (&p->replicas[i] != leader) {
@@ -320,19 +345,23 @@ static void update_topics(struct trends *h, struct model *draft)
 static void update_offset(struct trends *h, const struct model *m, const struct model_group *g,
                           struct model_offset *o)
 {
-    if (!model_known(o->committed) || !model_known(o->lag)) {
+    bool is_known = model_known(o->committed) && model_known(o->lag);
+    struct time_series *commits =
+        is_known ? get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic) : NULL;
+    struct time_series *lags =
+        commits != NULL ? get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic) : NULL;
+    if (lags == NULL) {
         o->lag_ms = o->rate_milli = MODEL_UNKNOWN;
         o->lag_read = false;
         o->progress = MODEL_PROGRESS_UNKNOWN;
         return;
     }
-    struct time_series *commits = get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic);
-    struct time_series *lags = get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic);
     struct time_series *watermarks =
         get_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "");
     time_series_add(commits, g->offsets_read_ms, o->committed, point_limit(h));
     time_series_add(lags, g->offsets_read_ms, o->lag, point_limit(h));
-    int64_t was_ms = time_series_time_of(watermarks, model_position(o));
+    int64_t was_ms =
+        watermarks != NULL ? time_series_time_of(watermarks, model_position(o)) : MODEL_UNKNOWN;
     int64_t record_ms = model_backlog_of(o)->record_ms;
     o->lag_read = o->lag != 0 && !model_known(was_ms) && model_known(record_ms);
     was_ms = o->lag_read ? record_ms : was_ms;
@@ -390,7 +419,7 @@ static int64_t eta_of(const struct time_series *sums)
         return MODEL_UNKNOWN;
     }
     double per_ms = (double)(from->value - to->value) / (double)(to->at_ms - from->at_ms);
-    return (int64_t)((double)to->value / per_ms);
+    return model_from_double((double)to->value / per_ms);
 }
 
 static void sum_group(struct trends *h, struct model_group *g)
@@ -415,8 +444,9 @@ static void sum_group(struct trends *h, struct model_group *g)
     if (g->progress == MODEL_KEEPS_UP && !all_statuses) {
         g->progress = MODEL_PROGRESS_UNKNOWN;
     }
-    if (model_known(lag)) {
-        struct time_series *sums = get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "");
+    struct time_series *sums =
+        model_known(lag) ? get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "") : NULL;
+    if (sums != NULL) {
         time_series_add(sums, g->offsets_read_ms, lag, point_limit(h));
         g->eta_ms = eta_of(sums);
         g->lag_trend = g->progress != MODEL_STOPPED  ? trend_of(sums, commit_swing(sums))
@@ -437,9 +467,13 @@ static void forget_departed_members(struct trends *h, const struct model_group *
     }
     for (int i = 0; i < g->offset_count; i++) {
         const struct model_offset *o = &g->offsets[i];
-        if (name_fits_key(o->topic)) {
-            time_series_clear(get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic));
-            time_series_clear(get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic));
+        for (enum kind kind = KIND_COMMIT; name_fits_key(o->topic) && kind <= KIND_GROUP_LAG;
+             kind++) {
+            struct time_series *t =
+                find_series(h, kind, o->partition, 0, g->group, o->topic, false);
+            if (t != NULL) {
+                time_series_clear(t);
+            }
         }
     }
 }
@@ -462,14 +496,14 @@ static void update_groups(struct trends *h, struct model *draft)
     }
 }
 
-static void sweep(struct trends *h, int64_t now_ms)
+static void sweep(struct trends *h, int64_t now_ms, int64_t expiry_ms)
 {
     struct entry *e;
     struct entry *next;
     HASH_ITER(hh, h->entries, e, next)
     {
         const struct time_series_point *last = time_series_last(&e->series);
-        if (last == NULL || now_ms - last->at_ms > EXPIRY_MS) {
+        if (last == NULL || now_ms - last->at_ms > expiry_ms) {
             drop(h, e);
         }
     }
@@ -494,6 +528,10 @@ static void update_reasons(struct model *draft)
 void trends_update(struct trends *h, struct model *draft)
 {
     ASSERT(!draft->frozen && draft->derived);
+    h->max_bytes = draft->max_bytes / BUDGET_DIVISOR;
+    if (h->bytes >= h->max_bytes) {
+        sweep(h, draft->taken_ms, STALE_MS);
+    }
     update_topics(h, draft);
     update_groups(h, draft);
     update_reasons(draft);
@@ -501,6 +539,6 @@ void trends_update(struct trends *h, struct model *draft)
         events_compare(h->last, draft);
     }
     if (++h->update_count % SWEEP_EVERY == 0) {
-        sweep(h, draft->taken_ms);
+        sweep(h, draft->taken_ms, EXPIRY_MS);
     }
 }

@@ -75,7 +75,7 @@ int64_t time_series_rate_milli(const struct time_series *t, int64_t window_ms)
     }
     /* Use floating point, because scaling a large offset difference could overflow. */
     double per_ms = (double)(to->value - from->value) / (double)(to->at_ms - from->at_ms);
-    return (int64_t)(per_ms * 1e6 + 0.5);
+    return model_from_double(per_ms * 1e6 + 0.5);
 }
 
 int64_t time_series_time_of(const struct time_series *t, int64_t value)

@@ -8,6 +8,7 @@
 void transactions_copy(struct arena *arena, struct model_transactions *all)
 {
     const struct model_transaction *from = all->items;
+    const char *topic = NULL;
     all->items = arena_array(arena, (size_t)all->count, sizeof *from);
     for (int i = 0; i < all->count; i++) {
         struct model_transaction *t = &all->items[i];
@@ -18,7 +19,7 @@ void transactions_copy(struct arena *arena, struct model_transactions *all)
         t->partitions = arena_array(arena, (size_t)t->partition_count, sizeof *t->partitions);
         for (int j = 0; j < t->partition_count; j++) {
             t->partitions[j] = from[i].partitions[j];
-            t->partitions[j].topic = arena_strdup(arena, t->partitions[j].topic);
+            t->partitions[j].topic = model_copy_name(arena, &topic, t->partitions[j].topic);
         }
     }
 }

@@ -13,6 +13,7 @@ enum {
     MAX_FETCH_VERSION = 12, /* Later versions identify topics only by id. */
     MAX_FETCH_BYTES = 4 << 20,
     BUFFER_BYTES = 16 << 20, /* The target for the responses of all brokers together. */
+    MAX_MARKERS = 1 << 22,   /* The markers that all partitions together may read ahead. */
     SLOW_FETCH_MS = 1000,
     METADATA_INTERVAL_MS = 5000,
     /* Most transactions end within this time, so new records are shown with their outcome. */
@@ -252,7 +253,8 @@ static void handle_open_transaction(struct scanner *s, struct scan_partition *p)
 
 /* Indexes the markers of a read_uncommitted response. Returns true if its records can be delivered;
  * otherwise they are fetched again once the outcomes of their transactions are known. */
-static bool resolve_transactions(struct scan_partition *p, struct wire_records records)
+static bool resolve_transactions(const struct scanner *s, struct scan_partition *p,
+                                 struct wire_records records)
 {
     bool is_ahead = p->phase == SCAN_FETCH_MARKERS;
     int64_t indexed = p->markers.next_offset;
@@ -262,6 +264,7 @@ static bool resolve_transactions(struct scan_partition *p, struct wire_records r
     }
     bool unresolved =
         p->markers.next_offset < p->markers_end &&
+        p->markers.count < MAX_MARKERS / (size_t)s->partition_count &&
         (is_ahead ? !marker_index_resolves(&p->markers, &p->unresolved)
                   : marker_index_find_unresolved(&p->markers, records, p->end, &p->unresolved));
     p->phase = unresolved ? SCAN_FETCH_MARKERS : SCAN_FETCH_UNSTABLE;
@@ -283,7 +286,7 @@ static void apply_records(struct scan_request *request, struct scan_partition *p
         /* The transaction has ended meanwhile. Fetch again to learn its outcome. */
         p->phase = SCAN_FETCH_STABLE;
     } else if (has_batch) {
-        if (p->phase == SCAN_FETCH_STABLE || resolve_transactions(p, entry->records)) {
+        if (p->phase == SCAN_FETCH_STABLE || resolve_transactions(s, p, entry->records)) {
             struct batch_reader *reader = &request->readers[request->reader_count++];
             batch_reader_init(reader, entry, p->next, s->query->follow ? INT64_MAX : p->end);
             batch_reader_add_markers(reader, &p->markers);

@@ -16,6 +16,7 @@ enum {
     MAX_RESPONSE_BYTES = 2 << 20,
     /* Other binary data can resemble the framing, and must not cause a request for every record. */
     MAX_SCHEMAS = 1000,
+    MAX_CACHED_BYTES = 32 << 20, /* Of schema text; a parsed schema is several times as large. */
     RETRY_MS = 30000,
     SCHEMA_NOT_FOUND = 40403 /* The registry's error_code. */
 };
@@ -40,6 +41,7 @@ struct schema_registry {
     struct err_text failure;
     struct schema schemas[MAX_SCHEMAS];
     int schema_count;
+    size_t cached_bytes;
 };
 
 static size_t on_data(char *data, size_t size, size_t count, void *ctx)
@@ -160,6 +162,7 @@ static bool cache_response(struct schema_registry *r, int32_t id, long status)
         schema.error_text = arena_printf(&r->arena, "has the unsupported type %.20s", type);
     }
     r->schemas[r->schema_count++] = schema;
+    r->cached_bytes += schema.avro != NULL ? r->response.size : 0;
     json_decref(body);
     return true;
 }
@@ -243,6 +246,11 @@ enum err schema_registry_decode(struct schema_registry *r, struct message_field 
     }
     if (r->schema_count == MAX_SCHEMAS) {
         err_set(error, "the records name more than %d schemas; read a smaller range", MAX_SCHEMAS);
+        return ERR_TOO_LARGE;
+    }
+    if (r->cached_bytes >= MAX_CACHED_BYTES) {
+        err_set(error, "the records' schemas exceed %d MiB; read a smaller range",
+                MAX_CACHED_BYTES >> 20);
         return ERR_TOO_LARGE;
     }
     if (now_ms < r->retry_at_ms) {

@@ -521,13 +521,23 @@ static void print_line(FILE *to, char *line)
     fprintf(to, "%.*s\n", (int)size, line);
 }
 
+/* Returns true if a spreadsheet would evaluate the cell (CWE-1236). A number or a sign is safe. */
+static bool is_formula(const char *text)
+{
+    text += strspn(text, " \t\r\n");
+    bool has_sign = *text == '+' || *text == '-';
+    return *text == '=' || *text == '@' ||
+           (has_sign && text[1 + strspn(text + 1, "0123456789.")] != '\0');
+}
+
 void table_print_csv_field(FILE *to, const char *text)
 {
-    if (strpbrk(text, ",\"\n") == NULL) {
-        fputs(text, to);
+    /* Some locales separate cells by semicolons, after which a formula could begin. */
+    if (strpbrk(text, ",;\"\t\r\n") == NULL) {
+        fprintf(to, "%s%s", is_formula(text) ? "'" : "", text);
         return;
     }
-    fputc('"', to);
+    fputs(is_formula(text) ? "\"'" : "\"", to);
     for (; *text != '\0'; text++) {
         fputs(*text == '"' ? "\"\"" : (char[]){*text, '\0'}, to);
     }

@@ -22,6 +22,9 @@ struct address_mapping {
     struct client_address to;
 };
 
+/* A cluster can advertise any number of addresses over time. */
+enum { PEERS_MAX = 10000 };
+
 struct peer {
     struct peer *next;
     const char *host;
@@ -36,6 +39,7 @@ struct connection_options {
     struct arena arena;               /* Holds `user` and `peers`. */
     const char *user;
     struct peer *peers; /* The addresses of all TLS connections so far. */
+    int peer_count;
     struct net_tls_expiry own_expiry;
     int32_t warning_days;
     bool use_proxy;
@@ -292,6 +296,10 @@ static struct net_layer *new_tls_layer(struct connection_options *c, const char 
 {
     struct net_layer *layer = net_tls_layer(c->tls, host);
     if (find_peer(c, host, port) == NULL) {
+        if (c->peer_count == PEERS_MAX) {
+            return layer;
+        }
+        c->peer_count++;
         struct peer peer = {.next = c->peers, .host = arena_strdup(&c->arena, host), .port = port};
         c->peers = arena_dup(&c->arena, &peer, sizeof peer);
     }

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
 
 bool is_authorization_error(int16_t error_code)
@@ -163,8 +164,12 @@ static void read_partition(struct model *draft, struct model_partition *p,
         const struct model_partition before = *p;
         int32_t count = from->replica_nodes.count > 0 ? from->replica_nodes.count : 0;
         struct model_replica *r = model_set_replicas(draft, p, count);
+        p->replica_count = 0;
         for (int32_t i = 0; i < count; i++) {
-            r[i].broker = from->replica_nodes.items[i];
+            /* Plans rely on each broker appearing once. */
+            if (!contains(from->replica_nodes.items, i, from->replica_nodes.items[i])) {
+                r[p->replica_count++].broker = from->replica_nodes.items[i];
+            }
         }
         keep_samples(p, &before);
     }
@@ -246,12 +251,18 @@ struct ids {
     size_t capacity;
 };
 
+/* A response has a limited number of brokers, but its replica lists can name any number. */
 static void add_id(struct ids *ids, int32_t id)
 {
-    if (bsearch(&id, ids->items, ids->count, sizeof id, by_id) == NULL) {
-        *MEM_PUSH(ids->items, ids->count, ids->capacity) = id;
-        qsort(ids->items, ids->count, sizeof id, by_id);
+    if (ids->count > 2 * (size_t)response_limits_default.nodes ||
+        bsearch(&id, ids->items, ids->count, sizeof id, by_id) != NULL) {
+        return;
     }
+    int32_t *at = MEM_PUSH(ids->items, ids->count, ids->capacity);
+    for (; at > ids->items && at[-1] > id; at--) {
+        *at = at[-1];
+    }
+    *at = id;
 }
 
 /* Rebuilds the broker list, including fenced brokers and those that appear only in replica
@@ -316,6 +327,19 @@ static void raise_isr_end_offsets(struct model *draft)
     }
 }
 
+static void forget_deleted_configs(struct model *draft, const struct model *old)
+{
+    int kept = 0;
+    for (int i = 0; i < draft->settings_count; i++) {
+        const char *topic = draft->settings[i].topic;
+        if (topic == NULL || model_find_topic(draft, topic) != NULL ||
+            model_find_topic(old, topic) == NULL) {
+            draft->settings[kept++] = draft->settings[i];
+        }
+    }
+    draft->settings_count = kept;
+}
+
 void apply_metadata(struct model *draft, const struct metadata_response *r, int64_t now_ms)
 {
     const struct model old = *draft;
@@ -348,6 +372,7 @@ void apply_metadata(struct model *draft, const struct metadata_response *r, int6
         draft->cluster_id = wire_str_dup(&draft->arena, r->cluster_id);
     }
     model_sort(draft);
+    forget_deleted_configs(draft, &old);
     apply_part_status(draft, MODEL_CLUSTER, "Metadata", KAFKA_NONE, now_ms);
 }
 
@@ -361,20 +386,32 @@ void apply_reachability(struct model *draft, int32_t broker, enum err error, int
     }
 }
 
-/* Inserts a broker in id order. A fenced broker without replicas appears only in
- * DescribeCluster. */
-static struct model_broker *add_broker(struct model *draft, int32_t id)
+/* Adds the fenced brokers that have no replicas, which appear only in DescribeCluster. */
+static void add_fenced_brokers(struct model *draft, const struct describe_cluster_response *r)
 {
+    struct ids missing = {0};
+    *MEM_PUSH(missing.items, missing.count, missing.capacity) = -1;
+    for (int32_t i = 0; i < r->brokers.count; i++) {
+        const struct describe_cluster_response_broker *from = &r->brokers.items[i];
+        if (from->is_fenced && from->broker_id >= 0 &&
+            model_find_broker(draft, from->broker_id) == NULL) {
+            add_id(&missing, from->broker_id);
+        }
+    }
     const struct model_broker *old = draft->brokers;
     int count = draft->broker_count;
-    struct model_broker *b = model_set_brokers(draft, count + 1);
-    int at = 0;
-    for (int i = 0; i < count; i++) {
-        at += old[i].id < id;
-        b[old[i].id < id ? i : i + 1] = old[i];
+    if (missing.count > 1) {
+        struct model_broker *b = model_set_brokers(draft, count + (int)missing.count - 1);
+        for (int i = 0; i < draft->broker_count; i++) {
+            if (i < count) {
+                b[i] = old[i];
+            } else {
+                b[i].id = missing.items[i - count + 1];
+            }
+        }
+        model_sort(draft);
     }
-    b[at].id = id;
-    return &b[at];
+    mem_free(missing.items);
 }
 
 /* Removes fenced brokers that have been unregistered, unless replicas are still assigned to
@@ -404,11 +441,11 @@ void apply_fenced_brokers(struct model *draft, const struct describe_cluster_res
         return;
     }
     forget_unregistered(draft, r);
+    add_fenced_brokers(draft, r);
     for (int32_t i = 0; i < r->brokers.count; i++) {
         const struct describe_cluster_response_broker *from = &r->brokers.items[i];
-        if (from->is_fenced && from->broker_id >= 0) {
-            struct model_broker *b = model_find_broker(draft, from->broker_id);
-            b = b == NULL ? add_broker(draft, from->broker_id) : b;
+        struct model_broker *b = from->is_fenced ? model_find_broker(draft, from->broker_id) : NULL;
+        if (b != NULL) {
             b->fenced = true;
             b->alive = false;
             b->host = wire_str_dup(&draft->arena, from->host);

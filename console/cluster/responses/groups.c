@@ -1,10 +1,25 @@
-/* Applies responses about consumer groups, their members and their committed offsets. */
+/* Applies responses about consumer groups, their members and their committed offsets.
+ *
+ * Any client can choose what its group contains, so a group that is too large gets an error in
+ * place of its members or offsets, and the other groups stay visible. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/reflection.h"
 #include "console/cluster/responses/responses.h"
+
+#define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+enum {
+    TOPIC_MAX_BYTES = 249,
+    /* The most that a partition of a group takes: its assignment, and its offset entry. */
+    PARTITION_BYTES = sizeof(struct model_assigned) + sizeof(struct model_offset),
+    /* These divide the snapshot's budget. Only small groups may use its second half. */
+    SMALL_GROUP_DIVISOR = 4096,
+    LARGE_GROUP_DIVISOR = 64
+};
 
 static const char *text_or_null(struct arena *a, struct wire_str s)
 {
@@ -148,37 +163,120 @@ static void merge_assignments(struct model *draft, struct model_group *g)
     }
 }
 
-/* Decodes a ConsumerProtocolAssignment: an int16 version, then the body. Newer versions only append
- * fields, so they are decoded as the latest known version. */
-static void read_assignment(struct model *draft, struct model_member *m, struct wire_bytes bytes)
+/* Returns true if one group may add `size` bytes. A group may always consume the whole cluster,
+ * unless the snapshot is full. */
+static bool has_room(const struct model *draft, size_t size)
 {
-    if (bytes.size < 2) {
-        return;
+    bool is_small = size <= draft->max_bytes / SMALL_GROUP_DIVISOR;
+    if (draft->arena.used_bytes + size > draft->max_bytes / (is_small ? 1 : 2)) {
+        return false;
     }
-    struct arena scratch = {0};
-    struct consumer_protocol_assignment a;
-    struct wire_in in = wire_in_of(bytes.data, (size_t)bytes.size);
+    size_t allowed = draft->max_bytes / LARGE_GROUP_DIVISOR;
+    for (int i = 0; size > allowed && i < draft->topic_count; i++) {
+        allowed += ((size_t)draft->topics[i].partition_count + 1) * 2 * PARTITION_BYTES;
+    }
+    return size <= allowed;
+}
+
+/* Estimates the memory for one group of a response, whose schema is `message`. */
+static size_t estimate_bytes(const struct wire_message *message, const void *response,
+                             int32_t index)
+{
+    struct wire_value body =
+        wire_value_of(message, wire_message_max(message), (void *)(uintptr_t)response);
+    struct wire_value group = wire_value_item(wire_value_field(body, "groups"), index);
+    return (size_t)wire_value_count_nested(group, INT32_MAX) * PARTITION_BYTES;
+}
+
+static void set_too_large(struct model *draft, struct model_group *g, const char *what)
+{
+    g->error =
+        arena_printf(&draft->arena, "the %s of this group exceed the console's memory limit", what);
+    merge_assignments(draft, g);
+}
+
+static bool admit_members(struct model *draft, struct model_group *g, size_t size)
+{
+    bool admitted = has_room(draft, size);
+    if (!admitted) {
+        g->members_state = MODEL_FAILED;
+        g->member_count = 0;
+        set_too_large(draft, g, "members and assignments");
+    }
+    return admitted;
+}
+
+static bool admit_offsets(struct model *draft, struct model_group *g, size_t size)
+{
+    bool admitted = has_room(draft, size);
+    if (!admitted) {
+        g->offsets_state = MODEL_FAILED;
+        g->offset_count = 0;
+        set_too_large(draft, g, "offsets");
+    }
+    return admitted;
+}
+
+/* Returns the name for use in the snapshot, or NULL if no topic can have it. */
+static const char *topic_named(struct model *draft, struct wire_str name)
+{
+    char text[TOPIC_MAX_BYTES + 1];
+    if (name.size <= 0 || name.size > TOPIC_MAX_BYTES) {
+        return NULL;
+    }
+    memcpy(text, name.data, (size_t)name.size);
+    text[name.size] = '\0';
+    const struct model_topic *topic = model_find_topic(draft, text);
+    if (topic != NULL) {
+        return topic->name;
+    }
+    return text[strspn(text, TOPIC_CHARACTERS)] == '\0' ? arena_strdup(&draft->arena, text) : NULL;
+}
+
+/* Decodes a ConsumerProtocolAssignment: an int16 version, then the body. Newer versions only append
+ * fields, so they are decoded as the latest known version. A malformed assignment is empty. Returns
+ * the memory that its partitions would take in the snapshot. */
+static size_t decode_assignment(struct wire_bytes bytes, struct consumer_protocol_assignment *out,
+                                struct arena *arena, size_t max_bytes)
+{
+    struct wire_in in = wire_in_of(bytes.data, bytes.size > 0 ? (size_t)bytes.size : 0);
     int16_t version = wire_get_i16(&in);
     int16_t max = wire_message_max(&wire_consumer_protocol_assignment);
-    version = version > max ? max : version;
-    int32_t count = 0;
-    if (version >= 0 &&
-        wire_decode(&wire_consumer_protocol_assignment, version, &in, &a, &scratch) == ERR_NONE) {
-        for (int32_t i = 0; i < a.assigned_partitions.count; i++) {
-            count += a.assigned_partitions.items[i].partitions.count;
-        }
-        m->partitions = arena_array(&draft->arena, (size_t)count + 1, sizeof *m->partitions);
-        for (int32_t i = 0; i < a.assigned_partitions.count; i++) {
-            const struct consumer_protocol_assignment_assigned_partition *t =
-                &a.assigned_partitions.items[i];
-            const char *topic = wire_str_dup(&draft->arena, t->topic);
-            for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
-                m->partitions[m->partition_count++] =
-                    (struct model_assigned){topic, t->partitions.items[j]};
-            }
+    enum err error =
+        version < 0 || in.error != ERR_NONE
+            ? ERR_CORRUPT
+            : wire_decode_within(&wire_consumer_protocol_assignment, version > max ? max : version,
+                                 &in, out, arena, max_bytes);
+    if (error != ERR_NONE) {
+        *out = (struct consumer_protocol_assignment){0};
+        return error == ERR_TOO_LARGE ? max_bytes : 0;
+    }
+    size_t size = 0;
+    for (int32_t i = 0; i < out->assigned_partitions.count; i++) {
+        const struct consumer_protocol_assignment_assigned_partition *t =
+            &out->assigned_partitions.items[i];
+        size += (size_t)t->topic.size + (size_t)t->partitions.count * PARTITION_BYTES;
+    }
+    return size;
+}
+
+static void read_assignment(struct model *draft, struct model_member *m,
+                            const struct consumer_protocol_assignment *a)
+{
+    size_t count = 0;
+    for (int32_t i = 0; i < a->assigned_partitions.count; i++) {
+        count += (size_t)a->assigned_partitions.items[i].partitions.count;
+    }
+    m->partitions = arena_array(&draft->arena, count + 1, sizeof *m->partitions);
+    for (int32_t i = 0; i < a->assigned_partitions.count; i++) {
+        const struct consumer_protocol_assignment_assigned_partition *t =
+            &a->assigned_partitions.items[i];
+        const char *topic = topic_named(draft, t->topic);
+        for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
+            m->partitions[m->partition_count++] =
+                (struct model_assigned){topic, t->partitions.items[j]};
         }
     }
-    arena_free(&scratch);
 }
 
 static const char *text_of(struct model *draft, struct wire_str s)
@@ -191,20 +289,34 @@ static void read_members(struct model *draft, struct model_group *g,
                          const struct describe_groups_response_group *from)
 {
     int count = from->members.count > 0 ? from->members.count : 0;
+    /* Other protocol types, such as Connect, have different assignment formats. */
     bool consumers = wire_str_is(from->protocol_type, "consumer");
-    g->members = arena_array(&draft->arena, (size_t)count + 1, sizeof *g->members);
-    g->member_count = count;
-    for (int i = 0; i < count; i++) {
+    struct arena scratch = {0};
+    struct consumer_protocol_assignment *assignments =
+        arena_array(&scratch, (size_t)count + 1, sizeof *assignments);
+    size_t size = 0;
+    for (int i = 0; i < count && size < draft->max_bytes; i++) {
         const struct describe_groups_response_member *m = &from->members.items[i];
-        g->members[i].member_id = text_of(draft, m->member_id);
-        g->members[i].client_id = text_of(draft, m->client_id);
-        g->members[i].host = text_of(draft, m->client_host);
-        /* Decode only consumer assignments; other protocol types, such as Connect, use different
-         * formats. */
+        size += sizeof *g->members + (size_t)m->member_id.size + (size_t)m->client_id.size;
         if (consumers) {
-            read_assignment(draft, &g->members[i], m->member_assignment);
+            size += decode_assignment(m->member_assignment, &assignments[i], &scratch,
+                                      draft->max_bytes);
         }
+        size = scratch.used_bytes > size ? scratch.used_bytes : size;
     }
+    if (admit_members(draft, g, size)) {
+        g->members = arena_array(&draft->arena, (size_t)count + 1, sizeof *g->members);
+        g->member_count = count;
+        for (int i = 0; i < count; i++) {
+            const struct describe_groups_response_member *m = &from->members.items[i];
+            g->members[i].member_id = text_of(draft, m->member_id);
+            g->members[i].client_id = text_of(draft, m->client_id);
+            g->members[i].host = text_of(draft, m->client_host);
+            read_assignment(draft, &g->members[i], &assignments[i]);
+        }
+        merge_assignments(draft, g);
+    }
+    arena_free(&scratch);
 }
 
 /* Records the outcome of describing a group. Returns the group, or NULL if it is unknown or the
@@ -242,7 +354,6 @@ void apply_classic_groups(struct model *draft, const struct describe_groups_resp
             g->state = text_of(draft, from->group_state);
             g->protocol = text_of(draft, from->protocol_data);
             read_members(draft, g, from);
-            merge_assignments(draft, g);
         }
     }
 }
@@ -276,8 +387,8 @@ static void read_consumer(struct model *draft, struct model_member *to,
     for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
         const struct consumer_group_describe_response_topic *t =
             &from->assignment.topic_partitions.items[i];
-        const char *topic = text_of(draft, t->topic_name);
-        for (int32_t j = 0; j < t->partitions.count; j++) {
+        const char *topic = topic_named(draft, t->topic_name);
+        for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
             to->partitions[to->partition_count++] =
                 (struct model_assigned){topic, t->partitions.items[j]};
         }
@@ -291,7 +402,9 @@ void apply_consumer_groups(struct model *draft, const struct consumer_group_desc
         const struct consumer_group_describe_response_group *from = &r->groups.items[i];
         struct model_group *g = begin_group_update(draft, "ConsumerGroupDescribe", from->group_id,
                                                    from->error_code, now_ms);
-        if (g == NULL) {
+        if (g == NULL ||
+            !admit_members(draft, g,
+                           estimate_bytes(&wire_consumer_group_describe_response, r, i))) {
             continue;
         }
         g->state = text_of(draft, from->group_state);
@@ -314,7 +427,7 @@ static const char *topic_of(struct model *draft,
                             const struct offset_fetch_response_group_topic *from)
 {
     if (from->name.size > 0) {
-        return wire_str_dup(&draft->arena, from->name);
+        return topic_named(draft, from->name);
     }
     for (int i = 0; i < draft->topic_count; i++) { /* OffsetFetch v10+ uses topic ids. */
         if (uuid_equal(&draft->topics[i].id, &from->topic_id)) {
@@ -400,7 +513,8 @@ void apply_committed_offsets(struct model *draft, const struct offset_fetch_resp
         const struct offset_fetch_response_group *from = &r->groups.items[i];
         struct model_group *g =
             begin_offsets_update(draft, "OffsetFetch", from->group_id, from->error_code, now_ms);
-        if (g != NULL) {
+        if (g != NULL &&
+            admit_offsets(draft, g, estimate_bytes(&wire_offset_fetch_response, r, i))) {
             read_committed(draft, g, from);
             merge_assignments(draft, g);
         }
@@ -421,8 +535,8 @@ static struct model_member share_member_of(struct model *draft,
     }
     to.partitions = arena_array(&draft->arena, count + 1, sizeof *to.partitions);
     for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
-        const char *topic = text_of(draft, topics[i].topic_name);
-        for (int32_t j = 0; j < topics[i].partitions.count; j++) {
+        const char *topic = topic_named(draft, topics[i].topic_name);
+        for (int32_t j = 0; topic != NULL && j < topics[i].partitions.count; j++) {
             to.partitions[to.partition_count++] =
                 (struct model_assigned){topic, topics[i].partitions.items[j]};
         }
@@ -437,7 +551,8 @@ void apply_share_groups(struct model *draft, const struct share_group_describe_r
         const struct share_group_describe_response_group *from = &r->groups.items[i];
         struct model_group *g = begin_group_update(draft, "ShareGroupDescribe", from->group_id,
                                                    from->error_code, now_ms);
-        if (g != NULL) {
+        if (g != NULL &&
+            admit_members(draft, g, estimate_bytes(&wire_share_group_describe_response, r, i))) {
             g->state = text_of(draft, from->group_state);
             g->protocol = text_of(draft, from->assignor_name);
             g->member_count = from->members.count;
@@ -462,8 +577,8 @@ static void read_share_offsets(struct model *draft, struct model_group *g,
     g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
     g->offset_count = 0;
     for (int32_t i = 0; i < from->topics.count; i++) {
-        const char *topic = text_of(draft, from->topics.items[i].topic_name);
-        for (int32_t j = 0; j < from->topics.items[i].partitions.count; j++) {
+        const char *topic = topic_named(draft, from->topics.items[i].topic_name);
+        for (int32_t j = 0; topic != NULL && j < from->topics.items[i].partitions.count; j++) {
             const struct describe_share_group_offsets_response_partition *p =
                 &from->topics.items[i].partitions.items[j];
             struct model_offset *o = &g->offsets[g->offset_count++];
@@ -482,7 +597,9 @@ void apply_share_offsets(struct model *draft, const struct describe_share_group_
         const struct describe_share_group_offsets_response_group *from = &r->groups.items[i];
         struct model_group *g = begin_offsets_update(draft, "DescribeShareGroupOffsets",
                                                      from->group_id, from->error_code, now_ms);
-        if (g != NULL) {
+        if (g != NULL &&
+            admit_offsets(draft, g,
+                          estimate_bytes(&wire_describe_share_group_offsets_response, r, i))) {
             read_share_offsets(draft, g, from);
             merge_assignments(draft, g);
         }

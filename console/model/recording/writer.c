@@ -24,7 +24,10 @@
 #include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
 
+enum { CLUSTER_CHANGES_MAX = 16 };
+
 struct recorder {
+    int cluster_changes;
     bool redacted;
     uint8_t salt[REDACT_SALT_BYTES];
     char *folder;
@@ -301,6 +304,14 @@ enum err recorder_add(struct recorder *r, const struct model *m, struct err_text
         return ERR_NONE;
     }
     bool new_cluster = r->fd < 0 || strcmp(r->cluster_id, m->cluster_id) != 0;
+    /* Each cluster id has its own directory and disk limit, and the broker chooses the id. */
+    if (new_cluster && ++r->cluster_changes > CLUSTER_CHANGES_MAX) {
+        r->failed = true;
+        close_file(r);
+        err_set(text, "history recording stopped: the cluster id has changed %d times",
+                CLUSTER_CHANGES_MAX);
+        return ERR_TOO_LARGE;
+    }
     if (new_cluster || r->file_bytes >= RECORDING_FILE_BYTES ||
         m->taken_ms - r->file_began_ms >= RECORDING_FILE_MS) {
         enum err e = roll_file(r, m, text);

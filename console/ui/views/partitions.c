@@ -97,7 +97,7 @@ static void bytes_value(const struct row *row, struct cell *c)
         cell_size(c, MODEL_UNKNOWN);
     } else {
         char size[TEXT_MAX];
-        cell_size(c, (int64_t)((double)leader->size_bytes / (double)records * (double)lag));
+        cell_size(c, model_from_double((double)leader->size_bytes / (double)records * (double)lag));
         snprintf(size, sizeof size, "%s", c->text);
         snprintf(c->text, sizeof c->text, "~%.40s", size);
     }

@@ -104,7 +104,7 @@ static void eta_value(const struct row *row, struct cell *c)
     bool known = model_known(p.total_bytes) && model_known(p.copied_bytes) && model_known(p.rate);
     int64_t left = known ? p.total_bytes - p.copied_bytes : 0;
     if (known && left > 0 && p.rate > 0) {
-        cell_estimate(c, (int64_t)((double)left / (double)p.rate * 1000));
+        cell_estimate(c, model_from_double((double)left / (double)p.rate * 1000));
     } else {
         cell_estimate(c, known && left <= 0 ? 0 : MODEL_UNKNOWN);
     }

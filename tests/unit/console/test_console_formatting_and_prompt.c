@@ -7,6 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/model/json_strings.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
 #include "console/model/meter.h"
@@ -260,6 +261,27 @@ static void csv_value(const struct row *row, struct cell *c)
     cell_text(c, row->id.name);
 }
 
+/* Source: OWASP's page on CSV injection, and ECMA-48 for the C1 controls. */
+static void test_output_cannot_run_formulas_or_control_a_terminal(void **state)
+{
+    (void)state;
+    static const char *const cells[] = {"=1+1", " @a", "-1+1", "+a,b", "a;=1", "-1", "-", "a=b"};
+    char *text = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&text, &size);
+    for (size_t i = 0; i < sizeof cells / sizeof *cells; i++) {
+        table_print_csv_field(to, cells[i]);
+        fputc('|', to);
+    }
+    json_t *document = json_pack("[s]", "\xc3\xa9\xc2\x85\x7f\xe2\x80\xa8");
+    json_text_print(document, to);
+    json_decref(document);
+    fclose(to);
+    assert_string_equal(text, "'=1+1|' @a|'-1+1|\"'+a,b\"|\"a;=1\"|-1|-|a=b|"
+                              "[\n  \"\xc3\xa9\\u0085\\u007F\\u2028\"\n]\n");
+    free(text);
+}
+
 static void test_csv_quoting(void **state)
 {
     (void)state;
@@ -326,6 +348,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_csv_quoting),
+        cmocka_unit_test(test_output_cannot_run_formulas_or_control_a_terminal),
         cmocka_unit_test(test_csv_holds_numbers_in_full),
         cmocka_unit_test(test_text_is_sanitized),
         cmocka_unit_test(test_truncation_keeps_whole_characters),

@@ -519,10 +519,26 @@ static void test_config_scope_is_deduplicated(void **state)
     poll_scope_free(&scope);
 }
 
+static void test_full_snapshot_takes_only_metadata(void **state)
+{
+    (void)state;
+    struct run r;
+    begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 1);
+    assert_int_equal(r.model->parts[MODEL_OFFSETS].state, MODEL_READ);
+    r.poll->draft->max_bytes = 1;
+    r.rounds_wanted = 2;
+    poll_now(r.poll);
+    uv_run(&r.loop, UV_RUN_DEFAULT);
+    assert_int_equal(r.model->parts[MODEL_CLUSTER].state, MODEL_READ);
+    assert_non_null(strstr(r.model->parts[MODEL_OFFSETS].error, "memory limit"));
+    end(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_followers_are_sampled_first, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_full_snapshot_takes_only_metadata, setup, teardown),
         cmocka_unit_test_setup_teardown(test_dead_follower_does_not_block, setup, teardown),
         cmocka_unit_test_setup_teardown(test_pending_broker_is_skipped, setup, teardown),
         cmocka_unit_test_setup_teardown(test_connection_error_marks_broker, setup, teardown),

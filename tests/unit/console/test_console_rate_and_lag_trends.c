@@ -633,11 +633,34 @@ static void test_mass_changes_are_summarized(void **state)
     model_unref(before);
 }
 
+static void test_history_is_bounded_while_names_change(void **state)
+{
+    (void)state;
+    enum { MAX_BYTES = 16 << 10 };
+    struct trends *h = trends_new();
+    bool has_status = false;
+    for (int i = 0; i < 300; i++) {
+        struct fixture s = {
+            .now_ms = 1000000 + (int64_t)i * TICK_MS, .end = 10, .committed = 10, .leader = 1};
+        struct model *m = draft_of(&s);
+        m->max_bytes = MAX_BYTES;
+        m->groups[0].group = arena_printf(&m->arena, "group-%d", i);
+        model_derive(m);
+        trends_update(h, m);
+        assert_true(trends_bytes(h) < MAX_BYTES / 2 + 1024);
+        has_status = has_status || (i > 200 && m->groups[0].progress == MODEL_KEEPS_UP);
+        model_unref(m);
+    }
+    assert_true(has_status); /* Idle series have made room for new ones. */
+    trends_free(h);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_series_downsampling),
         cmocka_unit_test(test_series_rate),
+        cmocka_unit_test(test_history_is_bounded_while_names_change),
         cmocka_unit_test(test_series_interpolation),
         cmocka_unit_test(test_rates_need_two_snapshots),
         cmocka_unit_test(test_rate_from_sparse_samples),

@@ -81,6 +81,17 @@ static void test_reset_from_file(void **state)
     assert_non_null(strstr(why.text, "No such file"));
 }
 
+static void test_shift_from_the_largest_offset(void **state)
+{
+    (void)state;
+    struct action a = {0};
+    struct cluster_state s = defaults;
+    s.moved = INT64_MAX - 50 - s.partitions;
+    open_with(&a, s, "+100");
+    assert_int_equal(a.plan.rows[0].after, 100);
+    action_free(&a);
+}
+
 static void test_offset_deletion(void **state)
 {
     (void)state;
@@ -167,6 +178,7 @@ int main(void)
         cmocka_unit_test(test_reset_to_timestamp),
         cmocka_unit_test(test_reset_from_file),
         cmocka_unit_test(test_offset_deletion),
+        cmocka_unit_test(test_shift_from_the_largest_offset),
         cmocka_unit_test(test_reset_cannot_be_resumed),
         cmocka_unit_test(test_undo_keeps_created_offsets),
     };

@@ -8,6 +8,7 @@
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/list_offsets_builder.h"
+#include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
 
 static int32_t replicas[] = {1, 2, 9};
@@ -351,6 +352,105 @@ static void test_groups(void **state)
 }
 
 /* Lag is unknown if the coordinator still responds but the partition leader does not. */
+static struct model *new_fixture_with_groups(void)
+{
+    struct model *m = new_fixture();
+    struct group_listing l = {0};
+    list(&l, 1, "a");
+    list(&l, 1, "b");
+    apply_group_listing(m, &l, all_responded, NULL, 1000);
+    return m;
+}
+
+static void assign(struct model *m, const char *group, const char *topic, int32_t count)
+{
+    int32_t partitions[100];
+    for (int32_t i = 0; i < count; i++) {
+        partitions[i] = i;
+    }
+    struct consumer_protocol_assignment_assigned_partition t = {wire_str(topic),
+                                                                {partitions, count}};
+    struct consumer_protocol_assignment a = {{&t, 1}, {NULL, -1}};
+    struct wire_out out = {0};
+    wire_put_i16(&out, 0);
+    assert_int_equal(wire_encode(&wire_consumer_protocol_assignment, 0, &a, &out), ERR_NONE);
+    describe(m, group, out.bytes.data, (int32_t)out.bytes.size);
+    wire_out_free(&out);
+}
+
+static void test_group_over_its_limit_hides_no_other(void **state)
+{
+    (void)state;
+    struct model *m = new_fixture_with_groups();
+    m->max_bytes = 256 << 10;
+    assign(m, "a", "orders", 100);
+    assign(m, "b", "orders", 20);
+    assert_int_equal(m->groups[0].members_state, MODEL_FAILED);
+    assert_int_equal(m->groups[0].offset_count, 0);
+    assert_non_null(strstr(m->groups[0].error, "memory limit"));
+    assert_int_equal(m->groups[1].offset_count, 20);
+
+    struct model *copy = model_copy(m);
+    assert_ptr_equal(copy->groups[1].offsets[19].topic,
+                     copy->groups[1].members[0].partitions[0].topic);
+    model_unref(copy);
+
+    m->max_bytes = m->arena.used_bytes;
+    describe_consumers(m, "b", 5, 2);
+    commit(m, "b", KAFKA_NONE, 30);
+    assert_int_equal(m->groups[1].members_state, MODEL_FAILED);
+    assert_int_equal(m->groups[1].offsets_state, MODEL_FAILED);
+    model_unref(m);
+}
+
+/* Source: Kafka 4.4.0's Topic.validate. */
+static void test_impossible_topic_names_are_ignored(void **state)
+{
+    (void)state;
+    struct model *m = new_fixture_with_groups();
+    char name[251] = "";
+    memset(name, 'a', 250);
+    const char *const names[] = {name, "a b", "", name + 1};
+    for (int i = 0; i < 4; i++) {
+        assign(m, "a", names[i], 2);
+        assert_int_equal(m->groups[0].member_count, 1);
+        assert_int_equal(m->groups[0].offset_count, i == 3 ? 2 : 0);
+    }
+    model_unref(m);
+}
+
+static void test_response_limits(void **state)
+{
+    (void)state;
+    struct metadata_response_broker brokers[] = {{.host = wire_str("a")}, {.host = wire_str("b")}};
+    struct metadata_response_partition partition = partition_of(0, 1);
+    struct metadata_response_topic topic = {.name = wire_str("orders"),
+                                            .partitions = {&partition, 1}};
+    struct metadata_response r = {.brokers = {brokers, 2}, .topics = {&topic, 1}};
+    const struct response_limits limits[] = {{9, 2, 3}, {8, 2, 3}, {9, 1, 3}, {9, 2, 2}};
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(response_limits_check(&limits[i], WIRE_METADATA, 12, &r) != NULL, i > 0);
+    }
+}
+
+static void test_metadata_drops_repeated_replicas_and_deleted_configs(void **state)
+{
+    (void)state;
+    struct model *m = new_fixture();
+    struct model_settings configs[] = {{.topic = "secret"}, {.topic = "orders"}, {.broker = 1}};
+    m->settings = configs;
+    m->settings_count = 3;
+    struct metadata_response_partition partition = {.replica_nodes = {(int32_t[]){1, 2, 1}, 3}};
+    struct metadata_response_topic topic = {.name = wire_str("orders"),
+                                            .partitions = {&partition, 1}};
+    apply_metadata(
+        m, &(struct metadata_response){.topics = {&topic, 1}, .cluster_id = WIRE_STR_NULL}, 2000);
+    assert_int_equal(m->topics[0].partitions[0].replica_count, 2);
+    assert_int_equal(m->settings_count, 2);
+    assert_null(model_find_settings(m, "secret", MODEL_NO_BROKER));
+    model_unref(m);
+}
+
 static void test_stale_high_watermark_gives_unknown_lag(void **state)
 {
     (void)state;
@@ -625,6 +725,10 @@ int main(void)
         cmocka_unit_test(test_offset_sentinels),
         cmocka_unit_test(test_an_error_does_not_wipe_out_a_sample),
         cmocka_unit_test(test_groups),
+        cmocka_unit_test(test_group_over_its_limit_hides_no_other),
+        cmocka_unit_test(test_impossible_topic_names_are_ignored),
+        cmocka_unit_test(test_response_limits),
+        cmocka_unit_test(test_metadata_drops_repeated_replicas_and_deleted_configs),
         cmocka_unit_test(test_stale_high_watermark_gives_unknown_lag),
         cmocka_unit_test(test_unknown_lag_is_not_zero),
         cmocka_unit_test(test_truncated_assignment_is_ignored),
