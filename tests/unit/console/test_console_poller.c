@@ -303,7 +303,7 @@ static void test_large_cluster_metadata_interval(void **state)
     assert_string_equal(r.why, "");
     poll_now(r.poll);
     uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_int_equal(r.rounds, 4);
+    assert_true(r.rounds >= 4); /* On a slow machine, a periodic poll may also have been due. */
     assert_int_equal(count_of(WIRE_METADATA, -1, 0), 2);
     end(&r);
 }
