@@ -20,6 +20,7 @@ struct pending_commit {
     struct committed_offset *offset;
     int64_t log_offset; /* The record or marker that the high watermark must pass. */
     bool superseded;    /* A newer commit has already taken effect. */
+    bool transactional; /* Other commits are pending too briefly to be charged. */
     struct offset_value value;
 };
 
@@ -275,8 +276,8 @@ void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *
                                       .topic = topic,
                                       .offset = offset,
                                       .log_offset = log_offset,
+                                      .transactional = producer_id >= 0,
                                       .value = copy_value(offsets, value)};
-    coordinator_charge_add(&offsets->charge, pending_bytes());
     if (commit->older != NULL) {
         ASSERT(commit->older->newer == NULL && commit->older->offset == offset);
         commit->older->newer = commit;
@@ -286,6 +287,7 @@ void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *
         list_push(&pending->replicating, &commit->node);
         return;
     }
+    coordinator_charge_add(&offsets->charge, pending_bytes());
     struct open_txn *txn = find_txn(pending, producer_id);
     if (txn == NULL) {
         txn = mem_zalloc(sizeof *txn);
@@ -306,7 +308,9 @@ static void free_commit(struct pending_commit *commit)
     *(commit->newer != NULL ? &commit->newer->older : &commit->offset->pending) = commit->older;
     list_remove(&commit->node);
     free_metadata(commit->offsets, commit->value.metadata);
-    coordinator_charge_add(&commit->offsets->charge, -pending_bytes());
+    if (commit->transactional) {
+        coordinator_charge_add(&commit->offsets->charge, -pending_bytes());
+    }
     mem_free(commit);
 }
 

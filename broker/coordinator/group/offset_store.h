@@ -45,7 +45,7 @@ struct topic_offsets {
 struct group_offsets {
     struct topic_offsets **topics; /* Sorted by name. */
     int32_t count;
-    struct coordinator_charge charge; /* Includes the pending commits. */
+    struct coordinator_charge charge; /* Includes the commits of open transactions. */
 };
 
 /* The pending commits of all groups of one shard. */
