@@ -96,94 +96,12 @@ void access_group_operations(struct request *request, void *message)
     }
 }
 
-static bool
-may_describe_topics(const struct request *request,
-                    const struct consumer_group_describe_response_assignment *assignment)
-{
-    for (int32_t i = 0; i < assignment->topic_partitions.count; i++) {
-        if (api_authorize(request, ACL_DESCRIBE, ACL_TOPIC,
-                          assignment->topic_partitions.items[i].topic_name) != KAFKA_NONE) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* A group is hidden as a whole if the client may not describe one of its assigned topics. */
-void access_hide_consumer_groups(struct request *request, void *message)
+void access_consumer_group_operations(struct request *request, void *message)
 {
     struct consumer_group_describe_response *response = message;
     for (int32_t i = 0; i < response->groups.count; i++) {
         struct consumer_group_describe_response_group *group = &response->groups.items[i];
-        bool allowed = true;
-        for (int32_t j = 0; allowed && j < group->members.count; j++) {
-            allowed = may_describe_topics(request, &group->members.items[j].assignment) &&
-                      may_describe_topics(request, &group->members.items[j].target_assignment);
-        }
-        if (!allowed) {
-            *group = (struct consumer_group_describe_response_group){
-                .error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED,
-                .error_message = wire_str("describing this group requires the Describe permission "
-                                          "on all of its assigned topics"),
-                .group_id = group->group_id,
-                .authorized_operations = INT32_MIN};
-        }
         group->authorized_operations = api_authorized_operations(
             request, group->authorized_operations != INT32_MIN, ACL_GROUP, group->group_id);
-    }
-}
-
-/* Hides one group's offsets for the topics that the client may not describe. Such a topic gets an
- * error if the request names it, and is omitted from a listing of all topics. */
-static void hide_group_offsets(struct request *request, struct wire_value group,
-                               struct wire_value result)
-{
-    struct wire_value requested = wire_value_field(group, "topics");
-    struct wire_value topics = wire_value_field(result, "topics");
-    int32_t count = wire_value_count(topics);
-    int16_t *hidden = arena_array(&request->arena, (size_t)count, sizeof *hidden);
-    for (int32_t i = 0; i < count; i++) {
-        struct wire_value topic = wire_value_item(topics, i);
-        struct wire_str name = api_element_name(request, topic);
-        if (wire_value_count(requested) == 0) {
-            hidden[i] = name.size < 0 || !api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, name);
-            continue;
-        }
-        int16_t error = name.size < 0 ? KAFKA_UNKNOWN_TOPIC_ID
-                                      : api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
-        if (error != KAFKA_NONE) {
-            wire_value_reject(topic, wire_value_item(requested, i), error, NULL, &request->arena);
-        }
-    }
-    wire_value_remove_failed(topics, hidden);
-}
-
-/* The coordinator returns groups and topics in request order. */
-void access_hide_offsets(struct request *request, void *message)
-{
-    int16_t version = request->header.api_version;
-    struct wire_value body = wire_value_of(&wire_offset_fetch_request, version, request->body);
-    struct wire_value response = wire_value_of(&wire_offset_fetch_response, version, message);
-    struct wire_value groups = wire_value_field(body, "groups");
-    struct wire_value results = wire_value_field(response, "groups");
-    hide_group_offsets(request, body, response); /* Versions before 8 have a single group. */
-    for (int32_t i = 0; i < wire_value_count(results); i++) {
-        hide_group_offsets(request, wire_value_item(groups, i), wire_value_item(results, i));
-    }
-}
-
-void access_hide_transaction_topics(struct request *request, void *message)
-{
-    struct describe_transactions_response *response = message;
-    for (int32_t i = 0; i < response->transaction_states.count; i++) {
-        struct describe_transactions_response_transaction_state *txn =
-            &response->transaction_states.items[i];
-        int32_t kept = 0;
-        for (int32_t j = 0; j < txn->topics.count; j++) {
-            if (api_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, txn->topics.items[j].topic)) {
-                txn->topics.items[kept++] = txn->topics.items[j];
-            }
-        }
-        txn->topics.count = kept;
     }
 }

@@ -52,6 +52,19 @@ void api_group_call(struct request *request)
     groups_submit(request->api->groups, api_coordinator_call(request));
 }
 
+static int16_t authorize_described_topic(struct coordinator_call *call, struct wire_str topic)
+{
+    return api_authorize(call->ctx, ACL_DESCRIBE, ACL_TOPIC, topic);
+}
+
+/* The coordinator authorizes the topics of a group as it reads them, which it does in slices. */
+void api_group_call_with_topics(struct request *request)
+{
+    struct coordinator_call *call = api_coordinator_call(request);
+    call->authorize_topic = authorize_described_topic;
+    groups_submit(request->api->groups, call);
+}
+
 static bool may_describe_group(struct coordinator_call *call, struct wire_str id)
 {
     return api_is_allowed(call->ctx, ACL_DESCRIBE, ACL_GROUP, id);

@@ -99,10 +99,8 @@ int16_t access_alter_config(struct request *request, void *element);
 int16_t access_delete_topic_name(struct request *request, void *element);
 int16_t access_delete_topic(struct request *request, void *element);
 void access_hide_topic_configs(struct request *request, void *message);
-void access_hide_transaction_topics(struct request *request, void *message);
-void access_hide_offsets(struct request *request, void *message);
 void access_group_operations(struct request *request, void *message);
-void access_hide_consumer_groups(struct request *request, void *message);
+void access_consumer_group_operations(struct request *request, void *message);
 
 void api_api_versions(struct request *request);
 void api_metadata(struct request *request);
@@ -116,6 +114,7 @@ void api_incremental_alter_configs(struct request *request);
 /* Returns a call that responds to the request when it is done, and is cancelled with it. */
 struct coordinator_call *api_coordinator_call(struct request *request);
 void api_group_call(struct request *request);
+void api_group_call_with_topics(struct request *request);
 void api_list_groups(struct request *request);
 void api_authenticate(struct request *request);
 void api_describe_user_scram_credentials(struct request *request);

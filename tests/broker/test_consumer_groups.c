@@ -169,6 +169,20 @@ static void test_regex(void **state)
     group_fixture_free(f);
 }
 
+/* Allows everything on the resource to another user only. */
+static void hide(struct group_fixture *f, int8_t type, const char *name)
+{
+    struct create_acls_request_creation acl = {.resource_type = type,
+                                               .resource_name = wire_str(name),
+                                               .resource_pattern_type = 3,
+                                               .principal = wire_str("User:bob"),
+                                               .host = wire_str("*"),
+                                               .operation = 2,
+                                               .permission_type = 3};
+    call(f, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}});
+    wait_ms(f, 1000);
+}
+
 static void test_regex_is_authorized(void **state)
 {
     (void)state;
@@ -177,21 +191,89 @@ static void test_regex_is_authorized(void **state)
     create_topic(f, "offers", 1);
     EXPECT(JOIN(f, "a", .regex = "o.*", .assignor = "uniform"), 1, 0);
     EXPECT(heartbeat(f, "a", 1, 0), 2, OTHER_TOPIC | 0xf);
-    /* This ACL allows everything on the topic to another user only. */
-    struct create_acls_request_creation acl = {.resource_type = ACL_TOPIC,
-                                               .resource_name = wire_str("offers"),
-                                               .resource_pattern_type = 3,
-                                               .principal = wire_str("User:bob"),
-                                               .host = wire_str("*"),
-                                               .operation = 2,
-                                               .permission_type = 3};
-    call(f, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}});
-    wait_ms(f, 11000);
+    hide(f, ACL_TOPIC, "offers");
+    wait_ms(f, 10000);
     assert_int_equal(describe(f)->error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
     assert_int_equal(describe(f)->members.count, 0);
     EXPECT(heartbeat(f, "a", 2, NO_LIST), 2, NO_LIST);
     EXPECT(heartbeat(f, "a", 2, 0xf), 3, 0xf);
     assert_int_equal(describe(f)->members.count, 1);
+    group_fixture_free(f);
+}
+
+static int32_t fetch_topic_count(struct group_fixture *f, int16_t version)
+{
+    struct offset_fetch_request_group group = {
+        .group_id = wire_str("g"), .member_id = WIRE_STR_NULL, .member_epoch = -1};
+    struct offset_fetch_request *r = request_new(WIRE_OFFSET_FETCH, &f->arena);
+    if (version >= 8) {
+        group.topics.count = -1;
+        r->groups.items = &group;
+        r->groups.count = 1;
+    } else {
+        r->group_id = group.group_id;
+        r->topics.count = -1;
+    }
+    const struct offset_fetch_response *out = call(f, WIRE_OFFSET_FETCH, version, r);
+    return version >= 8 ? out->groups.items->topics.count : out->topics.count;
+}
+
+static void begin_transaction(struct group_fixture *f)
+{
+    struct find_coordinator_request find = {.key = wire_str("x"), .key_type = 1};
+    call(f, WIRE_FIND_COORDINATOR, 3, &find);
+    wait_ms(f, 2000);
+    struct init_producer_id_request *init = request_new(WIRE_INIT_PRODUCER_ID, &f->arena);
+    init->transactional_id = find.key;
+    init->transaction_timeout_ms = 60000;
+    call(f, WIRE_INIT_PRODUCER_ID, 4, init); /* This one may find no block of producer IDs yet. */
+    wait_ms(f, 1000);
+    const struct init_producer_id_response *producer = call(f, WIRE_INIT_PRODUCER_ID, 4, init);
+    struct add_partitions_to_txn_request *add = request_new(WIRE_ADD_PARTITIONS_TO_TXN, &f->arena);
+    add->v3_and_below_transactional_id = find.key;
+    add->v3_and_below_producer_id = producer->producer_id;
+    add->v3_and_below_producer_epoch = producer->producer_epoch;
+    ALLOC_ITEMS(&f->arena, add->v3_and_below_topics, 1)->name = wire_str("orders");
+    ALLOC_ITEMS(&f->arena, add->v3_and_below_topics.items->partitions, 1);
+    call(f, WIRE_ADD_PARTITIONS_TO_TXN, 3, add);
+}
+
+static int32_t transaction_topic_count(struct group_fixture *f)
+{
+    struct wire_str id = wire_str("x");
+    const struct describe_transactions_response *out =
+        call(f, WIRE_DESCRIBE_TRANSACTIONS, 0, &(struct describe_transactions_request){{&id, 1}});
+    assert_int_equal(out->transaction_states.items->error_code, KAFKA_NONE);
+    return out->transaction_states.items->topics.count;
+}
+
+/* Source: Kafka 4.3.1's KafkaApis. */
+static void test_listings_are_authorized(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    assert_int_equal(commit(f, 9, "", -1, 0x1), KAFKA_NONE);
+    begin_transaction(f);
+    assert_int_equal(fetch_offset(f, NULL, -1), 7);
+    for (int32_t visible = 1; visible >= 0; visible--) {
+        assert_int_equal(fetch_topic_count(f, 7), visible);
+        assert_int_equal(fetch_topic_count(f, 10), visible);
+        assert_int_equal(transaction_topic_count(f), visible);
+        hide(f, ACL_TOPIC, "orders");
+    }
+    struct offset_fetch_request *r = request_new(WIRE_OFFSET_FETCH, &f->arena);
+    r->group_id = wire_str("g");
+    ALLOC_ITEMS(&f->arena, r->topics, 1)->name = wire_str("orders");
+    ALLOC_ITEMS(&f->arena, r->topics.items->partition_indexes, 1);
+    const struct offset_fetch_response *out = call(f, WIRE_OFFSET_FETCH, 7, r);
+    assert_int_equal(out->topics.items->partitions.items->error_code,
+                     KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    assert_int_equal(out->topics.items->partitions.items->committed_offset, -1);
+    hide(f, ACL_GROUP, "g");
+    assert_string_equal(listed(f), "classic Empty"); /* Describe on the cluster is enough. */
+    hide(f, ACL_CLUSTER, "kafka-cluster");
+    assert_string_equal(listed(f), "");
     group_fixture_free(f);
 }
 
@@ -332,6 +414,7 @@ int main(void)
         cmocka_unit_test(test_offset_fencing),
         cmocka_unit_test(test_regex),
         cmocka_unit_test(test_regex_is_authorized),
+        cmocka_unit_test(test_listings_are_authorized),
         cmocka_unit_test(test_static_member),
         cmocka_unit_test(test_topic_changes),
         cmocka_unit_test(test_deletion_and_expiry),

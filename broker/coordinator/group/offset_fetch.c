@@ -13,6 +13,7 @@ struct requested_topic {
     struct uuid topic_id;
     const int32_t *partitions;
     int32_t count;
+    int16_t error;
 };
 
 struct fetched_offset {
@@ -69,8 +70,8 @@ static struct fetched_offset lookup_offset(struct coordinator_call *call, int32_
     struct wire_str topic = fetch->at.topic.name;
     bool require_stable = request->require_stable;
     struct fetched_offset found = {partition, -1, -1, wire_str(""), fetch->error};
-    if (topic.size < 0) {
-        found.error = KAFKA_UNKNOWN_TOPIC_ID;
+    if (fetch->at.topic.error != KAFKA_NONE) {
+        found.error = fetch->at.topic.error;
         return found;
     }
     const struct committed_offset *offset =
@@ -96,9 +97,12 @@ static struct fetched_offset lookup_offset(struct coordinator_call *call, int32_
     return found;
 }
 
-/* Moves to the next topic for which the group has entries. Returns false if there is none. */
-static bool next_stored_topic(struct fetch *fetch, struct arena *arena)
+/* Moves to the next topic for which the group has entries. Returns false if there is none. A topic
+ * that the client may not describe, or that the response cannot name, gets no partitions. */
+static bool next_stored_topic(struct coordinator_call *call)
 {
+    struct fetch *fetch = call->state;
+    struct arena *arena = call->arena;
     struct requested_topic *topic = &fetch->at.topic;
     int32_t index = -1;
     int32_t unused;
@@ -109,15 +113,19 @@ static bool next_stored_topic(struct fetch *fetch, struct arena *arena)
         return false;
     }
     const struct topic_offsets *stored = fetch->group->offsets.topics[index + 1];
+    *topic = (struct requested_topic){.name = wire_str(arena_strdup(arena, stored->name))};
+    const struct image_topic *known = groups_find_topic(fetch->loop.service, topic->name);
+    if ((known == NULL && call->api_version >= 10) ||
+        !call->may_describe_topic(call, topic->name)) {
+        return true;
+    }
     int32_t *partitions = arena_array(arena, (size_t)stored->count, sizeof *partitions);
-    *topic = (struct requested_topic){.name = wire_str(arena_strdup(arena, stored->name)),
-                                      .partitions = partitions};
     for (int32_t j = 0; j < stored->count; j++) {
         if (stored->partitions[j]->has_value) {
             partitions[topic->count++] = stored->partitions[j]->partition;
         }
     }
-    const struct image_topic *known = groups_find_topic(fetch->loop.service, topic->name);
+    topic->partitions = partitions;
     topic->topic_id = known != NULL ? known->id : uuid_zero();
     return true;
 }
@@ -129,12 +137,12 @@ static struct requested_topic requested_topic_at(struct coordinator_call *call, 
     if (call->api_version < 8) {
         __typeof__(request->topics.items) in = &request->topics.items[index];
         return (struct requested_topic){in->name, uuid_zero(), in->partition_indexes.items,
-                                        in->partition_indexes.count};
+                                        in->partition_indexes.count, KAFKA_NONE};
     }
     __typeof__(request->groups.items->topics.items) in =
         &request->groups.items[fetch->loop.index].topics.items[index];
     struct requested_topic topic = {in->name, in->topic_id, in->partition_indexes.items,
-                                    in->partition_indexes.count};
+                                    in->partition_indexes.count, KAFKA_NONE};
     if (call->api_version >= 10) {
         const struct image *image = fetch->loop.service->image;
         const struct image_topic *known =
@@ -152,13 +160,18 @@ static bool begin_next_topic(struct coordinator_call *call)
     struct group_position *at = &fetch->at;
     if (at->requested_count >= 0 && at->next_topic < at->requested_count) {
         at->topic = requested_topic_at(call, at->next_topic);
-    } else if (at->requested_count >= 0 || !next_stored_topic(fetch, call->arena)) {
+        if (at->topic.name.size < 0) {
+            at->topic.error = KAFKA_UNKNOWN_TOPIC_ID;
+        } else if (call->authorize_topic != NULL) {
+            at->topic.error = call->authorize_topic(call, at->topic.name);
+        }
+    } else if (at->requested_count >= 0 || !next_stored_topic(call)) {
         return false;
     }
     at->next_topic++;
     at->next_partition = 0;
     if (at->requested_count < 0 && at->topic.count == 0) {
-        return true; /* The topic has only pending commits. */
+        return true; /* The topic is hidden, or has only pending commits. */
     }
     if (call->api_version < 8) {
         __typeof__(response->topics.items) out =

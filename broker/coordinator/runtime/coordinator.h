@@ -261,8 +261,8 @@ struct coordinator_call {
     /* For TxnOffsetCommit and AddPartitionsToTxn, an error from the caller's own checks. The
      * handler reports it for each partition, and changes nothing. */
     int16_t rejection;
-    /* For AddPartitionsToTxn, returns the error for a topic that the client may not add. NULL
-     * allows all topics. */
+    /* For AddPartitionsToTxn, OffsetFetch and ConsumerGroupDescribe, returns and logs the error for
+     * a topic that the client may not add or describe. NULL allows all topics. */
     int16_t (*authorize_topic)(struct coordinator_call *call, struct wire_str topic);
     /* A handler that waits for something outside the runtime sets these two fields. */
     void (*cancel)(struct coordinator_call *call);

@@ -15,9 +15,10 @@ struct description {
     struct string_set described;
 };
 
-static int16_t describe_one(struct description *d, struct arena *arena,
+static int16_t describe_one(struct description *d, struct coordinator_call *call,
                             struct describe_transactions_response_transaction_state *out)
 {
+    struct arena *arena = call->arena;
     int16_t error;
     struct txn_shard *shard = txn_find_shard(d->service, out->transactional_id, &error);
     struct transaction *txn = txn_find(shard, out->transactional_id);
@@ -40,6 +41,13 @@ static int16_t describe_one(struct description *d, struct arena *arena,
         }
     }
     TXN_FILL_TOPICS(arena, out->topics, topic, partitions, open);
+    int32_t visible = 0;
+    for (int32_t i = 0; i < out->topics.count; i++) {
+        if (call->may_describe_topic(call, out->topics.items[i].topic)) {
+            out->topics.items[visible++] = out->topics.items[i];
+        }
+    }
+    out->topics.count = visible;
     return KAFKA_NONE;
 }
 
@@ -58,7 +66,7 @@ static void continue_description(struct coordinator_call *call)
         struct describe_transactions_response_transaction_state *out =
             &response->transaction_states.items[d->next];
         out->transactional_id = request->transactional_ids.items[d->next++];
-        out->error_code = describe_one(d, call->arena, out);
+        out->error_code = describe_one(d, call, out);
         if (d->next < request->transactional_ids.count && scheduler_turn_is_over(d->service->env)) {
             coordinator_call_yield(call, d->service->env, continue_description);
             return;

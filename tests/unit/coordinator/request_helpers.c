@@ -54,6 +54,13 @@ static void on_done(struct coordinator_call *call)
     wire_out_free(&out);
 }
 
+static bool allow_topic(struct coordinator_call *call, struct wire_str topic)
+{
+    (void)call;
+    (void)topic;
+    return true;
+}
+
 struct test_call *call_new(struct fixture *f, int16_t key, int16_t version)
 {
     struct test_call *a = mem_zalloc(sizeof *a);
@@ -71,6 +78,7 @@ struct test_call *call_new(struct fixture *f, int16_t key, int16_t version)
         .client_host = "10.0.0.9",
         .account = client_account,
         .principal = "User:alice",
+        .may_describe_topic = allow_topic,
         .done = on_done,
         .ctx = a,
     };

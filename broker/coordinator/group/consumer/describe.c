@@ -87,26 +87,51 @@ static void begin_group(struct description *d, struct arena *arena,
     }
 }
 
-static void describe_members(struct description *d, struct arena *arena,
-                             const struct consumer_group *group,
-                             struct consumer_group_describe_response_group *out)
+static bool
+may_describe_topics(struct coordinator_call *call,
+                    const struct consumer_group_describe_response_assignment *assignment)
 {
+    for (int32_t i = 0; call->authorize_topic != NULL && i < assignment->topic_partitions.count;
+         i++) {
+        if (call->authorize_topic(call, assignment->topic_partitions.items[i].topic_name) !=
+            KAFKA_NONE) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A group is hidden as a whole if the client may not describe one of its assigned topics. */
+static int16_t describe_members(struct description *d, struct coordinator_call *call,
+                                const struct consumer_group *group,
+                                struct consumer_group_describe_response_group *out)
+{
+    struct arena *arena = call->arena;
     /* A group whose description is smaller than this is always described within one turn. */
     enum { BYTES_PER_CHECK = 128 << 10 };
     size_t checked_bytes = arena->used_bytes;
     while (d->next_member < d->member_count) {
         const struct consumer_member *member =
             consumer_member_find(group, d->member_ids[d->next_member++]);
-        if (member != NULL) {
-            out->members.items[out->members.count++] = describe_member(member, arena);
+        if (member == NULL) {
+            continue;
         }
+        struct consumer_group_describe_response_member described = describe_member(member, arena);
+        if (!may_describe_topics(call, &described.assignment) ||
+            !may_describe_topics(call, &described.target_assignment)) {
+            out->error_message = wire_str("describing this group requires the Describe permission "
+                                          "on all of its assigned topics");
+            return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        }
+        out->members.items[out->members.count++] = described;
         if (arena->used_bytes - checked_bytes >= BYTES_PER_CHECK) {
             checked_bytes = arena->used_bytes;
             if (scheduler_turn_is_over(group->service->env)) {
-                return;
+                break;
             }
         }
     }
+    return KAFKA_NONE;
 }
 
 static int16_t describe_group(struct description *d, struct coordinator_call *call,
@@ -134,8 +159,7 @@ static int16_t describe_group(struct description *d, struct coordinator_call *ca
         }
         begin_group(d, call->arena, group, out);
     }
-    describe_members(d, call->arena, group, out);
-    return KAFKA_NONE;
+    return describe_members(d, call, group, out);
 }
 
 static bool describe_entry(struct coordinator_call *call)

@@ -38,6 +38,8 @@ public class SettingsTable {
         intend("extra", "socket.request.receive.timeout.ms");
         // Kafka is limited only by the size of its heap.
         intend("extra", "client.memory.max.bytes", "client.memory.max.bytes.per.principal");
+        // Kafka does not choose the assignor's thread by the size of the group.
+        intend("extra", "group.consumer.assignor.inline.max.cost");
         // Kafka's leaders do not compare their logs with the other replicas.
         intend("extra", "leader.recovery.timeout.ms");
         // Kafka has no cache of recent batches.
