@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/topic_collisions.h"
 #include "common/wire/messages.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
@@ -215,11 +216,12 @@ static int16_t check_name(struct creation *creation)
         err_set(&creation->text, "topic %s already exists", creation->name);
         return KAFKA_TOPIC_ALREADY_EXISTS;
     }
-    char *other = wire_str_dup(creation->call->arena, name);
-    if (topic_name_collides(creation->controller->image, other)) {
+    const struct image_topic *other =
+        topic_collisions_find(creation->controller->image, creation->name);
+    if (other != NULL) {
         err_set(&creation->text,
                 "topic %s collides with topic %s: '.' and '_' are equivalent in metric names",
-                creation->name, other);
+                creation->name, other->name);
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
     return 0;

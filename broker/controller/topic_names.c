@@ -1,4 +1,4 @@
-/* Topic name validation, collision detection, and the name_set container. */
+/* Topic name validation, and the name_set container. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -39,49 +39,6 @@ bool topic_name_valid(struct wire_str name, struct err_text *text)
         return false;
     }
     return true;
-}
-
-struct prefix_search {
-    const char *prefix;
-    size_t size;
-    bool found;
-};
-
-static bool check_prefix(void *ctx, const struct image_topic *topic)
-{
-    struct prefix_search *search = ctx;
-    search->found = strncmp(topic->name, search->prefix, search->size) == 0;
-    return false;
-}
-
-/* Searches recursively for an existing topic whose name differs from `name` only in '.' versus '_'
- * from index `at` onwards. A variant is abandoned as soon as no topic name starts with it. */
-static bool collide(const struct image *image, char *name, size_t at)
-{
-    size_t next = at + strcspn(name + at, "._");
-    if (name[next] == '\0') {
-        return image_topic_by_name(image, name) != NULL;
-    }
-    static const char both[] = {'.', '_'};
-    char saved = name[next];
-    for (size_t i = 0; i < sizeof both; i++) {
-        char after = name[next + 1];
-        name[next] = both[i];
-        name[next + 1] = '\0';
-        struct prefix_search search = {name, next + 1, false};
-        image_each_topic_from(image, name, check_prefix, &search);
-        name[next + 1] = after;
-        if (search.found && collide(image, name, next + 1)) {
-            return true; /* `name` now holds the colliding topic's name. */
-        }
-    }
-    name[next] = saved;
-    return false;
-}
-
-bool topic_name_collides(const struct image *image, char *name)
-{
-    return strpbrk(name, "._") != NULL && collide(image, name, 0);
 }
 
 static void member_free(struct pmap_value *value)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
+#include "broker/metadata/topic_collisions.h"
 #include "common/wire/messages.h"
 
 enum { LEADER_UNCHANGED = -2, RECOVERY_UNCHANGED = -1, TOPIC_NAME_BYTES_MAX = 249 };
@@ -33,6 +34,7 @@ enum err apply_topic(struct apply_ctx *ctx, const void *msg)
     struct topic_node *topic = topic_new(record->name.data, size, &record->topic_id);
     pmap_put(&image->topics, KEY_UUID(&record->topic_id), &topic->value);
     pmap_put(&image->names, name, name_new(&record->topic_id));
+    topic_collisions_add(image, &topic->pub);
     delta_topic_created(ctx->delta, &record->topic_id, topic->pub.name);
     return ERR_NONE;
 }
@@ -52,6 +54,7 @@ enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg)
             broker_index_update(image, &topic->id, topic->partitions[i], NULL);
         }
     }
+    topic_collisions_remove(image, topic);
     delta_topic_deleted(ctx->delta, topic);
     pmap_remove(&image->topics, KEY_UUID(&record->topic_id));
     bool removed = pmap_remove(&image->names, KEY_TEXT(name, strlen(name)));

@@ -21,6 +21,7 @@ struct image *image_clone(const struct image *image)
     *clone = *image;
     clone->topics = pmap_clone(&image->topics);
     clone->names = pmap_clone(&image->names);
+    clone->collisions = pmap_clone(&image->collisions);
     clone->brokers = pmap_clone(&image->brokers);
     clone->controllers = pmap_clone(&image->controllers);
     clone->configs = pmap_clone(&image->configs);
@@ -45,6 +46,7 @@ static void clear(struct image *image)
 {
     pmap_clear(&image->topics);
     pmap_clear(&image->names);
+    pmap_clear(&image->collisions);
     pmap_clear(&image->brokers);
     pmap_clear(&image->controllers);
     pmap_clear(&image->configs);

@@ -63,6 +63,7 @@ struct pending_record {
 struct image {
     struct pmap topics;
     struct pmap names;
+    struct pmap collisions; /* see topic_collisions.c */
     struct pmap brokers;
     struct pmap controllers;
     struct pmap configs;
