@@ -2,16 +2,27 @@
 #include <string.h>
 
 #include "broker/replica/replica_internal.h"
+#include "common/base/mem.h"
+
+void config_cache_free(struct config_cache *cache)
+{
+    mem_free(cache->leaders.items);
+    mem_free(cache->followers.items);
+}
 
 void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache)
 {
     const struct replicas_config *config = &replica->manager->config;
     if (cache->topic == NULL || strcmp(cache->topic, topic) != 0) {
         config->topic_settings(config->ctx, topic, &cache->settings);
+        throttle_parse_list(cache->settings.leader_throttled, config->broker_id, &cache->leaders);
+        throttle_parse_list(cache->settings.follower_throttled, config->broker_id,
+                            &cache->followers);
         cache->topic = topic;
     }
     struct replica_settings settings = cache->settings;
-    throttle_apply_config(replica, &settings);
+    replica->throttled_leader = throttle_list_has(&cache->leaders, replica->key.partition);
+    replica->throttled_follower = throttle_list_has(&cache->followers, replica->key.partition);
     /* Do not keep the throttled-replicas strings, which the replica does not own. */
     settings.leader_throttled = NULL;
     settings.follower_throttled = NULL;
@@ -44,6 +55,7 @@ void replicas_reconfigure_topic(struct replica_manager *manager, const struct im
             reload_config(replica, &cache);
         }
     }
+    config_cache_free(&cache);
 }
 
 void replicas_reconfigure(struct replica_manager *manager)
@@ -52,6 +64,7 @@ void replicas_reconfigure(struct replica_manager *manager)
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         reload_config(replica, &cache);
     }
+    config_cache_free(&cache);
 }
 
 static void set_default(int32_t *setting, int32_t value)

@@ -204,11 +204,22 @@ void replicas_send(struct replica_manager *manager, struct replica_call *call);
  * partition. */
 void replica_notify_lost_leadership(const struct replica *replica);
 
+/* This broker's partitions in a list of throttled replicas, in ascending order. */
+struct throttled_partitions {
+    bool all;
+    long *items;
+    size_t count;
+    size_t capacity;
+};
+
 /* Caches the last topic's config, so that consecutive partitions of a topic need one lookup. */
 struct config_cache {
     const char *topic; /* The topic whose config is cached, or NULL if the cache is empty. */
     struct replica_settings settings;
+    struct throttled_partitions leaders;
+    struct throttled_partitions followers;
 };
+void config_cache_free(struct config_cache *cache);
 void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache);
 /* Applies a changed topic config to the topic's local replicas. */
 void replicas_reconfigure_topic(struct replica_manager *manager, const struct image_topic *topic);
@@ -267,7 +278,9 @@ void throttle_record(struct replica_throttle *throttle, int64_t now_ms, int64_t 
 /* Returns true if the average rate over the sample window exceeds the quota. */
 bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms);
 /* Sets the replica's throttle flags from its topic's throttled-replicas lists. */
-void throttle_apply_config(struct replica *replica, const struct replica_settings *settings);
+/* Replaces `out` with a PARTITION:BROKER list such as "0:1,0:2,1:2", or "*". `text` may be NULL. */
+void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_partitions *out);
+bool throttle_list_has(const struct throttled_partitions *list, int32_t partition);
 void throttle_load_rates(struct replica_manager *manager);
 
 void isolation_init(struct replica_manager *manager);

@@ -443,16 +443,19 @@ static void drop_topic(struct replica_manager *manager, const struct image_delta
 static void apply_config_changes(struct replica_manager *manager, const struct image *image,
                                  const struct image_delta *delta)
 {
+    bool has_broker_change = false;
     for (size_t i = 0; i < delta->configs_count; i++) {
         if (delta->configs[i]->type == IMAGE_RESOURCE_TOPIC) {
             const struct image_topic *topic = image_topic_by_name(image, delta->configs[i]->name);
             if (topic != NULL) {
                 replicas_reconfigure_topic(manager, topic);
             }
-        } else if (delta->configs[i]->type == IMAGE_RESOURCE_BROKER) {
-            throttle_load_rates(manager);
-            replicas_reconfigure(manager); /* Topics inherit the broker's defaults. */
         }
+        has_broker_change |= delta->configs[i]->type == IMAGE_RESOURCE_BROKER;
+    }
+    if (has_broker_change) {
+        throttle_load_rates(manager);
+        replicas_reconfigure(manager); /* Topics inherit the broker's defaults. */
     }
 }
 
@@ -481,6 +484,7 @@ void replicas_apply(struct replica_manager *manager, const struct image *image,
             ASSERT(changed->partitions[j] < topic->partition_count);
             apply_partition(manager, topic, topic->partitions[changed->partitions[j]], &cache);
         }
+        config_cache_free(&cache);
     }
 }
 

@@ -5,11 +5,12 @@
  * quota. The average runs from the oldest non-empty sample, over at least one second (Kafka's
  * SimpleRate), so idle time does not allow a burst. In-sync replicas are counted but never paused,
  * because acks=all producers wait for them. */
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
+#include "common/base/mem.h"
 
 enum { SAMPLE_MS = 1000 };
 
@@ -50,32 +51,35 @@ bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms)
     return mean > (double)throttle->rate;
 }
 
-/* Matches a PARTITION:BROKER list such as "0:1,0:2,1:2", or "*". Every partition scans a list that
- * can have thousands of entries, so this uses a substring search instead of parsing. */
-static bool list_has_replica(const char *list, int32_t partition, int32_t broker_id)
+static int compare_partitions(const void *left, const void *right)
 {
-    char entry[32];
-    size_t size = (size_t)snprintf(entry, sizeof entry, "%d:%d", partition, broker_id);
-    const char *at = list != NULL ? strstr(list, entry) : NULL;
-    while (at != NULL) {
-        bool begins = at == list || at[-1] == ',' || at[-1] == ' ';
-        /* The entry must be followed by a comma, a space or the end of the list (strchr also
-         * matches NUL). */
-        if (begins && strchr(", ", at[size]) != NULL) {
-            return true;
-        }
-        at = strstr(at + 1, entry);
-    }
-    return list != NULL && strchr(list, '*') != NULL;
+    long a = *(const long *)left;
+    long b = *(const long *)right;
+    return (a > b) - (a < b);
 }
 
-void throttle_apply_config(struct replica *replica, const struct replica_settings *settings)
+void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_partitions *out)
 {
-    int32_t id = replica->manager->config.broker_id;
-    replica->throttled_leader =
-        list_has_replica(settings->leader_throttled, replica->key.partition, id);
-    replica->throttled_follower =
-        list_has_replica(settings->follower_throttled, replica->key.partition, id);
+    out->all = text != NULL && strchr(text, '*') != NULL;
+    out->count = 0;
+    for (const char *at = text; at != NULL; at = strchr(at, ',')) {
+        char *end = NULL;
+        at += *at == ',';
+        long partition = strtol(at, &end, 10);
+        if (*end == ':' && strtol(end + 1, NULL, 10) == broker_id) {
+            *MEM_PUSH(out->items, out->count, out->capacity) = partition;
+        }
+    }
+    if (out->count > 1) {
+        qsort(out->items, out->count, sizeof *out->items, compare_partitions);
+    }
+}
+
+bool throttle_list_has(const struct throttled_partitions *list, int32_t partition)
+{
+    long key = partition;
+    return list->all || (list->count > 0 && bsearch(&key, list->items, list->count, sizeof key,
+                                                    compare_partitions) != NULL);
 }
 
 void throttle_load_rates(struct replica_manager *manager)

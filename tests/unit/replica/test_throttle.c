@@ -72,11 +72,12 @@ static void test_large_send_delays_later_sends(void **state)
 
 static bool is_throttled(const char *list, int32_t partition)
 {
-    struct replica_manager manager = {.config = {.broker_id = 1}};
-    struct replica replica = {.manager = &manager, .key = {.partition = partition}};
-    throttle_apply_config(&replica, &(struct replica_settings){.leader_throttled = list});
-    assert_false(replica.throttled_follower);
-    return replica.throttled_leader;
+    struct config_cache cache = {0};
+    throttle_parse_list("2:1,1:1", 1, &cache.leaders); /* The next list replaces this one. */
+    throttle_parse_list(list, 1, &cache.leaders);
+    bool has = throttle_list_has(&cache.leaders, partition);
+    config_cache_free(&cache);
+    return has;
 }
 
 static void test_throttled_replicas_list(void **state)
