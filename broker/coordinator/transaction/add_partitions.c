@@ -23,10 +23,29 @@ static int16_t check_producer(const struct transaction *txn, int64_t producer_id
 
 /* Adds partitions, and begins the transaction if necessary. `account` is NULL if the request comes
  * from a partition's leader, so that the owner of the transactional ID pays. */
+static bool has_all_partitions(const struct transaction *txn,
+                               const struct add_partitions_to_txn_request_topic *topics,
+                               int32_t topic_count)
+{
+    for (int32_t i = 0; i < topic_count; i++) {
+        for (int32_t j = 0; j < topics[i].partitions.count; j++) {
+            if (txn_partitions_find(txn->partitions, topics[i].name,
+                                    topics[i].partitions.items[j]) == NULL) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
 static int16_t add_topics(struct transaction *txn, struct memory_account *account,
                           const struct add_partitions_to_txn_request_topic *topics,
                           int32_t topic_count, int16_t version)
 {
+    if (txn->state.transaction_status == TXN_ONGOING &&
+        has_all_partitions(txn, topics, topic_count)) {
+        return KAFKA_NONE;
+    }
     struct txn_partition *items = NULL;
     size_t count = 0;
     size_t capacity = 0;

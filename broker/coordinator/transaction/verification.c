@@ -150,22 +150,52 @@ static int16_t producer_error(const struct txn_verification *v, int16_t error)
     }
 }
 
-static int16_t find_error(const struct txn_verification *v,
-                          const struct add_partitions_to_txn_response_transaction *result,
-                          const struct txn_verified_partition *partition)
+/* The partitions of a response in sorted order, and the error code of each. */
+struct results {
+    struct txn_partitions partitions;
+    int16_t *errors;
+};
+
+static struct results sort_results(const struct add_partitions_to_txn_response_transaction *result,
+                                   struct arena *arena)
 {
-    const struct image_topic *known = image_topic_by_id(v->service->image, &partition->topic_id);
-    for (int32_t i = 0; known != NULL && i < result->topic_results.count; i++) {
-        const struct add_partitions_to_txn_response_topic *topic = &result->topic_results.items[i];
-        int32_t count =
-            wire_str_is(topic->name, known->name) ? topic->results_by_partition.count : 0;
-        for (int32_t j = 0; j < count; j++) {
-            if (topic->results_by_partition.items[j].partition_index == partition->partition) {
-                return producer_error(v, topic->results_by_partition.items[j].partition_error_code);
-            }
+    const struct add_partitions_to_txn_response_topic *topics = result->topic_results.items;
+    size_t count = 0;
+    for (int32_t i = 0; i < result->topic_results.count; i++) {
+        count += (size_t)topics[i].results_by_partition.count;
+    }
+    struct results out = {{arena_array(arena, count, sizeof(struct txn_partition)), 0},
+                          arena_array(arena, count, sizeof(int16_t))};
+    for (int32_t i = 0; i < result->topic_results.count; i++) {
+        for (int32_t j = 0; j < topics[i].results_by_partition.count; j++) {
+            out.partitions.items[out.partitions.count++] = (struct txn_partition){
+                .topic = topics[i].name,
+                .partition = topics[i].results_by_partition.items[j].partition_index};
         }
     }
-    return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    txn_partitions_sort(&out.partitions);
+    for (int32_t i = 0; i < result->topic_results.count; i++) {
+        for (int32_t j = 0; j < topics[i].results_by_partition.count; j++) {
+            const struct add_partitions_to_txn_response_partition *in =
+                &topics[i].results_by_partition.items[j];
+            const struct txn_partition *sorted =
+                txn_partitions_find(out.partitions, topics[i].name, in->partition_index);
+            out.errors[sorted - out.partitions.items] = in->partition_error_code;
+        }
+    }
+    return out;
+}
+
+static int16_t find_error(const struct txn_verification *v, const struct results *results,
+                          const struct txn_verified_partition *partition)
+{
+    const struct image_topic *topic = image_topic_by_id(v->service->image, &partition->topic_id);
+    const struct txn_partition *found =
+        topic != NULL
+            ? txn_partitions_find(results->partitions, wire_str(topic->name), partition->partition)
+            : NULL;
+    return found != NULL ? producer_error(v, results->errors[found - results->partitions.items])
+                         : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 static void on_response(struct channel_entry *entry, const void *result, const char *failure)
@@ -183,10 +213,11 @@ static void on_response(struct channel_entry *entry, const void *result, const c
     bool may_back_off = v->level == TXN_CLIENT_V2 &&
                         env_now_ms(service->env) - v->started_ms < service->config.add_retry_max_ms;
     bool backs_off = false;
+    struct results results = sort_results(result, &entry->arena);
     for (int32_t i = 0; i < v->count; i++) {
         struct txn_verified_partition *partition = &v->partitions[i];
         if (partition->pending) {
-            partition->error = find_error(v, result, partition);
+            partition->error = find_error(v, &results, partition);
         }
         if (partition->error == KAFKA_NONE) {
             partition->pending = txn_verification_recheck(v, partition) != KAFKA_NONE;
