@@ -160,8 +160,7 @@ void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t ep
 
 void quorum_download_from(struct quorum *quorum, int32_t source_id, struct quorum_snapshot_id id)
 {
-    ASSERT(!quorum->download.active);
-    if (env_now_ms(quorum->env) < quorum->download.not_before_ms) {
+    if (quorum->download.active || env_now_ms(quorum->env) < quorum->download.not_before_ms) {
         return;
     }
     logger_info(env_logger(quorum->env),
@@ -211,7 +210,7 @@ static void accept_chunk(struct quorum *quorum,
                            partition->snapshot_id.epoch == download->id.epoch &&
                            partition->position == download->position && records->size > 0 &&
                            (download->size_bytes < 0 || partition->size == download->size_bytes) &&
-                           partition->size - partition->position >= records->size;
+                           partition->size >= download->position + records->size;
     if (!matches_request) {
         logger_error(env_logger(quorum->env),
                      "quorum: node %" PRId32

@@ -248,7 +248,8 @@ enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum
         ASSERT(e == ERR_NONE); /* snapshot_read() has already parsed this batch */
         int16_t type = control_type(buf->data, &batch, &record, &walk);
         ASSERT(type == CONTROL_SNAPSHOT_HEADER);
-        struct wire_in in = wire_in_of(record.value.data, (size_t)record.value.size);
+        struct wire_in in =
+            wire_in_of(record.value.data, record.value.size > 0 ? (size_t)record.value.size : 0);
         (void)wire_get_i16(&in);
         out->timestamp_ms = wire_get_i64(&in);
         record_iterator_free(&walk);

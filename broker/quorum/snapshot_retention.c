@@ -339,6 +339,9 @@ static bool load_snapshot_voters(struct quorum *quorum, int64_t end_offset, cons
 void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot *snapshot,
                              const struct buf *head)
 {
+    if (quorum->role == QUORUM_LEADER && ahead_of_log(quorum, snapshot->id)) {
+        return; /* A leader has all committed records, so the source of the snapshot was wrong. */
+    }
     insert_snapshot(quorum, snapshot);
     bool ahead = ahead_of_log(quorum, snapshot->id);
     bool repairs = quorum->repair.has_gap && quorum_snapshot_fits_log(quorum, snapshot->id);

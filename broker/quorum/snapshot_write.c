@@ -117,6 +117,11 @@ static void write_release(struct quorum_task *task)
 static bool may_write(const struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
+    int64_t last = quorum->listener.next_offset - 1;
+    if (quorum_history_version_at(&quorum->history, last) > 0 &&
+        quorum_history_at(&quorum->history, last) == NULL) {
+        return false; /* The leader has not written the VotersRecord that a snapshot needs. */
+    }
     /* The voter history is not known below the newest snapshot, even if that is damaged, nor in
      * a range that is being repaired. */
     return !quorum->generator.writing && !quorum->load.active && !quorum->repair.writing &&

@@ -211,7 +211,9 @@ static void requeue_change(struct replica *replica)
 static void handle_success(struct replica *replica,
                            const struct alter_partition_response_partition *part)
 {
-    if (part->leader_epoch != replica->leader_epoch || part->isr.count < 1 ||
+    if (part->leader_epoch != replica->leader_epoch ||
+        !ids_contain((struct image_ids){part->isr.items, part->isr.count},
+                     replica->manager->config.broker_id) ||
         part->partition_epoch < replica->partition_epoch || replica->isr.change == ISR_SHRINKING ||
         replica->isr.count < replica_min_isr(replica)) {
         replica->isr.awaits_metadata = true; /* The next metadata update will set the ISR. */
