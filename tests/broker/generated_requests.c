@@ -19,7 +19,7 @@ struct place {
     const struct wire_field *field;
     const char *parent; /* The name of the enclosing field, or "". */
     int32_t object;     /* The number of the object that the enclosing array element names. */
-    bool has_name;      /* An earlier field of the same struct is called "name". */
+    bool has_name;      /* The struct has a name, which takes the place of an id. */
 };
 
 /* Returns true if `name` is one of the space-separated `names`. */
@@ -144,7 +144,7 @@ static const char *object_kind(const struct generator *g, struct place place)
                                                                                        : "offsets";
     }
     if (is_in(name, "transactional_id transactional_ids v3_and_below_transactional_id")) {
-        return api_is_in(g, "Produce") ? NULL : "transaction";
+        return api_is_in(g, "Produce") && !has_alternative(g, "records") ? NULL : "transaction";
     }
     bool is_user = is_in(name, "entity_name match") ||
                    (is_name && is_in(place.parent, "users deletions upsertions"));
@@ -261,7 +261,28 @@ static struct uuid sample_uuid(const struct generator *g, struct place place)
     return place.field->tag >= 0 && !(place.field->flags & WIRE_ARRAY) ? uuid_zero() : id;
 }
 
-static void set_number(const struct wire_field *field, void *at, int64_t value)
+static struct wire_records sample_records(const struct generator *g)
+{
+    struct batch_builder builder;
+    struct bytes bytes = {0};
+    batch_builder_init(&builder);
+    if (has_alternative(g, "records")) {
+        builder.flags = BATCH_TRANSACTIONAL;
+        builder.producer_id = g->broker->producer_ids[0];
+        builder.producer_epoch = 0;
+        builder.base_sequence = 0;
+    }
+    batch_builder_add(&builder, 1000, (struct wire_bytes){NULL, -1}, (struct wire_bytes){NULL, -1},
+                      NULL, 0);
+    assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
+    struct wire_records records = {arena_dup(g->arena, bytes.data, bytes.size), (int32_t)bytes.size,
+                                   NULL};
+    bytes_free(&bytes);
+    batch_builder_free(&builder);
+    return records;
+}
+
+void request_set_number(const struct wire_field *field, void *at, int64_t value)
 {
     size_t size = wire_element_size(field);
     if (field->kind == WIRE_KIND_F64) {
@@ -298,13 +319,11 @@ static void fill_value(struct generator *g, struct place place, void *at)
     case WIRE_KIND_BYTES:
         *(struct wire_bytes *)at = (struct wire_bytes){zeros, sizeof zeros};
         break;
-    case WIRE_KIND_RECORDS: {
-        struct produce_request *produce = new_produce_request(g->arena, -1, 10);
-        *(struct wire_records *)at = produce->topic_data.items[0].partition_data.items[0].records;
+    case WIRE_KIND_RECORDS:
+        *(struct wire_records *)at = sample_records(g);
         break;
-    }
     default:
-        set_number(place.field, at, sample_number(g, place));
+        request_set_number(place.field, at, sample_number(g, place));
         break;
     }
 }
@@ -359,7 +378,7 @@ static bool set_boundary_number(const struct wire_field *field, void *at, size_t
         *(double *)at = reals[number % COUNT(reals)];
         return number < COUNT(reals);
     }
-    set_number(field, at, values[number % COUNT(values)]);
+    request_set_number(field, at, values[number % COUNT(values)]);
     return number < (field->kind == WIRE_KIND_BOOL ? 2
                      : field->kind == WIRE_KIND_I8 ? COUNT(values)
                                                    : 7);
@@ -417,10 +436,13 @@ static void fill_struct(struct generator *g, const struct wire_struct *type, uin
                           .object = outer.object};
     wire_struct_defaults(type, at);
     for (int i = 0; i < type->count; i++) {
+        place.has_name |= strcmp(type->fields[i].name, "name") == 0 &&
+                          wire_field_exists(&type->fields[i], g->recipe->version);
+    }
+    for (int i = 0; i < type->count; i++) {
         place.field = &type->fields[i];
         if (wire_field_exists(place.field, g->recipe->version)) {
             fill_field(g, place, at + place.field->offset);
-            place.has_name |= strcmp(place.field->name, "name") == 0;
         }
     }
 }
@@ -483,6 +505,7 @@ const struct alternative *request_alternative(const struct request_fields *field
         {"session_epoch", 0}, /* Creates a fetch session. */
         {"key_type", 1},      /* A transaction coordinator. */
         {"verify_only", 1},
+        {"records", 1}, /* A transactional batch. */
     };
     for (size_t i = 0; i < COUNT(all); i++) {
         for (int k = 0; k < fields->count; k++) {

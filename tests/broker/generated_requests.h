@@ -67,6 +67,8 @@ const struct alternative *request_alternative(const struct request_fields *field
 /* Returns the request, or NULL if the field has no boundary value with the recipe's number. */
 void *request_generate(const struct populated_broker *b, const struct recipe *recipe,
                        struct arena *arena);
+/* Stores a value in a numeric or boolean field. */
+void request_set_number(const struct wire_field *field, void *at, int64_t value);
 bool route_serves(enum route route, const struct api_row *row);
 
 struct populated_broker *populated_broker_new(int32_t size);

@@ -215,7 +215,7 @@ struct populated_broker *populated_broker_new(int32_t size)
     b->topic_ids = arena_array(&b->arena, (size_t)size, sizeof *b->topic_ids);
     b->member_ids = arena_array(&b->arena, (size_t)size, sizeof *b->member_ids);
     b->producer_ids = arena_array(&b->arena, (size_t)size, sizeof *b->producer_ids);
-    /* The messages are formatted, because that is part of a request's work. */
+    /* The messages are formatted, so that the sanitizers check their arguments. */
     *sim_node_env(b->node->node)->logger = (struct logger){LOGGER_INFO, note_fault, b};
     add_topics(b);
     submit_generated(b, WIRE_CREATE_ACLS, 3, "creations");
