@@ -8,6 +8,9 @@
 #include "broker/api/handlers.h"
 #include "broker/api/throttling.h"
 
+/* Each auto-created topic is a request to the controller. */
+enum { AUTO_CREATE_TOPICS_MAX = 100, AUTO_CREATE_PARTITIONS_MAX = 10000 };
+
 struct fill {
     struct request *request;
     struct metadata_response *response;
@@ -88,9 +91,10 @@ static bool add_topic(void *ctx, const struct image_topic *topic)
     return true;
 }
 
-/* Describes a topic name that is not in the image, and starts its creation if `may_create`. */
+/* Describes a topic name that is not in the image, and starts its creation if `*creations`,
+ * the number of topics that the request may still create, is positive. */
 static void fill_unknown(struct request *request, struct metadata_response_topic *out,
-                         const struct metadata_request_topic *requested, bool may_create)
+                         const struct metadata_request_topic *requested, int32_t *creations)
 {
     out->name = requested->name;
     out->topic_authorized_operations = topic_operations(request, out->name);
@@ -102,8 +106,9 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
     out->is_internal = api_topic_internal(name);
     out->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     int32_t partitions = settings_int(request->api->settings->values, "num.partitions");
-    if (may_create && api_admit_change(request) == KAFKA_NONE &&
+    if (*creations > 0 && api_admit_change(request) == KAFKA_NONE &&
         throttling_admit_mutation(request, partitions)) {
+        --*creations;
         request->api->auto_create(request->api->ctx, name, api_requester(request));
     }
 }
@@ -159,12 +164,22 @@ static int16_t authorize_topic(struct request *request, struct wire_str name, bo
     return error;
 }
 
+/* Returns how many topics one request may create, within the partition limit of CreateTopics. A
+ * client repeats its request while topics are unknown, which creates the next ones. */
+static int32_t max_creations(const struct request *request)
+{
+    int32_t partitions = settings_int(request->api->settings->values, "num.partitions");
+    int32_t topics = AUTO_CREATE_PARTITIONS_MAX / partitions;
+    return topics < 1 ? 1 : topics < AUTO_CREATE_TOPICS_MAX ? topics : AUTO_CREATE_TOPICS_MAX;
+}
+
 /* Describes each requested topic once, however often the request names it. */
 static void fill_requested_topics(struct request *request, struct metadata_response *response)
 {
     const struct metadata_request *body = request->body;
     bool may_create = request->api->auto_create_topics &&
                       (request->header.api_version < 4 || body->allow_auto_topic_creation);
+    int32_t creations = may_create ? max_creations(request) : 0;
     struct api_seen *ids = NULL;
     struct api_seen *unknown_names = NULL;
     API_ARRAY(request, response->topics, body->topics.count);
@@ -193,7 +208,7 @@ static void fill_requested_topics(struct request *request, struct metadata_respo
         } else if (error != KAFKA_NONE) {
             fill_error(out, by_id ? WIRE_STR_NULL : name, id, error);
         } else {
-            fill_unknown(request, out, requested, may_create);
+            fill_unknown(request, out, requested, &creations);
         }
     }
     api_seen_free(&ids);

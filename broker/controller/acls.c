@@ -15,12 +15,18 @@
 
 /* The limit on the matches that one DeleteAcls response reports, over all of its filters. */
 enum { MATCHES_MAX = 10 * CONTROLLER_RECORDS_PER_CALL_MAX };
+/* A filter without a resource name is compared with every ACL. */
+enum { COMPARISONS_MAX = 2000000 };
 
 /* The stored ACLs that a request can affect. Indexing them takes one pass over the image, however
  * many elements the request has. */
 struct candidates {
     struct name_set resource_names;
-    bool includes_all;
+    bool includes_patterns;     /* A MATCH filter also finds prefixes and the wildcard. */
+    const struct acl **unnamed; /* The filters for any resource name. */
+    size_t unnamed_count;
+    size_t unnamed_capacity;
+    size_t unnamed_matches;
     struct acl_index *index;
 };
 
@@ -28,10 +34,18 @@ static bool add_candidate(void *ctx, const struct image_entry *entry)
 {
     struct candidates *candidates = ctx;
     const char *name = entry->acl.resource_name;
-    if (candidates->includes_all || name_set_has(&candidates->resource_names, name, strlen(name))) {
+    bool matches = false;
+    for (size_t i = 0; i < candidates->unnamed_count && !matches; i++) {
+        matches = acl_filter_matches(candidates->unnamed[i], &entry->acl);
+    }
+    candidates->unnamed_matches += matches;
+    bool is_pattern = entry->acl.pattern_type != ACL_LITERAL || strcmp(name, "*") == 0;
+    if (matches || (is_pattern && candidates->includes_patterns) ||
+        name_set_has(&candidates->resource_names, name, strlen(name))) {
         acl_index_add(candidates->index, &entry->acl);
     }
-    return true;
+    /* The candidates so far are enough to reject a request that matches too many ACLs. */
+    return candidates->unnamed_matches <= CONTROLLER_RECORDS_PER_CALL_MAX;
 }
 
 static struct acl_index *index_candidates(const struct image *image, const struct acl *filters,
@@ -40,14 +54,17 @@ static struct acl_index *index_candidates(const struct image *image, const struc
     struct candidates candidates = {.index = acl_index_new()};
     for (size_t i = 0; i < count; i++) {
         const char *name = filters[i].resource_name;
-        if (name == NULL || filters[i].pattern_type == ACL_MATCH) {
-            candidates.includes_all = true;
-        } else {
+        if (name != NULL) {
+            candidates.includes_patterns |= filters[i].pattern_type == ACL_MATCH;
             (void)name_set_add(&candidates.resource_names, name, strlen(name));
+        } else if (acl_validate_filter(&filters[i]) == NULL) {
+            *MEM_PUSH(candidates.unnamed, candidates.unnamed_count, candidates.unnamed_capacity) =
+                &filters[i];
         }
     }
     image_each_entry(image, IMAGE_ACL, add_candidate, &candidates);
     name_set_free(&candidates.resource_names);
+    mem_free((void *)candidates.unnamed);
     return candidates.index;
 }
 
@@ -231,6 +248,33 @@ static bool find_matches(struct deletion *deletion, const struct acl_index *inde
     return deletion->count <= CONTROLLER_RECORDS_PER_CALL_MAX;
 }
 
+static bool count_acl(void *ctx, const struct image_entry *entry)
+{
+    (void)entry;
+    ++*(size_t *)ctx;
+    return true;
+}
+
+/* Returns false after rejecting a request that would keep the controller busy for too long. */
+static bool accept_unnamed_filters(const struct controller *controller, struct api_call *call,
+                                   const struct acl *filters, size_t count)
+{
+    size_t unnamed = 0;
+    size_t acls = 0;
+    for (size_t i = 0; i < count; i++) {
+        unnamed += filters[i].resource_name == NULL;
+    }
+    if (unnamed > 1) {
+        image_each_entry(controller->image, IMAGE_ACL, count_acl, &acls);
+    }
+    if (unnamed * acls > COMPARISONS_MAX) {
+        controller_reject(call, KAFKA_POLICY_VIOLATION,
+                          "too many filters have no resource name, for the number of ACLs in the "
+                          "cluster; split the request");
+    }
+    return call->error_code == KAFKA_NONE;
+}
+
 void delete_acls_handle(struct controller *controller, struct api_call *call,
                         struct record_list *records)
 {
@@ -243,7 +287,8 @@ void delete_acls_handle(struct controller *controller, struct api_call *call,
     for (size_t i = 0; i < count; i++) {
         filters[i] = ACL_FILTER_OF(call->arena, &request->filters.items[i]);
     }
-    if (!accept_codes(call, filters, count)) {
+    if (!accept_codes(call, filters, count) ||
+        !accept_unnamed_filters(controller, call, filters, count)) {
         return;
     }
     struct acl_index *index = index_candidates(controller->image, filters, count);

@@ -9,6 +9,7 @@
 #include "common/wire/string_codec.h"
 
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
+enum { REQUEST_CONFIG_BYTES_MAX = 2 << 20 };
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
@@ -146,27 +147,17 @@ static const char *current_value(const struct change *change, const char *key)
     return value == NULL ? "" : value;
 }
 
-static bool list_contains(const char *list, const char *item, size_t size)
+/* Appends the non-empty items of the comma-separated `list` to `out`, except those in `skipped`.
+ * If `is_set` is true, each item is then added to `skipped`. `out` may be NULL. */
+static void copy_items(struct bytes *out, const char *list, struct name_set *skipped, bool is_set)
 {
     for (const char *at = list; *at != '\0';) {
         size_t part = strcspn(at, ",");
-        if (part == size && strncmp(at, item, size) == 0) {
-            return true;
-        }
-        at += part + (at[part] == ',');
-    }
-    return false;
-}
-
-/* Copies the items of the comma-separated config value `list` to `out`. Empty items and items in
- * the list `excluded` are skipped. Pass NULL for `excluded` to skip duplicates instead. */
-static void copy_items(struct bytes *out, const char *list, const char *excluded)
-{
-    for (const char *at = list; *at != '\0';) {
-        size_t part = strcspn(at, ",");
-        const char *copied = out->size > 0 ? (const char *)out->data : "";
-        if (part > 0 && !list_contains(excluded != NULL ? excluded : copied, at, part)) {
-            bytes_printf(out, "%s%.*s", out->size > 0 ? "," : "", (int)part, at);
+        bool is_new = part > 0 &&
+                      (is_set ? name_set_add(skipped, at, part) : !name_set_has(skipped, at, part));
+        if (is_new && out != NULL) {
+            bytes_append(out, ",", out->size > 0 ? 1 : 0);
+            bytes_append(out, at, part);
         }
         at += part + (at[part] == ',');
     }
@@ -178,18 +169,24 @@ static const char *edit_list(struct arena *arena, const char *value, const char 
 {
     ASSERT(value != NULL && items != NULL);
     struct bytes out = {0};
-    copy_items(&out, value, add ? "" : items);
+    struct name_set skipped = {0};
+    if (!add) {
+        copy_items(NULL, items, &skipped, true);
+    }
+    copy_items(&out, value, &skipped, false);
     if (add && items[0] == '\0' && out.size > 0) {
         /* As in Kafka, appending an empty string adds an empty item to the list. Most list configs
          * then fail validation. */
-        bytes_printf(&out, ",");
+        bytes_append(&out, ",", 1);
     } else if (add) {
-        copy_items(&out, items, NULL);
+        copy_items(NULL, value, &skipped, true);
+        copy_items(&out, items, &skipped, true);
     }
     char *text = arena_alloc(arena, out.size + 1);
     if (out.size > 0) {
         memcpy(text, out.data, out.size);
     }
+    name_set_free(&skipped);
     bytes_free(&out);
     return text;
 }
@@ -390,10 +387,51 @@ struct resource {
     struct wire_str *error_message;
 };
 
+/* Returns the size of the configs that handling a resource reads: the request's and the stored
+ * ones, which are all validated again. */
+static size_t config_bytes(const struct image *image, const struct resource *resource,
+                           struct arena *arena)
+{
+    const char *name = resource->name.size < 0 ? "" : wire_str_dup(arena, resource->name);
+    const struct image_configs *stored =
+        image_configs(image, (enum image_resource)resource->type, name);
+    size_t size = 0;
+    for (int32_t i = 0; stored != NULL && i < stored->count; i++) {
+        size += strlen(stored->items[i].key) + strlen(stored->items[i].value);
+    }
+    for (int32_t i = 0; i < resource->entry_count; i++) {
+        const struct entry *entry = &resource->entries[i];
+        size += (size_t)entry->key.size + (entry->value.size > 0 ? (size_t)entry->value.size : 0);
+    }
+    return size;
+}
+
+/* Returns false after rejecting a request that would keep the controller busy for too long. */
+static bool accept_request(const struct controller *controller, struct api_call *call,
+                           const struct resource *resources, int32_t count)
+{
+    size_t size = 0;
+    for (int32_t i = 0; i < count && size <= REQUEST_CONFIG_BYTES_MAX; i++) {
+        size += config_bytes(controller->image, &resources[i], call->arena);
+    }
+    if (count > CONTROLLER_RECORDS_PER_CALL_MAX) {
+        controller_reject(call, KAFKA_POLICY_VIOLATION,
+                          "the request has more than 10000 resources; split it");
+    } else if (count > 1 && size > REQUEST_CONFIG_BYTES_MAX) {
+        controller_reject(call, KAFKA_POLICY_VIOLATION,
+                          "the current and new configs of the request's resources exceed 2 MiB; "
+                          "split the request");
+    }
+    return call->error_code == KAFKA_NONE;
+}
+
 static void alter_resources(struct controller *controller, struct api_call *call,
                             const struct resource *resources, int32_t count, bool validate_only,
                             struct record_list *records)
 {
+    if (!accept_request(controller, call, resources, count)) {
+        return;
+    }
     struct name_set seen = {0};
     struct name_set repeated = {0};
     for (int32_t i = 0; i < count; i++) {

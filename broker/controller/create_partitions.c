@@ -151,6 +151,7 @@ struct growth {
     struct controller *controller;
     struct api_call *call;
     struct record_list *records;
+    int32_t *allowance; /* The number of partitions that the request may still try to add. */
     struct err_text text;
 };
 
@@ -215,11 +216,12 @@ static int16_t add_partitions(struct growth *growth,
         err_set(&growth->text, "a topic can have at most %d partitions", IMAGE_PARTITIONS_MAX);
         return KAFKA_INVALID_PARTITIONS;
     }
-    if (requested->count - first > controller->config.max_partitions_per_request) {
+    if (requested->count - first > *growth->allowance) {
         err_set(&growth->text, "one request can add at most %" PRId32 " partitions",
                 controller->config.max_partitions_per_request);
         return KAFKA_POLICY_VIOLATION;
     }
+    *growth->allowance -= requested->count - first;
     if (requested->assignments.count >= 0) {
         return add_assigned_partitions(growth, topic, requested);
     }
@@ -253,13 +255,14 @@ void create_partitions_handle(struct controller *controller, struct api_call *ca
     allocate_results(call);
     struct name_set repeated = {0};
     struct name_set reported = {0};
+    int32_t allowance = controller->config.max_partitions_per_request;
     find_repeated(request, &repeated);
     for (int32_t i = 0; i < request->topics.count; i++) {
         const struct create_partitions_request_topic *requested = &request->topics.items[i];
         if (!name_set_add(&reported, requested->name.data, (size_t)requested->name.size)) {
             continue;
         }
-        struct growth growth = {controller, call, records, {{0}}};
+        struct growth growth = {controller, call, records, &allowance, {{0}}};
         size_t before = records->count;
         int16_t error = KAFKA_INVALID_REQUEST;
         if (name_set_has(&repeated, requested->name.data, (size_t)requested->name.size)) {

@@ -189,16 +189,45 @@ static void visit_entries(const struct pattern *pattern, const struct acl *filte
     }
 }
 
+/* Returns the pattern of the longest prefix of `name`, or NULL, and shortens `name` for the next
+ * call. Each prefix is also a prefix of the greatest key that is at most `name`, so the search can
+ * shorten the name to what it shares with that key. */
+static const struct pattern *next_prefix(const struct sorted *prefixes, struct wire_str *name)
+{
+    size_t end;
+    while (name->size > 0 && (end = upper_bound(prefixes, *name)) > 0) {
+        const struct slot *slot = &prefixes->slots[end - 1];
+        int32_t shared = 0;
+        while (shared < name->size && shared < slot->key.size &&
+               name->data[shared] == slot->key.data[shared]) {
+            shared++;
+        }
+        name->size = shared;
+        if (shared == slot->key.size) {
+            name->size--;
+            return slot->value;
+        }
+    }
+    return NULL;
+}
+
 void acl_index_each(const struct acl_index *index, const struct acl *filter,
                     void (*visit)(void *ctx, const struct acl *acl), void *ctx)
 {
-    bool names_one = filter->resource_name != NULL && filter->pattern_type != ACL_MATCH;
     for (int i = 0; i < ACL_RESOURCE_TYPES * KINDS; i++) {
         const struct sorted *patterns = &index->patterns[i / KINDS][i % KINDS];
-        size_t end =
-            names_one ? upper_bound(patterns, wire_str(filter->resource_name)) : patterns->count;
-        for (size_t k = names_one && end > 0 ? end - 1 : 0; k < end; k++) {
-            visit_entries(patterns->slots[k].value, filter, visit, ctx);
+        struct wire_str name = wire_str(filter->resource_name);
+        const struct pattern *pattern;
+        if (name.size < 0 || i % KINDS == WILDCARD) {
+            for (size_t k = 0; k < patterns->count; k++) {
+                visit_entries(patterns->slots[k].value, filter, visit, ctx);
+            }
+        } else if (i % KINDS == PREFIX && filter->pattern_type == ACL_MATCH) {
+            while ((pattern = next_prefix(patterns, &name)) != NULL) {
+                visit_entries(pattern, filter, visit, ctx);
+            }
+        } else if ((pattern = find(patterns, name)) != NULL) {
+            visit_entries(pattern, filter, visit, ctx);
         }
     }
 }
@@ -261,24 +290,12 @@ static void apply_pattern(struct search *search, const struct pattern *pattern)
     }
 }
 
-/* Applies the prefixes of `name`, longest first. Each is also a prefix of the greatest key that is
- * at most `name`, so the search can shorten the name to what it shares with that key. */
 static void apply_prefixes(struct search *search, const struct sorted *prefixes,
                            struct wire_str name)
 {
-    size_t end;
-    while (name.size > 0 && (end = upper_bound(prefixes, name)) > 0) {
-        const struct slot *slot = &prefixes->slots[end - 1];
-        int32_t shared = 0;
-        while (shared < name.size && shared < slot->key.size &&
-               name.data[shared] == slot->key.data[shared]) {
-            shared++;
-        }
-        name.size = shared;
-        if (shared == slot->key.size) {
-            apply_pattern(search, slot->value);
-            name.size--;
-        }
+    const struct pattern *pattern;
+    while ((pattern = next_prefix(prefixes, &name)) != NULL) {
+        apply_pattern(search, pattern);
     }
 }
 

@@ -145,6 +145,25 @@ size_t setting_name_distance(const char *a, const char *b)
     return fits ? edit_distance(a, strlen(a), b, strlen(b)) : SIZE_MAX;
 }
 
+/* Returns a lower bound of the edit distance in linear time. An edit removes at most one character
+ * of `a` and adds at most one of `b`. */
+static size_t count_unshared(const char *a, size_t a_size, const char *b, size_t b_size)
+{
+    uint8_t counts[64] = {0};
+    size_t shared = 0;
+    for (size_t i = 0; i < a_size; i++) {
+        counts[(unsigned char)a[i] % sizeof counts]++;
+    }
+    for (size_t i = 0; i < b_size; i++) {
+        uint8_t *count = &counts[(unsigned char)b[i] % sizeof counts];
+        if (*count > 0) {
+            --*count;
+            shared++;
+        }
+    }
+    return (a_size > b_size ? a_size : b_size) - shared;
+}
+
 const char *settings_table_nearest(const struct settings_table *table, const char *name)
 {
     size_t size = strlen(name);
@@ -156,7 +175,8 @@ const char *settings_table_nearest(const struct settings_table *table, const cha
     for (size_t i = 0; i < table->count; i++) {
         const char *other = table->rows[i]->name;
         size_t other_size = strlen(other);
-        if (other_size > NEAREST_MAX_BYTES || (table->rows[i]->flags & SETTING_INTERNAL)) {
+        if (other_size > NEAREST_MAX_BYTES || (table->rows[i]->flags & SETTING_INTERNAL) ||
+            count_unshared(name, size, other, other_size) >= best_distance) {
             continue;
         }
         size_t distance = edit_distance(name, size, other, other_size);

@@ -39,3 +39,5 @@ unit_test(test_alter_replica_log_dirs SOURCES test_alter_replica_log_dirs.c thre
 unit_test(test_unsupported_apis SOURCES test_unsupported_apis.c single_broker_fixture.c USES server simenv)
 set(generated_requests generated_requests.c populated_broker_fixture.c single_broker_fixture.c)
 unit_test(test_every_response SOURCES test_every_response.c ${generated_requests} USES server simenv)
+unit_test(test_controller_limits SOURCES test_controller_limits.c ${generated_requests} USES server simenv)
+unit_test(test_request_sequences SOURCES test_request_sequences.c ${generated_requests} USES server simenv)

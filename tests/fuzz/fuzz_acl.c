@@ -39,14 +39,17 @@ static void check_decision(const struct model *model, const struct acl *line)
                          .permission_type = ACL_ANY,
                          .resource_name = line->resource_name};
     enum acl_outcome expected = ACL_NO_ACL_FOUND;
+    size_t matches = 0;
     for (const struct acl *acl = model->acls; acl < model->acls + model->count; acl++) {
         if (acl_filter_matches(&filter, acl)) {
             enum acl_outcome outcome = !applies(acl, &action)              ? ACL_NOT_GRANTED
                                        : acl->permission_type == ACL_ALLOW ? ACL_ALLOWED
                                                                            : ACL_DENIED;
             expected = outcome > expected ? outcome : expected;
+            matches++;
         }
     }
+    ASSERT(acl_index_count(model->index, &filter) == matches);
     ASSERT(acl_index_decide(model->index, &action).outcome == expected);
     ASSERT(acl_index_allows_any(model->index, &action) || expected != ACL_ALLOWED);
 }
