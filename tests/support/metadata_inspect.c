@@ -144,11 +144,6 @@ int32_t image_epoch(const struct image *image)
     return image->epoch;
 }
 
-size_t image_partition_count(const struct image *image)
-{
-    return image->partition_count;
-}
-
 bool image_delta_empty(const struct image_delta *delta)
 {
     return delta->topic_count == 0 && delta->broker_count == 0 && delta->controller_count == 0 &&
