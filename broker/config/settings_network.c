@@ -110,9 +110,9 @@ const struct setting_def table_server[] = {
            "The number of requests after which the broker purges completed entries from the "
            "purgatory of delayed Produce requests."),
     NUMBER("queued.max.request.bytes", LONG, "536870912", 0, 0, "bytes", IMPLEMENTED, 0,
-           "The memory for requests that are being received or processed. Further requests wait. "
-           "Delayed requests and unread responses may use the same amount again. A value of -1 "
-           "means no limit."),
+           "The part of client.memory.max.bytes, up to a quarter, for requests that are being "
+           "received or processed. Further requests wait. Delayed requests and unread responses "
+           "may use the same amount again, up to an eighth. A value of -1 selects these maxima."),
     NUMBER("queued.max.requests", INT, "500", 1, INT32_MAX, "", IGNORED, 0,
            "The maximum number of requests that may be queued for processing before the broker "
            "stops reading from its sockets."),

@@ -16,6 +16,7 @@ enum { ALLOWANCE_MIN_BYTES = 256 << 10 };
 enum pool_id {
     POOL_PRODUCE,
     POOL_OTHER,
+    POOL_LARGE,
     POOL_NODE,
     POOL_LOGIN,
     POOL_OVERDRAFTS,
@@ -33,6 +34,7 @@ static const struct use_spec {
 } USES[MEMORY_USES] = {
     [MEMORY_PRODUCE_REQUESTS] = {"produce_requests", "Produce requests", POOL_PRODUCE},
     [MEMORY_OTHER_REQUESTS] = {"other_requests", "requests other than Produce", POOL_OTHER},
+    [MEMORY_LARGE_REQUESTS] = {"large_requests", "requests over 8 MiB", POOL_LARGE},
     [MEMORY_NODE_REQUESTS] = {"node_requests", "requests from other nodes", POOL_NODE},
     [MEMORY_LOGIN_REQUESTS] = {"login_requests", "requests before authentication", POOL_LOGIN},
     [MEMORY_OVERDRAFTS] = {"overdrafts", "requests beyond a limit", POOL_OVERDRAFTS},
@@ -47,7 +49,6 @@ static const struct use_spec {
     [MEMORY_OFFSETS] = {"offsets", "committed offsets", POOL_STATE},
     [MEMORY_TRANSACTIONAL_IDS] = {"transactional_ids", "transactional ids", POOL_STATE},
     [MEMORY_PRODUCER_STATE] = {"producer_state", "producer state", POOL_STATE},
-    [MEMORY_QUOTAS] = {"quotas", "quota state", POOL_STATE},
     [MEMORY_ACCOUNTS] = {"accounts", "accounts", POOL_STATE},
 };
 
@@ -65,7 +66,8 @@ struct memory_budget {
     struct env *env; /* NULL once the budget is closed. It is freed with its last account. */
     struct memory_limits limits;
     struct pool pools[POOL_COUNT];
-    struct memory_usage usage[MEMORY_USES];
+    int64_t use_bytes[MEMORY_USES];
+    int64_t refusals[MEMORY_USES];
     struct memory_account *accounts; /* A hash table keyed by name. It includes `unowned`. */
     struct memory_account *unowned;
     struct logger_limit warnings;
@@ -112,7 +114,7 @@ static void add_bytes(struct memory_account *account, enum memory_use use, int64
     pool->reserve_used_bytes += reserve_used_by(account, id);
     pool->used_bytes += bytes;
     account->use_bytes[use] += bytes;
-    account->budget->usage[use].bytes += bytes;
+    account->budget->use_bytes[use] += bytes;
     ASSERT(account->use_bytes[use] >= 0);
 }
 
@@ -234,7 +236,7 @@ bool memory_admit(struct memory_account *account, enum memory_use use, int64_t b
     if (memory_has_room(account, use, bytes)) {
         return true;
     }
-    account->budget->usage[use].refusals++;
+    account->budget->refusals[use]++;
     if (account->budget->env != NULL) {
         log_refusal(account, use, bytes);
     }
@@ -283,6 +285,9 @@ static void set_pool_limit(struct memory_budget *budget, enum pool_id id, int64_
 {
     struct pool *pool = &budget->pools[id];
     double fraction = (double)budget->limits.share_bytes / (double)budget->limits.budget_bytes;
+    if (id < POOL_BACKLOG && fraction > 0.5) {
+        fraction = 0.5; /* The others must have room for large requests too. */
+    }
     pool->limit_bytes = larger(bytes, 2 * min_bytes);
     pool->share_bytes = larger((int64_t)((double)bytes * fraction), min_bytes);
     pool->reserve_bytes = pool->limit_bytes / 8;
@@ -304,11 +309,12 @@ static void set_limits(struct memory_budget *budget, struct memory_limits limits
         limits.share_bytes > 0 ? smaller(limits.share_bytes, total) : total / 4 * 3;
     budget->limits = limits;
     /* The last sixteenth is for the requests that network threads read ahead. */
-    set_pool_limit(budget, POOL_PRODUCE, requests / 16 * 8, 0);
-    set_pool_limit(budget, POOL_OTHER, requests / 16 * 3, 0);
-    set_pool_limit(budget, POOL_NODE, requests / 16, 0);
-    set_pool_limit(budget, POOL_LOGIN, requests / 16, 0);
-    set_pool_limit(budget, POOL_OVERDRAFTS, requests / 16 * 2, 0);
+    set_pool_limit(budget, POOL_PRODUCE, requests / 32 * 15, 0);
+    set_pool_limit(budget, POOL_OTHER, requests / 32 * 4, 0);
+    set_pool_limit(budget, POOL_LARGE, requests / 32 * 6, 0);
+    set_pool_limit(budget, POOL_NODE, requests / 32 * 2, 0);
+    set_pool_limit(budget, POOL_LOGIN, requests / 32, 0);
+    set_pool_limit(budget, POOL_OVERDRAFTS, requests / 32 * 2, 0);
     set_pool_limit(budget, POOL_BACKLOG, backlog, BACKLOG_MIN_BYTES);
     set_pool_limit(budget, POOL_CONNECTIONS, total / 8, CONNECTIONS_MIN_BYTES);
     set_pool_limit(budget, POOL_STATE_GROWTH, total / 16, 0);
@@ -343,7 +349,37 @@ struct memory_limits memory_budget_limits(const struct env *env)
 
 struct memory_usage memory_budget_usage(const struct env *env, enum memory_use use)
 {
-    struct memory_usage usage = env->memory->usage[use];
-    usage.name = USES[use].name;
-    return usage;
+    enum pool_id id = USES[use].pool;
+    const struct memory_budget *budget = env->memory;
+    return (struct memory_usage){.name = USES[use].name,
+                                 .pool_name = id == POOL_STATE     ? "state"
+                                              : id == POOL_BACKLOG ? "backlog"
+                                                                   : USES[use].name,
+                                 .bytes = budget->use_bytes[use],
+                                 .refusals = budget->refusals[use],
+                                 .limit_bytes = budget->pools[id].limit_bytes,
+                                 .share_bytes = budget->pools[id].share_bytes};
+}
+
+int memory_budget_largest(const struct env *env, struct memory_user *users, int capacity)
+{
+    int count = 0;
+    for (const struct memory_account *each = env->memory->accounts; each != NULL;
+         each = each->hh.next) {
+        struct memory_user user = {.name = each->name};
+        for (int id = 0; id < POOL_COUNT; id++) {
+            user.bytes += each->pool_bytes[id];
+        }
+        if (count < capacity) {
+            users[count++] = (struct memory_user){.bytes = -1};
+        }
+        for (int i = 0; i < count; i++) {
+            if (user.bytes > users[i].bytes) {
+                struct memory_user displaced = users[i];
+                users[i] = user;
+                user = displaced;
+            }
+        }
+    }
+    return count;
 }

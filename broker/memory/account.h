@@ -28,6 +28,7 @@ struct memory_account;
 enum memory_use {
     MEMORY_PRODUCE_REQUESTS,
     MEMORY_OTHER_REQUESTS,
+    MEMORY_LARGE_REQUESTS, /* Requests of any API that exceed 8 MiB. */
     MEMORY_NODE_REQUESTS,  /* Requests from other nodes. */
     MEMORY_LOGIN_REQUESTS, /* Requests of clients that have not authenticated yet. */
     MEMORY_OVERDRAFTS,     /* Requests that were admitted beyond a limit, to avoid a deadlock. */
@@ -43,7 +44,6 @@ enum memory_use {
     MEMORY_OFFSETS,
     MEMORY_TRANSACTIONAL_IDS,
     MEMORY_PRODUCER_STATE,
-    MEMORY_QUOTAS,
     MEMORY_ACCOUNTS,
     MEMORY_USES
 };

@@ -6,7 +6,8 @@
  * delayed requests and unread responses, an eighth for connections, and the rest for state. A
  * sixteenth of the budget is held back from state for MEMORY_STATE_GROWTH.
  *
- * A principal's share is divided in the same proportions. An eighth of each pool is reserved for
+ * A principal's share is divided in the same proportions, but never exceeds half of a pool for
+ * requests. An eighth of each pool is reserved for
  * accounts that use little of it, whatever the others and the unowned data hold. */
 #ifndef BROKER_MEMORY_BUDGET_H
 #define BROKER_MEMORY_BUDGET_H
@@ -33,10 +34,21 @@ struct memory_limits memory_budget_limits(const struct env *env);
 
 struct memory_usage {
     const char *name; /* The use as a metric label, such as "fetch_sessions". */
+    const char *pool_name;
     int64_t bytes;
     int64_t refusals;
+    int64_t limit_bytes; /* The limits of the use's pool, for all accounts and for one. */
+    int64_t share_bytes;
 };
 
 struct memory_usage memory_budget_usage(const struct env *env, enum memory_use use);
+
+struct memory_user {
+    const char *name; /* As from memory_account_name(); valid until a charge is released. */
+    int64_t bytes;
+};
+
+/* Stores the accounts that use the most, in descending order, and returns their number. */
+int memory_budget_largest(const struct env *env, struct memory_user *users, int capacity);
 
 #endif

@@ -92,7 +92,15 @@ static bool on_partial_frame(void *ctx, struct net_conn *net, const struct buf *
     (void)net;
     struct offloaded_conn *conn = ctx;
     struct network_thread *thread = conn->thread;
+    uint32_t previous = conn->on_thread.progress.received;
     conn->on_thread.progress = env_partial_frame_of(received, size);
+    /* The owner must be able to stop a growing frame before it needs more memory. */
+    if (conn->on_thread.admission == FRAME_GROWS &&
+        frame_buffer_bound(conn->on_thread.progress.received, UINT32_MAX) >
+            frame_buffer_bound(previous, UINT32_MAX)) {
+        await_resume(report_progress(conn));
+        return false;
+    }
     if (conn->on_thread.admission == FRAME_NOT_ADMITTED && size > FRAME_FIRST_BYTES) {
         if (charge_read_ahead(conn, size)) {
             conn->on_thread.admission = FRAME_ALLOCATED;

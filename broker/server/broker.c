@@ -91,6 +91,7 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     list_init(&broker->conns);
     node_configure_memory(broker);
     broker->request_memory = request_memory_new(broker);
+    client_backlog_init(broker);
     list_init(&broker->probes);
     list_init(&broker->producer_ids.waiting);
     env_post_init(&broker->step, on_step);
@@ -130,6 +131,7 @@ void broker_free(struct broker *broker)
 {
     node_conns_free(broker);
     request_memory_free(broker->request_memory);
+    client_backlog_free(broker);
     node_cancel_tasks(broker);
     if (broker->groups != NULL) {
         transactions_free(broker->transactions);

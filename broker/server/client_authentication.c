@@ -219,6 +219,10 @@ static void begin_session(struct authentication *auth)
         return;
     }
     conn_set_principal(conn, principal);
+    if (auth->session_mechanism == SASL_UNSUPPORTED && !connection_limits_admit_principal(conn)) {
+        conn_close(conn, LOGGER_DEBUG, "its principal has no memory for more connections", false);
+        return;
+    }
     const char *mechanism = sasl_mechanism_name(exchange->mechanism);
     int64_t lifetime_ms = listener_number(conn, mechanism, "connections.max.reauth.ms");
     if (lifetime_ms <= 0 || (exchange->lifetime_ms > 0 && exchange->lifetime_ms < lifetime_ms)) {

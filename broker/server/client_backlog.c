@@ -1,10 +1,53 @@
-/* Backlogs shrink without notice as sockets drain. They are therefore measured, whenever their
- * possible growth since the last measurement reaches an eighth of the limit. */
+/* Backlogs shrink without notice as sockets drain, so their charges are upper bounds. They are
+ * measured every second, and at once if an account seems to have no room. */
 #include "broker/server/client_backlog.h"
 
+#include <stdlib.h>
+
+#include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 
-enum { LIMIT_MIN_BYTES = 16 << 20, GROWTH_DIVISOR = 8 };
+/* An early measurement requires growth by this part of a share, which bounds its cost. */
+enum { MEASURE_INTERVAL_MS = 1000, GROWTH_DIVISOR = 16 };
+
+static bool has_room(const struct conn *conn)
+{
+    return memory_has_room(conn->account, MEMORY_RESPONSES, 1);
+}
+
+static int64_t share_bytes(const struct broker *broker)
+{
+    return memory_budget_usage(broker->env, MEMORY_RESPONSES).share_bytes;
+}
+
+void client_backlog_on_growth(struct conn *conn, int64_t bytes)
+{
+    struct broker *broker = conn->broker;
+    struct backlogs *all = &broker->backlogs;
+    if (list_empty(&conn->backlog.node)) {
+        list_push(&all->conns, &conn->backlog.node);
+        if (!env_timer_armed(&all->measure)) {
+            env_timer_after(broker->env, &all->measure, MEASURE_INTERVAL_MS);
+        }
+    }
+    all->growth_bytes += bytes;
+    if (bytes > 0 && !all->is_urgent && !has_room(conn) &&
+        all->growth_bytes >= share_bytes(broker) / GROWTH_DIVISOR) {
+        all->is_urgent = true;
+        env_timer_after(broker->env, &all->measure, 0);
+    }
+}
+
+void client_backlog_set_input(struct conn *conn, int64_t bytes)
+{
+    int64_t growth = bytes - conn->backlog.input.bytes;
+    if (growth != 0) {
+        memory_charge_set(&conn->backlog.input, conn->account, MEMORY_DELAYED_REQUESTS, bytes);
+    }
+    if (growth > 0) {
+        client_backlog_on_growth(conn, growth);
+    }
+}
 
 static size_t response_bytes(const struct request *request)
 {
@@ -15,13 +58,8 @@ static size_t response_bytes(const struct request *request)
     return bytes;
 }
 
-static size_t decoded_bytes(const struct request *request)
-{
-    return sizeof *request + request->arena.used_bytes + request->state_bytes;
-}
-
 /* A partly sent response keeps all of its memory, which the queue's size does not show. */
-static void update_output(struct conn *conn)
+static void update_responses(struct conn *conn)
 {
     struct conn_backlog *backlog = &conn->backlog;
     size_t queued = env_conn_queued(conn->broker->env, conn->id);
@@ -31,75 +69,167 @@ static void update_output(struct conn *conn)
     if (backlog->output_bytes > queued + backlog->largest_output_bytes) {
         backlog->output_bytes = queued + backlog->largest_output_bytes;
     }
+    memory_charge_set(&backlog->responses, conn->account, MEMORY_RESPONSES,
+                      (int64_t)(backlog->unsent_bytes + backlog->output_bytes));
+}
+
+void client_backlog_on_response(struct conn *conn, const struct request *request)
+{
+    size_t bytes = response_bytes(request);
+    conn->backlog.unsent_bytes += bytes;
+    update_responses(conn);
+    client_backlog_on_growth(conn, (int64_t)bytes);
 }
 
 void client_backlog_on_send(struct conn *conn, const struct request *request)
 {
     size_t bytes = response_bytes(request);
-    update_output(conn);
+    conn->backlog.unsent_bytes -= bytes;
     conn->backlog.output_bytes += bytes;
     if (bytes > conn->backlog.largest_output_bytes) {
         conn->backlog.largest_output_bytes = bytes;
     }
 }
 
-void client_backlog_add(struct conn *conn, const struct request *request)
+/* A client's tools may share the nodes' principal, but not their listener or their requests. */
+static bool is_exempt(const struct conn *conn)
 {
-    conn->broker->backlog_growth_bytes +=
-        decoded_bytes(request) + response_bytes(request) +
-        (conn->memory.delayed_bytes > 0 ? request->frame->size : 0);
+    return (listener_is_reserved_for_nodes(conn->listener) ||
+            scheduler_client_has_priority(conn->client)) &&
+           conn_is_from_node(conn);
 }
 
-static size_t measure(struct conn *conn)
+static int64_t account_bytes(const struct conn *conn)
 {
-    update_output(conn);
-    size_t bytes = conn->backlog.output_bytes + conn->memory.delayed_bytes;
-    LIST_FOREACH(node, &conn->requests) {
-        const struct request *request = CONTAINER_OF(node, struct request, node);
-        bytes += decoded_bytes(request) + response_bytes(request);
+    return memory_account_bytes(conn->account, MEMORY_DELAYED_REQUESTS) +
+           memory_account_bytes(conn->account, MEMORY_RESPONSES);
+}
+
+struct candidate {
+    struct conn *conn;
+    int64_t account_bytes;
+    size_t position;
+};
+
+static int compare_candidates(const void *left, const void *right)
+{
+    const struct candidate *a = left;
+    const struct candidate *b = right;
+    if (a->account_bytes != b->account_bytes) {
+        return a->account_bytes > b->account_bytes ? -1 : 1;
     }
-    return bytes > 0 && !conn_is_from_node(conn) ? bytes : 0;
+    if (a->conn->backlog.measured_bytes != b->conn->backlog.measured_bytes) {
+        return a->conn->backlog.measured_bytes > b->conn->backlog.measured_bytes ? -1 : 1;
+    }
+    return a->position < b->position ? -1 : a->position > b->position;
+}
+
+/* Moves the connections whose accounts have no room to `out`, those of the largest account first.
+ * Returns true if they all have the same account. */
+static bool select_candidates(struct broker *broker, struct list *out)
+{
+    struct candidate *items = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    bool is_one_account = true;
+    LIST_FOREACH(node, &broker->backlogs.conns) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, backlog.node);
+        if (conn->backlog.measured_bytes > 0 && !has_room(conn) && !is_exempt(conn)) {
+            struct candidate candidate = {conn, account_bytes(conn), count};
+            *MEM_PUSH(items, count, capacity) = candidate;
+            is_one_account = is_one_account && conn->account == items[0].conn->account;
+        }
+    }
+    if (count > 0) {
+        qsort(items, count, sizeof *items, compare_candidates);
+    }
+    for (size_t i = 0; i < count; i++) {
+        list_remove(&items[i].conn->backlog.node);
+        list_push(out, &items[i].conn->backlog.node);
+    }
+    mem_free(items);
+    return is_one_account;
 }
 
 static void close_client(struct conn *conn)
 {
     struct err_text why;
     err_set(&why,
-            "the delayed requests and unread responses of %.200s occupy %zu bytes, and those of "
-            "all clients exceed queued.max.request.bytes: check this client, or raise the setting",
-            conn->principal->text, conn->backlog.measured_bytes);
+            "the delayed requests and unread responses of %.200s occupy too much memory, %lld "
+            "bytes of it on this connection",
+            conn->principal->text, (long long)conn->backlog.measured_bytes);
     node_conn_close(conn,
                     node_warning_level(conn->broker, &conn->broker->backlog_warning, KAFKA_NONE),
                     why.text);
 }
 
-void client_backlog_enforce(struct broker *broker)
+static void close_largest(struct broker *broker)
 {
-    int64_t budget = request_memory_budget(broker->request_memory);
-    size_t limit = budget > LIMIT_MIN_BYTES ? (size_t)budget : LIMIT_MIN_BYTES;
-    if (budget <= 0 || broker->backlog_growth_bytes < limit / GROWTH_DIVISOR) {
-        return;
-    }
-    broker->backlog_growth_bytes = 0;
-    size_t total = 0;
-    size_t largest = 0;
-    LIST_FOREACH(node, &broker->conns) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, node);
-        size_t bytes = conn->backlog.measured_bytes = measure(conn);
-        total += bytes;
-        largest = bytes > largest ? bytes : largest;
-    }
-    if (total - largest <= limit) {
-        return;
-    }
-    /* Among backlogs of similar size, the least recently used connections are closed first. */
-    for (size_t threshold = largest / 2; total > limit && threshold > 0; threshold /= 2) {
-        LIST_FOREACH(node, &broker->conns) {
-            struct conn *conn = CONTAINER_OF(node, struct conn, node);
-            if (total > limit && !conn->closed && conn->backlog.measured_bytes > threshold) {
-                total -= conn->backlog.measured_bytes;
-                close_client(conn);
-            }
+    struct list candidates;
+    struct list *node;
+    list_init(&candidates);
+    bool is_one_account = select_candidates(broker, &candidates);
+    /* Closing one connection can free another, which then leaves the list. */
+    while ((node = list_pop(&candidates)) != NULL) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, backlog.node);
+        int64_t others_bytes = account_bytes(conn) - conn->backlog.measured_bytes;
+        list_push(&broker->backlogs.conns, node);
+        if (is_one_account && conn->backlog.measured_bytes > share_bytes(broker) / 2 &&
+            others_bytes <= share_bytes(broker) / 2) {
+            break;
+        }
+        if (!has_room(conn)) {
+            bool is_unread = conn->backlog.responses.bytes > conn->backlog.measured_bytes / 2;
+            (void)memory_admit(conn->account,
+                               is_unread ? MEMORY_RESPONSES : MEMORY_DELAYED_REQUESTS,
+                               conn->backlog.measured_bytes); /* Logs and counts the refusal. */
+            close_client(conn);
         }
     }
+    list_splice(&broker->backlogs.conns, &candidates);
+}
+
+static void on_measure(struct env_timer *timer)
+{
+    struct broker *broker = CONTAINER_OF(timer, struct broker, backlogs.measure);
+    struct backlogs *all = &broker->backlogs;
+    all->growth_bytes = 0;
+    all->is_urgent = false;
+    LIST_FOREACH(node, &all->conns) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, backlog.node);
+        struct conn_backlog *backlog = &conn->backlog;
+        update_responses(conn);
+        backlog->measured_bytes =
+            request_memory_measure_backlog(conn) + backlog->input.bytes + backlog->responses.bytes;
+        if (backlog->measured_bytes == 0 && list_empty(&conn->requests)) {
+            list_remove(node);
+        }
+    }
+    close_largest(broker);
+    if (!list_empty(&all->conns) && !env_timer_armed(timer)) {
+        env_timer_after(broker->env, timer, MEASURE_INTERVAL_MS);
+    }
+}
+
+void client_backlog_init(struct broker *broker)
+{
+    list_init(&broker->backlogs.conns);
+    broker->backlogs.measure.fire = on_measure;
+}
+
+void client_backlog_free(struct broker *broker)
+{
+    env_timer_cancel(broker->env, &broker->backlogs.measure);
+}
+
+void client_backlog_attach(struct conn *conn)
+{
+    list_init(&conn->backlog.node);
+}
+
+void client_backlog_detach(struct conn *conn)
+{
+    list_remove(&conn->backlog.node);
+    memory_charge_release(&conn->backlog.input);
+    memory_charge_release(&conn->backlog.responses);
 }

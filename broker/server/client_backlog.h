@@ -1,10 +1,10 @@
 /* Limits the memory that clients occupy with delayed requests and unread responses.
  *
  * A client decides how long a Fetch or JoinGroup request waits and when it reads a response, so
- * other clients must not queue for this memory. If the backlogs together exceed
- * queued.max.request.bytes, the connections with the largest ones are closed instead. One backlog
- * alone may exceed the limit, and other nodes are exempt. Records that are sent from files do not
- * count. */
+ * other requests must not queue for this memory. If an account has no room for its backlog, its
+ * connections with the largest ones are closed instead. One backlog alone may exceed the limits
+ * while that affects nobody else, and other nodes are exempt. Records that are sent from files do
+ * not count. */
 #ifndef BROKER_SERVER_CLIENT_BACKLOG_H
 #define BROKER_SERVER_CLIENT_BACKLOG_H
 
@@ -13,18 +13,36 @@
 struct broker;
 struct conn;
 
-/* The part of a connection that this module owns. */
-struct conn_backlog {
-    size_t output_bytes; /* An upper bound of the memory of the responses in the send queue. */
-    size_t largest_output_bytes; /* The largest response since that queue was last empty. */
-    size_t measured_bytes;       /* The whole backlog at the last measurement. */
+/* The part of a broker that this module owns. */
+struct backlogs {
+    struct list conns;    /* The connections that may have a backlog. */
+    int64_t growth_bytes; /* Since the last measurement. */
+    struct env_timer measure;
+    bool is_urgent; /* The timer is due at once. */
 };
 
-/* Notes that a request has been delayed or has its response. */
-void client_backlog_add(struct conn *conn, const struct request *request);
-/* Call this just before the response of `request` enters the connection's send queue. */
+/* The part of a connection that this module owns. */
+struct conn_backlog {
+    struct list node;
+    struct memory_charge input; /* The first buffer of an incomplete request. */
+    struct memory_charge responses;
+    size_t unsent_bytes; /* The memory of the responses behind an unfinished request. */
+    size_t output_bytes; /* An upper bound of the memory of the responses in the send queue. */
+    size_t largest_output_bytes; /* The largest response since that queue was last empty. */
+    int64_t measured_bytes;      /* The whole backlog at the last measurement. */
+};
+
+void client_backlog_init(struct broker *broker);
+void client_backlog_free(struct broker *broker);
+void client_backlog_attach(struct conn *conn);
+void client_backlog_detach(struct conn *conn);
+
+/* Notes that the connection has a pending request, and that `bytes` more have been charged as its
+ * backlog. Connections are closed only in a later callback. */
+void client_backlog_on_growth(struct conn *conn, int64_t bytes);
+void client_backlog_set_input(struct conn *conn, int64_t bytes);
+/* Call these when `request` has its response, and just before that enters the send queue. */
+void client_backlog_on_response(struct conn *conn, const struct request *request);
 void client_backlog_on_send(struct conn *conn, const struct request *request);
-/* Closes connections if the limit is exceeded. Do not call this from a request handler. */
-void client_backlog_enforce(struct broker *broker);
 
 #endif

@@ -94,6 +94,8 @@ void conn_set_principal(struct conn *conn, struct principal *principal)
     principal_unref(conn->principal);
     conn->principal = principal;
     conn->account = memory_account_of(conn->broker->env, principal->text, conn->peer.host);
+    memory_charge_set(&conn->charge, conn->account, MEMORY_CONNECTIONS,
+                      connection_limits_bytes(conn->listener) + (int64_t)strlen(principal->text));
     memory_account_unref(previous);
     conn_update_tenant(conn);
 }
@@ -232,7 +234,7 @@ void node_send_response(void *ctx, struct request *request)
     (void)ctx;
     if (!conn->closed) {
         conn->response_bytes += response_size(request);
-        client_backlog_add(conn, request);
+        client_backlog_on_response(conn, request);
         flush_responses(conn);
     }
 }
@@ -365,13 +367,6 @@ static void update_priority(const struct conn *conn, const struct request *reque
         is_from_node && api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME));
 }
 
-/* Accounts for the memory of the connection's latest request, which has not finished. */
-static void account_for_delay(struct conn *conn)
-{
-    request_memory_on_delay(conn);
-    client_backlog_add(conn, CONTAINER_OF(conn->requests.prev, struct request, node));
-}
-
 /* Decodes a request. Returns false, and closes the connection, if it is invalid. */
 static bool prepare_request(struct conn *conn, struct request *request)
 {
@@ -422,9 +417,8 @@ static void start_request(struct conn *conn, struct request *request, bool has_t
         conn->deferred = request;
     }
     if (!list_empty(&conn->requests)) {
-        account_for_delay(conn);
+        request_memory_on_delay(conn);
     }
-    client_backlog_enforce(conn->broker);
     conn->depth--;
     if (!conn->closed) {
         update_pause(conn);
@@ -481,9 +475,9 @@ void conn_update_tenant(struct conn *conn)
 static bool on_partial_frame(void *ctx, env_conn id, const struct env_partial_frame *progress)
 {
     (void)id;
-    request_memory_on_partial_frame(ctx, progress);
+    bool may_allocate = request_memory_on_partial_frame(ctx, progress);
     update_pause(ctx);
-    return request_memory_is_reserved(ctx);
+    return may_allocate;
 }
 
 static void on_tls_established(void *ctx, env_conn id)
@@ -493,6 +487,8 @@ static void on_tls_established(void *ctx, env_conn id)
     conn->in_tls_handshake = false;
     if (!listener_tls_authenticate(conn)) {
         conn_close(conn, LOGGER_DEBUG, "the client certificate has no principal", false);
+    } else if (!connection_limits_admit_principal(conn)) {
+        conn_close(conn, LOGGER_DEBUG, "its principal has no memory for more connections", false);
     }
 }
 
@@ -560,6 +556,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->start_deferred.run = on_start_deferred;
     conn_set_principal(conn, principal_new_anonymous());
     request_memory_attach(conn);
+    client_backlog_attach(conn);
     connection_limits_count(listener, peer, 1);
     list_init(&conn->node);
     conn->in_tls_handshake = security_protocol_uses_tls(listener->protocol);
@@ -579,6 +576,8 @@ static void conn_free(struct conn *conn)
 {
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
     request_memory_detach(conn);
+    client_backlog_detach(conn);
+    memory_charge_release(&conn->charge);
     connection_limits_count(conn->listener, &conn->peer, -1);
     list_remove(&conn->node);
     authentication_free(conn);

@@ -97,11 +97,35 @@ static struct address_count *find_address(const struct broker *broker, const str
     return address;
 }
 
+/* These are measured values for an idle connection, rounded up. */
+int64_t connection_limits_bytes(const struct node_listener *listener)
+{
+    return security_protocol_uses_tls(listener->protocol) ? 22 << 10 : 3 << 10;
+}
+
+static bool admit_anonymous(const struct node_listener *listener, const struct env_peer *peer)
+{
+    struct memory_account *account =
+        memory_account_of(listener->broker->env, "User:ANONYMOUS", peer->host);
+    bool is_admitted = memory_admit(account, MEMORY_CONNECTIONS, connection_limits_bytes(listener));
+    memory_account_unref(account);
+    return is_admitted;
+}
+
+bool connection_limits_admit_principal(const struct conn *conn)
+{
+    return (listener_is_reserved_for_nodes(conn->listener) && conn_is_from_node(conn)) ||
+           memory_admit(conn->account, MEMORY_CONNECTIONS, 1);
+}
+
 const char *connection_limits_check_address(const struct node_listener *listener,
                                             const struct env_peer *peer)
 {
     static const char OVERRIDES[] = "max.connections.per.ip.overrides";
     const struct settings *values = listener->broker->settings->values;
+    if (!listener_is_reserved_for_nodes(listener) && !admit_anonymous(listener, peer)) {
+        return "the memory for connections (see client.memory.max.bytes)";
+    }
     const struct address_count *address = find_address(listener->broker, peer);
     int count = address != NULL ? address->counts[listener->kind == API_CONTROLLER] : 0;
     int32_t limit = settings_int(values, "max.connections.per.ip");

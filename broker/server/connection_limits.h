@@ -26,4 +26,10 @@ struct conn;
  * ClusterAction on the cluster or, without an authorizer, a listener that is reserved for nodes. */
 bool conn_is_from_node(const struct conn *conn);
 
+/* Returns the memory that is charged for one connection. */
+int64_t connection_limits_bytes(const struct node_listener *listener);
+/* Returns false, and logs why, if a connection that has just authenticated must be closed because
+ * its principal's connections use too much memory. */
+bool connection_limits_admit_principal(const struct conn *conn);
+
 #endif

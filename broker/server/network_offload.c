@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/api/frame_inspectors.h"
+#include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 
 /* On fewer cores, handing requests between threads costs more than it gains. */
@@ -30,7 +31,7 @@ static void offload(struct broker *broker, const char *listener, enum api_listen
                           : is_set || env_usable_cores(broker->env) >= CORES_FOR_THREADS_MIN;
     struct env_offload options = {.thread_count = settings_int(values, key)};
     if (is_enabled && options.thread_count > 0) {
-        options.read_ahead_bytes = request_memory_reserve_read_ahead(broker->request_memory);
+        options.read_ahead_bytes = memory_budget_limits(broker->env).request_bytes / 16;
         env_conn_offload(broker->env, conn, &options);
     }
 }

@@ -1,14 +1,16 @@
 #include "broker/server/request_memory.h"
 
+#include "broker/memory/budget.h"
 #include "broker/server/client_authentication.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "common/wire/frame.h"
 
 enum {
-    SMALL_REQUEST_BYTES = 32 << 10,
     LARGE_REQUEST_BYTES = 8 << 20,
-    READ_AHEAD_WITHOUT_BUDGET_BYTES = 32 << 20,
-    REQUEST_OVERHEAD_BYTES = 1024, /* An estimate of the state that accompanies a small frame. */
+    REQUEST_OVERHEAD_BYTES = 256,     /* The headers and the bookkeeping of a frame. */
+    ARENA_MIN_BYTES = 4096,           /* The first block of a decoded request. */
+    REQUEST_USES = MEMORY_OVERDRAFTS, /* The uses before this one have queues. */
     /* While others wait for its memory, a request must advance this much between two checks. */
     CHECK_INTERVAL_MS = 2000,
     PROGRESS_MIN_BYTES = 32 << 10,
@@ -17,50 +19,43 @@ enum {
     SWEEP_IDLE_MS = 1000
 };
 
-enum pool_id {
-    POOL_SMALL,
-    POOL_UNAUTHENTICATED,
-    POOL_LARGE,
-    POOL_PRODUCE,
-    POOL_CLUSTER,
-    POOL_OTHER,
-    POOL_COUNT
-};
-
-static const struct pool_spec {
-    const char *name;
-    int sixteenths; /* The pool's share of the budget. */
-} POOL_SPECS[POOL_COUNT] = {
-    [POOL_SMALL] = {"small requests", 1},
-    [POOL_UNAUTHENTICATED] = {"unauthenticated clients", 1},
-    [POOL_LARGE] = {"requests over 8 MiB", 4},
-    [POOL_PRODUCE] = {"Produce requests", 7},
-    [POOL_CLUSTER] = {"requests from other nodes", 1},
-    [POOL_OTHER] = {"requests other than Produce", 2},
-};
-
-struct memory_pool {
-    const char *name;
-    int64_t limit_bytes;
-    int64_t used_bytes;
+/* The large requests of one account and one use. */
+struct request_queue {
+    struct sender *sender;
+    enum memory_use use;
     struct list waiters;
-    struct warning_limit warning;
+    struct list node;      /* Entry in the use's `blocked` list while there are waiters. */
+    int64_t advance_bytes; /* The size of the incomplete requests that are allocated in advance. */
+    bool has_overdraft;
 };
 
-struct frame_charge {
-    struct list node; /* Entry in the connection's `charges`, and later in `retained`. */
-    struct memory_pool *pool;
-    int64_t bytes;
+struct sender {
+    struct memory_account *account; /* The key. The sender holds a reference. */
+    int refs;
+    struct request_queue queues[REQUEST_USES];
+    UT_hash_handle hh;
+};
+
+struct held_frame {
+    struct list node; /* Entry in the connection's `frames`, and later in `retained`. */
     struct buf *frame;
-    struct conn *blocked; /* The connection whose overdraft this is, or NULL. */
-    bool is_delayed; /* The bytes are in the connection's `delayed_bytes` instead of the pool. */
+    struct memory_charge charge;
+    struct memory_charge decoded;    /* Empty unless the request has been pending. */
+    struct request_queue *overdrawn; /* The queue whose overdraft this is, or NULL. */
+    struct conn *blocked;            /* The connection that waits until this is freed, or NULL. */
+    bool is_delayed;
 };
 
 struct request_memory {
     struct broker *broker;
-    int64_t budget_bytes;
     int64_t timeout_ms;
-    struct memory_pool pools[POOL_COUNT];
+    struct sender *senders;
+    struct use_state {
+        struct list blocked; /* The queues with waiters, least recently served first. */
+        int64_t advance_bytes;
+        int overdraft_count;
+    } uses[REQUEST_USES];
+    int waiter_count;
     /* Frames that have outlived their requests, such as acks=0 batches that wait for the disk. They
      * are polled, because the other references may be released on any thread. */
     struct list retained;
@@ -68,6 +63,40 @@ struct request_memory {
     int64_t sweep_due_ms;
     struct warning_limit timeout_warning;
 };
+
+static void sender_unref(struct request_memory *memory, struct sender *sender)
+{
+    if (sender != NULL && --sender->refs == 0) {
+        HASH_DEL(memory->senders, sender);
+        memory_account_unref(sender->account);
+        mem_free(sender);
+    }
+}
+
+static struct sender *sender_of(struct conn *conn)
+{
+    struct request_memory *memory = conn->broker->request_memory;
+    struct sender *sender = conn->memory.sender;
+    if (sender != NULL && sender->account == conn->account) {
+        return sender;
+    }
+    sender_unref(memory, sender);
+    HASH_FIND_PTR(memory->senders, &conn->account, sender);
+    if (sender == NULL) {
+        sender = mem_zalloc(sizeof *sender);
+        sender->account = memory_account_ref(conn->account);
+        for (int use = 0; use < REQUEST_USES; use++) {
+            struct request_queue *queue = &sender->queues[use];
+            *queue = (struct request_queue){.sender = sender, .use = (enum memory_use)use};
+            list_init(&queue->waiters);
+            list_init(&queue->node);
+        }
+        HASH_ADD_PTR(memory->senders, account, sender);
+    }
+    sender->refs++;
+    conn->memory.sender = sender;
+    return sender;
+}
 
 static void sweep_within(struct request_memory *memory, int64_t delay_ms)
 {
@@ -78,41 +107,40 @@ static void sweep_within(struct request_memory *memory, int64_t delay_ms)
     }
 }
 
-static void schedule_sweep_for(struct request_memory *memory, const struct frame_charge *charge)
+static void schedule_sweep_for(struct request_memory *memory, const struct held_frame *held)
 {
-    bool needed = charge->blocked != NULL || !list_empty(&charge->pool->waiters);
+    bool needed = held->blocked != NULL || memory->waiter_count > 0;
     sweep_within(memory, needed ? SWEEP_BUSY_MS : SWEEP_IDLE_MS);
 }
 
-static void release_bytes(struct request_memory *memory, struct memory_pool *pool, int64_t bytes)
+/* Call this when memory stops being charged as a request. `overdrawn` may be NULL. */
+static void on_room(struct request_memory *memory, struct request_queue *overdrawn)
 {
-    pool->used_bytes -= bytes;
-    ASSERT(pool->used_bytes >= 0);
-    if (!list_empty(&pool->waiters)) {
+    if (overdrawn != NULL) {
+        overdrawn->has_overdraft = false;
+        memory->uses[overdrawn->use].overdraft_count--;
+        sender_unref(memory, overdrawn->sender);
+    }
+    if (memory->waiter_count > 0) {
         sweep_within(memory, 0);
     }
 }
 
-static bool is_frame_in_use(const struct frame_charge *charge)
+static bool is_frame_in_use(const struct held_frame *held)
 {
-    return atomic_load(&charge->frame->refs) > 1;
+    return atomic_load(&held->frame->refs) > 1;
 }
 
-static void free_charge(struct request_memory *memory, struct frame_charge *charge)
+static void free_frame(struct request_memory *memory, struct held_frame *held)
 {
-    if (charge->blocked != NULL) {
-        charge->blocked->memory.overdraft = NULL;
+    if (held->blocked != NULL) {
+        held->blocked->memory.unblocker = NULL;
     }
-    list_remove(&charge->node);
-    release_bytes(memory, charge->pool, charge->bytes);
-    buf_unref(charge->frame);
-    mem_free(charge);
-}
-
-/* A request that is larger than its pool is admitted alone, since it could never fit otherwise. */
-static bool fits(const struct memory_pool *pool, uint32_t size)
-{
-    return pool->used_bytes == 0 || pool->used_bytes + size <= pool->limit_bytes;
+    list_remove(&held->node);
+    memory_charge_release(&held->charge);
+    on_room(memory, held->overdrawn);
+    buf_unref(held->frame);
+    mem_free(held);
 }
 
 static void schedule_check(struct conn *conn)
@@ -131,37 +159,80 @@ static void start_deadline(struct conn *conn)
     schedule_check(conn);
 }
 
-static void admit_waiters(struct memory_pool *pool)
+static void stop_waiting(struct request_memory *memory, struct conn_memory *state)
 {
-    LIST_FOREACH(node, &pool->waiters) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, memory.waiter);
-        if (!fits(pool, conn->memory.size)) {
-            break;
-        }
-        list_remove(node);
-        pool->used_bytes += conn->memory.size;
-        start_deadline(conn);
-        node_conn_update_pause(conn);
+    struct request_queue *queue = state->queue;
+    memory->waiter_count--;
+    list_remove(&state->waiter);
+    if (list_empty(&queue->waiters)) {
+        list_remove(&queue->node);
     }
+}
+
+/* Admits the whole of a waiting request, so that freed memory completes requests instead of being
+ * spread over many. Returns false if it must wait on. */
+static bool admit_waiter(struct request_memory *memory, struct conn_memory *state)
+{
+    struct request_queue *queue = state->queue;
+    struct use_state *use = &memory->uses[queue->use];
+    struct memory_account *account = queue->sender->account;
+    if (memory_has_room(account, queue->use, state->size - (int64_t)state->charge.bytes)) {
+        memory_charge_set(&state->charge, account, queue->use, state->size);
+        return true;
+    }
+    if (queue->has_overdraft ||
+        (use->overdraft_count > 0 && !memory_has_room(account, MEMORY_OVERDRAFTS, state->size))) {
+        return false;
+    }
+    memory_charge_set(&state->charge, account, MEMORY_OVERDRAFTS, state->size);
+    queue->has_overdraft = true;
+    queue->sender->refs++;
+    use->overdraft_count++;
+    return true;
+}
+
+static void admit_waiters(struct request_memory *memory, struct use_state *use)
+{
+    struct list served;
+    list_init(&served);
+    LIST_FOREACH(queue_node, &use->blocked) {
+        struct request_queue *queue = CONTAINER_OF(queue_node, struct request_queue, node);
+        LIST_FOREACH(node, &queue->waiters) {
+            struct conn *conn = CONTAINER_OF(node, struct conn, memory.waiter);
+            if (!admit_waiter(memory, &conn->memory)) {
+                break;
+            }
+            list_remove(queue_node);
+            list_push(&served, queue_node);
+            stop_waiting(memory, &conn->memory);
+            client_backlog_set_input(conn, 0);
+            start_deadline(conn);
+            node_conn_update_pause(conn);
+        }
+    }
+    list_splice(&use->blocked, &served);
 }
 
 static void sweep(struct env_timer *timer)
 {
     struct request_memory *memory = CONTAINER_OF(timer, struct request_memory, sweep_timer);
     LIST_FOREACH(node, &memory->retained) {
-        struct frame_charge *charge = CONTAINER_OF(node, struct frame_charge, node);
-        struct conn *blocked = charge->blocked;
-        if (is_frame_in_use(charge)) {
-            schedule_sweep_for(memory, charge);
+        struct held_frame *held = CONTAINER_OF(node, struct held_frame, node);
+        struct conn *blocked = held->blocked;
+        if (is_frame_in_use(held)) {
+            schedule_sweep_for(memory, held);
         } else {
-            free_charge(memory, charge);
+            free_frame(memory, held);
             if (blocked != NULL) {
                 node_conn_update_pause(blocked);
             }
         }
     }
-    for (int i = 0; i < POOL_COUNT; i++) {
-        admit_waiters(&memory->pools[i]);
+    for (int use = 0; use < REQUEST_USES; use++) {
+        admit_waiters(memory, &memory->uses[use]);
+    }
+    if (memory->waiter_count > 0) {
+        sweep_within(memory, SWEEP_IDLE_MS); /* An operator may raise the limits. */
     }
 }
 
@@ -170,26 +241,42 @@ static void sweep(struct env_timer *timer)
 static void free_oldest_retained(struct request_memory *memory)
 {
     LIST_FOREACH(node, &memory->retained) {
-        struct frame_charge *charge = CONTAINER_OF(node, struct frame_charge, node);
-        if (is_frame_in_use(charge) || charge->blocked != NULL) {
+        struct held_frame *held = CONTAINER_OF(node, struct held_frame, node);
+        if (is_frame_in_use(held) || held->blocked != NULL) {
             break;
         }
-        free_charge(memory, charge);
+        free_frame(memory, held);
     }
+}
+
+/* Returns true if requests wait for memory that this incomplete one holds. A client that merely
+ * fills its own share must not get the slow requests of others disconnected. */
+static bool blocks_others(const struct conn *conn)
+{
+    const struct conn_memory *state = &conn->memory;
+    if (!request_memory_is_reserved(conn)) {
+        return false;
+    }
+    const struct request_queue *queue = state->queue;
+    bool holds_much = state->charge.use == MEMORY_OVERDRAFTS ||
+                      memory_account_bytes(state->charge.account, queue->use) >
+                          memory_budget_usage(conn->broker->env, queue->use).share_bytes / 2;
+    return !list_empty(&queue->waiters) ||
+           (holds_much && !list_empty(&conn->broker->request_memory->uses[queue->use].blocked));
 }
 
 static void check_progress(struct env_timer *timer)
 {
     struct conn *conn = CONTAINER_OF(timer, struct conn, memory.check_timer);
+    struct request_memory *memory = conn->broker->request_memory;
     struct conn_memory *state = &conn->memory;
     if (conn->paused) {
         start_deadline(conn); /* The delay is not the client's fault. */
         return;
     }
     bool expired = env_now_ms(conn->broker->env) >= state->deadline_ms;
-    bool blocks_others = state->pool != NULL && !list_empty(&state->pool->waiters) &&
-                         state->received - state->received_at_check < PROGRESS_MIN_BYTES;
-    if (!expired && !blocks_others) {
+    bool stalled = state->received - state->received_at_check < PROGRESS_MIN_BYTES;
+    if (!expired && !(stalled && blocks_others(conn))) {
         schedule_check(conn);
         return;
     }
@@ -198,101 +285,137 @@ static void check_progress(struct env_timer *timer)
             state->size,
             expired ? "within socket.request.receive.timeout.ms"
                     : "and stalled while other requests were waiting for memory");
-    node_conn_close(conn,
-                    node_warning_level(conn->broker, &conn->broker->request_memory->timeout_warning,
-                                       KAFKA_NONE),
+    node_conn_close(conn, node_warning_level(conn->broker, &memory->timeout_warning, KAFKA_NONE),
                     why.text);
 }
 
-static bool may_produce(struct conn *conn)
+static enum memory_use use_of(const struct conn *conn, const uint8_t *head, size_t size)
 {
-    struct authorizer *authorizer = conn->broker->api.authorizer;
-    struct acl_action write = {conn->principal->text, conn->peer.host, ACL_WRITE, ACL_TOPIC,
-                               wire_str("")};
-    conn->memory.may_produce =
-        conn->memory.may_produce || authorizer == NULL || authorizer_allows_any(authorizer, &write);
-    return conn->memory.may_produce;
-}
-
-static enum pool_id select_pool(struct conn *conn, int api_key, uint32_t size)
-{
+    bool is_produce = size >= sizeof(int16_t) && (head[0] << 8 | head[1]) == WIRE_PRODUCE;
     if (authentication_is_incomplete(conn)) {
-        return POOL_UNAUTHENTICATED;
+        return MEMORY_LOGIN_REQUESTS;
     }
-    if (!may_produce(conn) && !conn_is_from_node(conn)) {
-        return POOL_OTHER; /* Such a client must not be able to delay producers. */
+    if (!is_produce && size > FRAME_FIRST_BYTES && conn_is_from_node(conn)) {
+        return MEMORY_NODE_REQUESTS;
     }
     if (size > LARGE_REQUEST_BYTES) {
-        return POOL_LARGE;
+        return MEMORY_LARGE_REQUESTS;
     }
-    if (api_key == WIRE_PRODUCE) {
-        return POOL_PRODUCE;
-    }
-    return conn_is_from_node(conn) ? POOL_CLUSTER : POOL_OTHER;
+    return is_produce ? MEMORY_PRODUCE_REQUESTS : MEMORY_OTHER_REQUESTS;
 }
 
-void request_memory_on_partial_frame(struct conn *conn, const struct env_partial_frame *progress)
+/* The limits leave room for the requests that do arrive, however many others are only announced. */
+static void allocate_in_advance(struct conn *conn)
+{
+    struct conn_memory *state = &conn->memory;
+    struct request_queue *queue = state->queue;
+    struct use_state *use = &conn->broker->request_memory->uses[queue->use];
+    int64_t share_bytes = memory_budget_usage(conn->broker->env, queue->use).share_bytes;
+    if (list_empty(&queue->waiters) && queue->advance_bytes + state->size <= share_bytes / 2 &&
+        use->advance_bytes + state->size <= share_bytes / 4 * 3 &&
+        memory_has_room(conn->account, queue->use, state->size)) {
+        state->is_allocated_in_advance = true;
+        queue->advance_bytes += state->size;
+        use->advance_bytes += state->size;
+        memory_charge_set(&state->charge, conn->account, queue->use, state->size);
+    }
+}
+
+static void grow_or_wait(struct conn *conn, int64_t bytes)
+{
+    struct request_memory *memory = conn->broker->request_memory;
+    struct conn_memory *state = &conn->memory;
+    struct request_queue *queue = state->queue;
+    struct memory_account *account = queue->sender->account;
+    if (memory_admit(account, queue->use, bytes - state->charge.bytes) &&
+        list_empty(&queue->waiters)) {
+        memory_charge_set(&state->charge, account, queue->use, bytes);
+        return;
+    }
+    if (list_empty(&queue->waiters)) {
+        list_push(&memory->uses[queue->use].blocked, &queue->node);
+    }
+    list_push(&queue->waiters, &state->waiter);
+    memory->waiter_count++;
+    env_timer_cancel(conn->broker->env, &state->check_timer);
+    sweep_within(memory, 0);
+}
+
+bool request_memory_on_partial_frame(struct conn *conn, const struct env_partial_frame *progress)
 {
     uint32_t size = progress->size;
-    struct request_memory *memory = conn->broker->request_memory;
     struct conn_memory *state = &conn->memory;
     state->size = size;
     state->received = progress->received;
+    if (!list_empty(&state->waiter)) {
+        return false;
+    }
     if (progress->received < size && !env_timer_armed(&state->check_timer)) {
         start_deadline(conn);
     }
-    if (state->pool != NULL || size <= SMALL_REQUEST_BYTES ||
-        progress->received < sizeof(int16_t)) {
-        return;
+    if (state->queue == NULL && size > FRAME_FIRST_BYTES && progress->received >= sizeof(int16_t)) {
+        state->queue = &sender_of(conn)->queues[use_of(conn, progress->head, size)];
+        allocate_in_advance(conn);
     }
-    struct memory_pool *pool =
-        &memory->pools[select_pool(conn, progress->head[0] << 8 | progress->head[1], size)];
-    state->pool = pool;
-    if (list_empty(&pool->waiters) && fits(pool, size)) {
-        pool->used_bytes += size;
-        return;
+    int64_t bound = frame_buffer_bound(progress->received, size);
+    if (state->queue != NULL && progress->received >= FRAME_FIRST_BYTES &&
+        bound > state->charge.bytes) {
+        grow_or_wait(conn, bound);
     }
-    list_push(&pool->waiters, &state->waiter);
+    /* The first buffer is allocated without admission. */
+    client_backlog_set_input(conn, state->charge.bytes == 0 ? frame_buffer_bound(0, size) : 0);
+    return state->charge.bytes == size;
+}
+
+/* Forgets the request that was being received. Returns its queue if it is an overdraft. */
+static struct request_queue *end_receiving(struct conn *conn)
+{
+    struct conn_memory *state = &conn->memory;
+    struct request_queue *queue = state->queue;
+    if (state->is_allocated_in_advance) {
+        state->is_allocated_in_advance = false;
+        queue->advance_bytes -= state->size;
+        conn->broker->request_memory->uses[queue->use].advance_bytes -= state->size;
+    }
     env_timer_cancel(conn->broker->env, &state->check_timer);
-    sweep_within(memory, SWEEP_BUSY_MS);
-    logger_line(env_logger(conn->broker->env),
-                node_warning_level(conn->broker, &pool->warning, KAFKA_NONE),
-                "a request of %u bytes from %s:%u must wait, because the %lld bytes of memory for "
-                "%s are in use: if this persists, raise queued.max.request.bytes",
-                size, conn->peer.host, conn->peer.port, (long long)pool->limit_bytes, pool->name);
+    client_backlog_set_input(conn, 0);
+    state->queue = NULL;
+    return state->charge.bytes > 0 && state->charge.use == MEMORY_OVERDRAFTS ? queue : NULL;
 }
 
 void request_memory_on_frame(struct conn *conn, struct buf *frame)
 {
-    struct request_memory *memory = conn->broker->request_memory;
     struct conn_memory *state = &conn->memory;
     ASSERT(!request_memory_is_waiting(conn));
-    free_oldest_retained(memory);
-    env_timer_cancel(conn->broker->env, &state->check_timer);
-    struct frame_charge *charge = mem_alloc(sizeof *charge);
-    *charge = (struct frame_charge){
-        .pool = state->pool, .bytes = (int64_t)frame->size, .frame = buf_ref(frame)};
-    list_push(&state->charges, &charge->node);
-    state->charge_count++;
-    state->pool = NULL;
-    if (charge->pool == NULL) {
-        charge->pool = &memory->pools[POOL_SMALL];
-        charge->bytes += REQUEST_OVERHEAD_BYTES;
-        charge->pool->used_bytes += charge->bytes;
-        if (charge->pool->used_bytes > charge->pool->limit_bytes) {
-            charge->blocked = conn;
-            state->overdraft = charge;
-        }
+    free_oldest_retained(conn->broker->request_memory);
+    struct held_frame *held = mem_alloc(sizeof *held);
+    *held = (struct held_frame){
+        .frame = buf_ref(frame), .charge = state->charge, .overdrawn = end_receiving(conn)};
+    state->charge = (struct memory_charge){0};
+    list_push(&state->frames, &held->node);
+    state->frame_count++;
+    int64_t bytes = (int64_t)frame->size + REQUEST_OVERHEAD_BYTES;
+    if (held->charge.bytes > 0) {
+        memory_charge_add(&held->charge, bytes - held->charge.bytes);
+        return;
     }
+    enum memory_use use = use_of(conn, frame->data, frame->size);
+    if (!memory_has_room(conn->account, use, bytes)) {
+        use = MEMORY_DELAYED_REQUESTS;
+        held->blocked = conn;
+        state->unblocker = held;
+    }
+    memory_charge_set(&held->charge, conn->account, use, bytes);
 }
 
-/* Returns true if the connection's responses wait only for Produce requests. Those stay in their
- * pool, so that producers slow down when the disks or the followers do. */
-static bool waits_only_for_appends(struct conn *conn)
+/* Returns true if the connection's latest request waits only for the broker: for a turn, or for
+ * Produce requests. Such requests keep their memory, so that clients slow down when the disks or
+ * the followers do. */
+static bool waits_only_for_broker(const struct conn *conn, const struct request *latest)
 {
-    /* An earlier request of another kind would have left its pool, so only the last one matters. */
-    if (conn->memory.delayed_bytes == 0 &&
-        CONTAINER_OF(conn->requests.prev, struct request, node)->header.api_key == WIRE_PRODUCE) {
+    /* An earlier request of another kind would be delayed, so only the last one matters. */
+    if ((conn->memory.delayed_count == 0 && latest->header.api_key == WIRE_PRODUCE) ||
+        (conn->deferred == latest && conn->request_count == 1)) {
         return true;
     }
     LIST_FOREACH(node, &conn->requests) {
@@ -304,117 +427,140 @@ static bool waits_only_for_appends(struct conn *conn)
     return true;
 }
 
+static int64_t decoded_bytes(const struct request *request)
+{
+    size_t arena_bytes = request->arena.used_bytes;
+    return memory_block_bytes(sizeof *request) + (int64_t)request->state_bytes +
+           (arena_bytes > 0 ? (int64_t)(arena_bytes + arena_bytes / 8) + ARENA_MIN_BYTES : 0);
+}
+
+/* Returns the growth of the backlog, in bytes. */
+static int64_t charge_decoded(struct held_frame *held, const struct request *request)
+{
+    struct memory_account *account = held->charge.account;
+    enum memory_use use = held->decoded.bytes > 0 ? held->decoded.use : held->charge.use;
+    int64_t bytes = decoded_bytes(request);
+    int64_t growth = bytes - held->decoded.bytes;
+    if (held->is_delayed || !memory_has_room(account, use, growth)) {
+        use = MEMORY_DELAYED_REQUESTS;
+    }
+    memory_charge_set(&held->decoded, account, use, bytes);
+    return use == MEMORY_DELAYED_REQUESTS ? growth : 0;
+}
+
 void request_memory_on_delay(struct conn *conn)
 {
     struct conn_memory *state = &conn->memory;
-    ASSERT(state->charge_count > 0);
-    struct frame_charge *charge = CONTAINER_OF(state->charges.prev, struct frame_charge, node);
-    if (charge->is_delayed || authentication_is_incomplete(conn) || waits_only_for_appends(conn)) {
-        return;
+    ASSERT(state->frame_count > 0);
+    struct held_frame *held = CONTAINER_OF(state->frames.prev, struct held_frame, node);
+    const struct request *request = CONTAINER_OF(conn->requests.prev, struct request, node);
+    if (!held->is_delayed && !authentication_is_incomplete(conn) &&
+        !waits_only_for_broker(conn, request)) {
+        held->is_delayed = true;
+        held->blocked = NULL;
+        state->unblocker = NULL;
+        state->delayed_count++;
+        memory_charge_set(&held->charge, held->charge.account, MEMORY_DELAYED_REQUESTS,
+                          held->charge.bytes);
+        on_room(conn->broker->request_memory, held->overdrawn);
+        held->overdrawn = NULL;
     }
-    charge->is_delayed = true;
-    charge->blocked = NULL;
-    state->overdraft = NULL;
-    state->delayed_bytes += (size_t)charge->bytes;
-    release_bytes(conn->broker->request_memory, charge->pool, charge->bytes);
+    int64_t growth = charge_decoded(held, request);
+    client_backlog_on_growth(
+        conn, growth + (held->charge.use == MEMORY_DELAYED_REQUESTS ? held->charge.bytes : 0));
+}
+
+int64_t request_memory_measure_backlog(struct conn *conn)
+{
+    int64_t bytes = 0;
+    struct list *frame_node = conn->memory.frames.next;
+    ASSERT(conn->memory.frame_count == conn->request_count);
+    LIST_FOREACH(node, &conn->requests) {
+        struct held_frame *held = CONTAINER_OF(frame_node, struct held_frame, node);
+        (void)charge_decoded(held, CONTAINER_OF(node, struct request, node));
+        bytes += held->charge.use == MEMORY_DELAYED_REQUESTS ? held->charge.bytes : 0;
+        bytes += held->decoded.use == MEMORY_DELAYED_REQUESTS ? held->decoded.bytes : 0;
+        frame_node = frame_node->next;
+    }
+    return bytes;
 }
 
 void request_memory_release_finished(struct conn *conn)
 {
     struct request_memory *memory = conn->broker->request_memory;
-    for (; conn->memory.charge_count > conn->request_count; conn->memory.charge_count--) {
-        struct frame_charge *charge =
-            CONTAINER_OF(conn->memory.charges.next, struct frame_charge, node);
-        if (charge->is_delayed) {
-            conn->memory.delayed_bytes -= (size_t)charge->bytes;
-            charge->pool->used_bytes += charge->bytes;
+    for (; conn->memory.frame_count > conn->request_count; conn->memory.frame_count--) {
+        struct held_frame *held = CONTAINER_OF(conn->memory.frames.next, struct held_frame, node);
+        conn->memory.delayed_count -= held->is_delayed;
+        memory_charge_release(&held->decoded);
+        if (!is_frame_in_use(held)) {
+            free_frame(memory, held);
+            continue;
         }
-        if (is_frame_in_use(charge)) {
-            list_remove(&charge->node);
-            list_push(&memory->retained, &charge->node);
-            schedule_sweep_for(memory, charge);
-        } else {
-            free_charge(memory, charge);
+        /* Only the disk can release the frame now, so later batches must wait for it. */
+        if (held->charge.use == MEMORY_DELAYED_REQUESTS) {
+            memory_charge_set(&held->charge, held->charge.account, MEMORY_PRODUCE_REQUESTS,
+                              held->charge.bytes);
         }
+        list_remove(&held->node);
+        list_push(&memory->retained, &held->node);
+        schedule_sweep_for(memory, held);
     }
 }
 
 bool request_memory_is_waiting(const struct conn *conn)
 {
-    return conn->memory.overdraft != NULL || !list_empty(&conn->memory.waiter);
+    return conn->memory.unblocker != NULL || !list_empty(&conn->memory.waiter);
 }
 
 bool request_memory_is_reserved(const struct conn *conn)
 {
-    return conn->memory.pool != NULL && list_empty(&conn->memory.waiter);
+    return conn->memory.charge.bytes > 0 && list_empty(&conn->memory.waiter);
 }
 
 void request_memory_attach(struct conn *conn)
 {
-    list_init(&conn->memory.charges);
+    list_init(&conn->memory.frames);
     list_init(&conn->memory.waiter);
     conn->memory.check_timer.fire = check_progress;
 }
 
 void request_memory_detach(struct conn *conn)
 {
+    struct request_memory *memory = conn->broker->request_memory;
     struct conn_memory *state = &conn->memory;
     ASSERT(conn->request_count == 0);
     request_memory_release_finished(conn);
-    if (state->overdraft != NULL) {
-        state->overdraft->blocked = NULL;
+    if (state->unblocker != NULL) {
+        state->unblocker->blocked = NULL;
     }
-    if (state->pool != NULL) {
-        /* Releasing no bytes still lets the requests behind this one advance. */
-        release_bytes(conn->broker->request_memory, state->pool,
-                      request_memory_is_reserved(conn) ? state->size : 0);
+    if (!list_empty(&state->waiter)) {
+        stop_waiting(memory, state);
     }
-    list_remove(&state->waiter);
-    env_timer_cancel(conn->broker->env, &state->check_timer);
+    on_room(memory, end_receiving(conn));
+    memory_charge_release(&state->charge);
+    sender_unref(memory, state->sender);
 }
 
 struct request_memory *request_memory_new(struct broker *broker)
 {
     struct request_memory *memory = mem_zalloc(sizeof *memory);
-    int64_t budget = settings_long(broker->settings->values, "queued.max.request.bytes");
     memory->broker = broker;
-    memory->budget_bytes = budget;
     memory->timeout_ms =
         settings_int(broker->settings->values, "socket.request.receive.timeout.ms");
     memory->sweep_timer.fire = sweep;
     list_init(&memory->retained);
-    for (int i = 0; i < POOL_COUNT; i++) {
-        memory->pools[i].name = POOL_SPECS[i].name;
-        memory->pools[i].limit_bytes =
-            budget > 0 ? budget / 16 * POOL_SPECS[i].sixteenths : INT64_MAX;
-        list_init(&memory->pools[i].waiters);
+    for (int use = 0; use < REQUEST_USES; use++) {
+        list_init(&memory->uses[use].blocked);
     }
     return memory;
-}
-
-int64_t request_memory_budget(const struct request_memory *memory)
-{
-    return memory->budget_bytes;
-}
-
-int64_t request_memory_reserve_read_ahead(struct request_memory *memory)
-{
-    if (memory->budget_bytes <= 0) {
-        return READ_AHEAD_WITHOUT_BUDGET_BYTES;
-    }
-    int64_t sixteenth = memory->budget_bytes / 16;
-    memory->pools[POOL_PRODUCE].limit_bytes = sixteenth * (POOL_SPECS[POOL_PRODUCE].sixteenths - 1);
-    return sixteenth;
 }
 
 void request_memory_free(struct request_memory *memory)
 {
     LIST_FOREACH(node, &memory->retained) {
-        free_charge(memory, CONTAINER_OF(node, struct frame_charge, node));
+        free_frame(memory, CONTAINER_OF(node, struct held_frame, node));
     }
-    for (int i = 0; i < POOL_COUNT; i++) {
-        ASSERT(memory->pools[i].used_bytes == 0);
-    }
+    ASSERT(memory->senders == NULL && memory->waiter_count == 0);
     env_timer_cancel(memory->broker->env, &memory->sweep_timer);
     mem_free(memory);
 }

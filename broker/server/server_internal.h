@@ -66,7 +66,8 @@ struct conn {
     struct authentication *authentication; /* NULL if the listener does not use SASL. */
     struct list node; /* Entry in broker->conns, which is ordered least recently used first. */
     int64_t used_ms;
-    struct list requests; /* Pending requests, in order of arrival. */
+    struct list requests;        /* Pending requests, in order of arrival. */
+    struct memory_charge charge; /* For the connection itself. */
     struct conn_memory memory;
     struct conn_backlog backlog;
     int request_count;
@@ -262,7 +263,7 @@ struct broker {
     struct env_timer idle_conns;
     bool serving;
     struct token_bucket connection_rate;
-    size_t backlog_growth_bytes; /* Private to client_backlog.c. */
+    struct backlogs backlogs;
     struct warning_limit backlog_warning;
     struct warning_limit quota_warning;
     struct warning_limit redirect_warning;

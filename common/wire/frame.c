@@ -28,6 +28,15 @@ static void grow_buffer(struct framer *f, size_t wanted)
     f->frame = larger;
 }
 
+uint32_t frame_buffer_bound(uint32_t received, uint32_t size)
+{
+    uint64_t capacity = FRAME_FIRST_BYTES;
+    while (capacity <= received) {
+        capacity *= 2;
+    }
+    return 2 * capacity < size ? (uint32_t)(2 * capacity) : size;
+}
+
 void framer_allocate_all(struct framer *f)
 {
     if (f->frame != NULL && f->frame->capacity < f->frame_size) {

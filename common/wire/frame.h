@@ -25,6 +25,10 @@ struct framer {
 /* Returns ERR_TOO_LARGE, with a message, if `size` exceeds the limit. */
 enum err frame_check_size(uint32_t size, uint32_t max_frame_bytes, struct err_text *text);
 
+/* Returns the most that a growing buffer can occupy after the next read, if it holds `received`
+ * bytes of a frame of `size` bytes. A read may exceed the free space by FRAME_FIRST_BYTES. */
+uint32_t frame_buffer_bound(uint32_t received, uint32_t size);
+
 void framer_init(struct framer *f, uint32_t max_frame_bytes);
 void framer_free(struct framer *f);
 

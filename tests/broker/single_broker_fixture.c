@@ -1,5 +1,7 @@
 #include "tests/broker/single_broker_fixture.h"
 
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
 #include "common/base/mem.h"
 
 static bool is_set(void *ctx)
@@ -142,6 +144,22 @@ struct raw_conn *raw_conn_new_at(struct one_broker *b, uint16_t port)
     c->conn = env_connect(sim_node_env(b->client), b->host != NULL ? b->host : "10.0.0.1", port,
                           100 << 20, &events, c);
     wait_flag(b, &c->connected);
+    return c;
+}
+
+struct raw_conn *raw_conn_new_as(struct one_broker *b, uint16_t port, const char *user)
+{
+    struct arena arena = {0};
+    struct raw_conn *c = raw_conn_new_at(b, port);
+    raw_conn_call(c, WIRE_API_VERSIONS, 0, request_new(WIRE_API_VERSIONS, &arena), &arena);
+    struct conn *newest = NULL;
+    LIST_FOREACH(node, &b->broker->conns) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, node);
+        newest = strcmp(conn->peer.host, sim_node_host(b->client)) == 0 ? conn : newest;
+    }
+    ASSERT(newest != NULL);
+    conn_set_principal(newest, principal_new_user(user));
+    arena_free(&arena);
     return c;
 }
 

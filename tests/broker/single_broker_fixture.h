@@ -49,6 +49,8 @@ void one_broker_run(struct one_broker *b, int64_t for_ms);
 /* Opens a client connection to the broker's port 9092. */
 struct raw_conn *raw_conn_new(struct one_broker *b);
 struct raw_conn *raw_conn_new_at(struct one_broker *b, uint16_t port);
+/* Connects as a user, by setting the principal as authentication would. */
+struct raw_conn *raw_conn_new_as(struct one_broker *b, uint16_t port, const char *user);
 /* Closes the connection without flushing. */
 void raw_conn_free(struct raw_conn *c);
 /* Sends a request without validating its contents. Returns the correlation id. */

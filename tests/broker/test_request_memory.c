@@ -1,7 +1,9 @@
-/* Tests queued.max.request.bytes and the deadline for unfinished requests, in simulated time. */
+/* Tests the memory of requests, responses and connections, and the deadline for unfinished
+ * requests, in simulated time. Kafka has no shares, so the expected values are our own. */
+#include "broker/memory/budget.h"
 #include "tests/broker/single_broker_fixture.h"
 
-/* Produce requests get 700,000 bytes of this budget, and small requests 100,000. */
+/* The Produce requests of one principal get 375,000 bytes of this budget. */
 static const char *const BUDGET[] = {"queued.max.request.bytes=1600000", NULL};
 
 static void send_bytes(struct raw_conn *c, const void *data, size_t size)
@@ -11,12 +13,19 @@ static void send_bytes(struct raw_conn *c, const void *data, size_t size)
     env_send(sim_node_env(c->server->client), c->conn, &piece, 1);
 }
 
-/* Opens a connection that sends only the size and the API key of a Produce request. */
-static struct raw_conn *begin_produce(struct one_broker *b, uint32_t size)
+static int64_t used_bytes(struct one_broker *b, enum memory_use use)
+{
+    return memory_budget_usage(sim_node_env(b->node), use).bytes;
+}
+
+/* Opens a connection that sends the size and the first `sent` bytes of a Produce request. */
+static struct raw_conn *begin_produce(struct one_broker *b, uint32_t size, size_t sent)
 {
     struct raw_conn *c = raw_conn_new(b);
-    const uint8_t start[6] = {0, (uint8_t)(size >> 16), (uint8_t)(size >> 8), (uint8_t)size};
-    send_bytes(c, start, sizeof start);
+    uint8_t *start = mem_zalloc(4 + sent);
+    wire_store_be(start, size, 4);
+    send_bytes(c, start, 4 + sent);
+    mem_free(start);
     one_broker_run(b, 50);
     return c;
 }
@@ -26,7 +35,7 @@ static void a_trickling_request_ends_at_the_deadline(void **state)
     (void)state;
     struct one_broker *b = one_broker_new(1, BUDGET);
     for (uint32_t size = 1000; size <= 100000; size *= 100) {
-        struct raw_conn *c = begin_produce(b, size);
+        struct raw_conn *c = begin_produce(b, size, 2);
         for (int second = 0; second < 30; second++) {
             assert_false(c->closed);
             send_bytes(c, "", 1);
@@ -38,31 +47,158 @@ static void a_trickling_request_ends_at_the_deadline(void **state)
     one_broker_free(b);
 }
 
-static void a_stalled_request_delays_only_its_pool_and_only_briefly(void **state)
+static void announced_requests_delay_nobody(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(4, BUDGET);
+    struct arena arena = {0};
+    struct raw_conn *announced[10];
+    for (int i = 0; i < 10; i++) {
+        announced[i] = begin_produce(b, i < 5 ? 690000 : 90000, 2);
+    }
+    assert_in_range(used_bytes(b, MEMORY_PRODUCE_REQUESTS), 1, 375000 / 2);
+    struct raw_conn *producer = raw_conn_new(b);
+    raw_conn_send(producer, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 150000));
+    one_broker_run(b, 500);
+    assert_int_equal(producer->received, 1);
+    assert_int_equal(memory_budget_usage(sim_node_env(b->node), MEMORY_PRODUCE_REQUESTS).refusals,
+                     0);
+    for (int i = 0; i < 10; i++) {
+        raw_conn_free(announced[i]);
+    }
+    assert_int_equal(used_bytes(b, MEMORY_PRODUCE_REQUESTS), 0);
+    raw_conn_free(producer);
+    arena_free(&arena);
+    one_broker_free(b);
+}
+
+static void stalled_requests_delay_only_their_own_queue_and_only_briefly(void **state)
 {
     (void)state;
     struct one_broker *b = one_broker_new(2, BUDGET);
     struct arena arena = {0};
-    struct raw_conn *stalled = begin_produce(b, 690000);
     struct raw_conn *waiting = raw_conn_new(b);
     struct raw_conn *other = raw_conn_new(b);
+    struct raw_conn *bob = raw_conn_new_as(b, 9092, "bob");
+    struct raw_conn *overdraft = begin_produce(b, 690000, 300000);
+    struct raw_conn *stalled = begin_produce(b, 370000, 300000);
+    assert_int_equal(used_bytes(b, MEMORY_OVERDRAFTS), 690000);
     /* This request is larger than the whole pool, and must still be served eventually. */
     raw_conn_send(waiting, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 900000));
     one_broker_run(b, 300);
     struct fetch_request *fetch = new_fetch_request(&arena, 0, 0, 0);
-    fetch->rack_id = fetch->cluster_id = wire_str(arena_printf(&arena, "%30000s", ""));
+    fetch->rack_id = fetch->cluster_id = wire_str(arena_printf(&arena, "%32000s", ""));
+    fetch->topics.items[0].topic = fetch->rack_id;
     raw_conn_send(other, WIRE_FETCH, 12, fetch);
     raw_conn_send(other, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 20000));
+    raw_conn_send(bob, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 250000));
     one_broker_run(b, 1000);
     assert_int_equal(other->received, 2);
+    assert_int_equal(bob->received, 1);
     assert_int_equal(waiting->received, 0);
-    one_broker_run(b, 2000);
-    assert_true(stalled->closed);
+    one_broker_run(b, 4000);
+    assert_true(overdraft->closed);
     assert_int_equal(waiting->received, 1);
+    raw_conn_free(overdraft);
     raw_conn_free(stalled);
     raw_conn_free(waiting);
     raw_conn_free(other);
+    raw_conn_free(bob);
     arena_free(&arena);
+    one_broker_free(b);
+}
+
+static void half_read_requests_do_not_deadlock(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(5, BUDGET);
+    struct arena arena = {0};
+    struct raw_conn *producers[8];
+    for (int i = 0; i < 8; i++) {
+        producers[i] = raw_conn_new(b);
+    }
+    for (int i = 0; i < 16; i++) {
+        raw_conn_send(producers[i % 8], WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 300000));
+    }
+    for (int ms = 0; ms < 3000; ms++) {
+        one_broker_run(b, 1);
+        assert_true(used_bytes(b, MEMORY_PRODUCE_REQUESTS) < 380000);
+        assert_true(used_bytes(b, MEMORY_OVERDRAFTS) < 310000);
+    }
+    for (int i = 0; i < 8; i++) {
+        assert_int_equal(producers[i]->received, 2);
+        raw_conn_free(producers[i]);
+    }
+    for (int use = 0; use <= MEMORY_CONNECTIONS; use++) {
+        assert_int_equal(used_bytes(b, (enum memory_use)use), 0);
+    }
+    arena_free(&arena);
+    one_broker_free(b);
+}
+
+/* Sends a long poll without a session, whose state occupies about 3 MB. */
+static struct raw_conn *send_long_poll(struct one_broker *b, const char *user, struct arena *arena)
+{
+    enum { PARTITIONS = 6000 };
+    struct raw_conn *c = raw_conn_new_as(b, 9092, user);
+    struct fetch_request *fetch = new_fetch_request(arena, 0, 60000, 1);
+    ALLOC_ITEMS(arena, fetch->topics.items[0].partitions, PARTITIONS);
+    for (int i = 0; i < PARTITIONS; i++) {
+        fetch->topics.items[0].partitions.items[i] =
+            (struct fetch_request_partition){.partition = i,
+                                             .current_leader_epoch = -1,
+                                             .last_fetched_epoch = -1,
+                                             .high_watermark = INT64_MAX};
+    }
+    raw_conn_send(c, WIRE_FETCH, 12, fetch);
+    one_broker_run(b, 200);
+    return c;
+}
+
+static void only_the_principal_beyond_its_backlog_share_is_disconnected(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(6, BUDGET);
+    struct arena arena = {0};
+    struct raw_conn *bob = send_long_poll(b, "bob", &arena);
+    struct raw_conn *alice[10];
+    int closed = 0;
+    for (int i = 0; i < 10; i++) {
+        alice[i] = send_long_poll(b, "alice", &arena);
+    }
+    one_broker_run(b, 1500);
+    assert_false(bob->closed);
+    raw_conn_free(bob);
+    assert_in_range(used_bytes(b, MEMORY_DELAYED_REQUESTS), 10 << 20, 16 << 20);
+    for (int i = 0; i < 10; i++) {
+        closed += alice[i]->closed;
+        raw_conn_free(alice[i]);
+    }
+    assert_in_range(closed, 1, 7);
+    arena_free(&arena);
+    one_broker_free(b);
+}
+
+static void an_address_beyond_its_share_cannot_connect(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(7, NULL);
+    struct env *env = sim_node_env(b->node);
+    struct memory_charge charge = {0};
+    struct memory_account *account =
+        memory_account_of(env, "User:ANONYMOUS", sim_node_host(b->client));
+    memory_charge_set(&charge, account, MEMORY_CONNECTIONS,
+                      memory_budget_usage(env, MEMORY_CONNECTIONS).share_bytes - 5000);
+    struct raw_conn *first = raw_conn_new(b);
+    one_broker_run(b, 100);
+    struct raw_conn *second = raw_conn_new(b);
+    one_broker_run(b, 100);
+    assert_false(first->closed);
+    assert_true(second->closed);
+    raw_conn_free(first);
+    raw_conn_free(second);
+    memory_charge_release(&charge);
+    memory_account_unref(account);
     one_broker_free(b);
 }
 
@@ -100,7 +236,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_trickling_request_ends_at_the_deadline),
-        cmocka_unit_test(a_stalled_request_delays_only_its_pool_and_only_briefly),
+        cmocka_unit_test(announced_requests_delay_nobody),
+        cmocka_unit_test(stalled_requests_delay_only_their_own_queue_and_only_briefly),
+        cmocka_unit_test(half_read_requests_do_not_deadlock),
+        cmocka_unit_test(only_the_principal_beyond_its_backlog_share_is_disconnected),
+        cmocka_unit_test(an_address_beyond_its_share_cannot_connect),
         cmocka_unit_test(unwritten_batches_count_towards_the_budget),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

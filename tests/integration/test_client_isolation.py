@@ -21,7 +21,7 @@ PREFIX = 'listener.name.plaintext.'
 USERS = PLAIN_MODULE + ' username="admin" password="admin-secret" user_admin="admin-secret" user_guest="guest-secret";'
 SECURED = ('listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT', 'inter.broker.listener.name=PLAINTEXT', 'sasl.enabled.mechanisms=PLAIN',
            'sasl.mechanism.inter.broker.protocol=PLAIN', PREFIX + 'plain.sasl.jaas.config=' + USERS, AUTHORIZER, 'super.users=User:admin')
-SMALL_BUDGET = 'queued.max.request.bytes=1600000'  # Produce requests get 700,000 bytes, and backlogs 16 MiB.
+SMALL_BUDGET = 'queued.max.request.bytes=1600000'  # A principal gets 375,000 bytes for Produce requests, and 16 MiB for backlogs.
 
 
 def send(conn, key, version, body):
@@ -79,13 +79,14 @@ class ClientIsolation(unittest.TestCase):
             self.produce(conn)
             self.assertEqual(broker.stop(), 0, broker.log())
 
-    def test_a_client_without_write_does_not_use_the_memory_of_producers(self):
+    def test_an_announced_request_does_not_use_the_memory_of_producers(self):
         broker = Broker(*SECURED, SMALL_BUDGET).start()
         self.log_in(broker, 'guest').sock.sendall(pack('>ih', 690000, 0))
         admin = self.log_in(broker, 'admin')
         self.assertEqual(admin.create_topic('t', 2, 1), 0)
-        self.produce(admin)
-        self.assertNotIn('must wait', broker.log())
+        batch = record_batch_builder.batch(1, 300000)
+        wait_for('an append', lambda: admin.produce('t', {1: batch})[1][0] == 0)
+        self.assertNotIn('bytes of memory', broker.log())
 
     def test_entries_and_fetch_sessions_are_limited(self):
         broker = Broker().start()
