@@ -16,6 +16,7 @@
 #include "broker/api/request_metrics.h"
 #include "broker/log/range_check.h"
 #include "broker/log/cleaner/removal.h"
+#include "broker/memory/budget.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -648,16 +649,31 @@ static struct fetch_set *new_sessionless_set(struct request *request)
     struct fetch_set *set = mem_zalloc(sizeof *set);
     fetch_set_init(set, request->header.api_version >= 13);
     fetch_set_update(set, request->body);
-    for (const struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
-        request->state_bytes += sizeof *part + part->key_size;
-    }
+    request->state_bytes = (size_t)set->bytes;
     return set;
+}
+
+/* The state of a request is many times its size. Followers are exempt, because they cannot send
+ * smaller requests. */
+static bool exceeds_memory(const struct request *request)
+{
+    int64_t bytes = fetch_set_bytes_for(request->body, request->header.api_version >= 13);
+    return bytes > memory_budget_usage(request->api->env, MEMORY_DELAYED_REQUESTS).limit_bytes &&
+           !(fetch_replica_id(request) >= 0 &&
+             api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME));
 }
 
 void api_fetch(struct request *request)
 {
     if (request->context.listener == API_CONTROLLER) {
         api_quorum_call(request); /* A controller listener serves only the metadata log. */
+        return;
+    }
+    if (exceeds_memory(request)) {
+        request_close_connection(request,
+                                 "the Fetch request lists too many partitions for the memory of "
+                                 "delayed requests; fetch fewer, or raise client.memory.max.bytes "
+                                 "and queued.max.request.bytes");
         return;
     }
     const struct fetch_request *body = request->body;

@@ -54,6 +54,7 @@ struct fetch_part {
 struct fetch_set {
     struct fetch_part *parts; /* A hash table of all partitions in the set. */
     struct list due;
+    int64_t bytes; /* The memory of the partitions. */
     bool by_id;
     struct fetch *fetch;           /* The request in progress, or NULL. */
     struct fetch_session *session; /* NULL for a sessionless request. */
@@ -65,6 +66,8 @@ void fetch_set_init(struct fetch_set *set, bool by_id);
 /* Frees the partitions of a set. No request may be in progress on the set. */
 void fetch_set_free(struct fetch_set *set);
 int32_t fetch_set_count(const struct fetch_set *set);
+/* Returns the most that the request's partitions add to a set's `bytes`. */
+int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id);
 /* Adds or updates each partition that the request lists, and queues it to be checked. */
 void fetch_set_update(struct fetch_set *set, const struct fetch_request *body);
 /* Queues all partitions to be checked, including idle ones. */

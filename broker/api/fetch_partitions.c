@@ -44,10 +44,28 @@ static struct fetch_part *find(struct fetch_set *set, const uint8_t *key, size_t
     return part;
 }
 
+static int64_t part_bytes(size_t key_size)
+{
+    return memory_block_bytes(sizeof(struct fetch_part) + key_size) + MEMORY_HASH_ITEM_BYTES;
+}
+
+int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id)
+{
+    int64_t bytes = 0;
+    for (int32_t i = 0; i < body->topics.count; i++) {
+        const struct fetch_request_topic *topic = &body->topics.items[i];
+        size_t name_size = topic->topic.size > 0 ? (size_t)topic->topic.size : 0;
+        bytes += topic->partitions.count *
+                 part_bytes(sizeof(int32_t) + (by_id ? sizeof topic->topic_id : name_size));
+    }
+    return bytes;
+}
+
 static struct fetch_part *part_new(struct fetch_set *set, const uint8_t *key, size_t size)
 {
     struct fetch_part *part = mem_zalloc(sizeof *part + size);
     part->set = set;
+    set->bytes += part_bytes(size);
     list_init(&part->due);
     list_init(&part->touched);
     list_init(&part->watch.node);
@@ -65,6 +83,7 @@ static void part_free(struct fetch_part *part)
     ASSERT(list_empty(&part->touched) && part->range.size == 0);
     replica_watch_cancel(&part->watch);
     list_remove(&part->due);
+    part->set->bytes -= part_bytes(part->key_size);
     HASH_DEL(part->set->parts, part);
     mem_free(part);
 }

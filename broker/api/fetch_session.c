@@ -6,11 +6,14 @@
  * Failure modes: an unknown session, a wrong epoch or a switch between topic ids and names returns
  * an error, and the client starts again with a full request.
  *
- * When the cache is full, a session that has been idle for two minutes is evicted, or else one of
- * lower priority (Kafka's FetchSessionCacheShard.tryEvict). If none can be evicted, or the cache
- * holds too many partitions, the request is served without a session. Follower sessions are large,
- * so they always expire after 30 idle seconds. Other idle sessions expire once the cache holds half
- * of its partition limit.
+ * A request is served without a session if it lists a topic that the client may not read, or if
+ * there is no slot or no memory. Sessions are only a cache, so they get at most half of the memory
+ * for state. An eighth of the slots is reserved for principals that have few.
+ *
+ * When there is no slot, a session that has been idle for two minutes is evicted, or else one of
+ * lower priority (Kafka's FetchSessionCacheShard.tryEvict), which a consumer may take only from its
+ * own principal. Follower sessions are large, so they always expire after 30 idle seconds. Other
+ * idle sessions expire if the cache is large.
  *
  * Sessions are independent of connections, but belong to one principal. A delayed request fails if
  * its session is evicted, and gets an empty response if the client closes the session. */
@@ -18,23 +21,42 @@
 
 #include "broker/api/fetch.h"
 #include "broker/api/fetch_session.h"
+#include "broker/memory/budget.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
 enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };
-enum { EVICT_AFTER_MS = 120000, PARTITIONS_MAX = 1 << 20, EVICTION_BACKOFF_MS = 1000 };
+enum { EVICT_AFTER_MS = 120000, EVICTION_BACKOFF_MS = 1000 };
 enum { EPOCH_NONE = -1, EPOCH_FULL = 0 };
 enum { CACHED_NAME_MAX_BYTES = 255 };
+enum { LARGE_CACHE_BYTES = 16 << 20, FOLLOWERS_MIN_BYTES = 64 << 20 };
+
+struct priority {
+    bool privileged; /* The session belongs to a follower. */
+    int32_t size;    /* The number of partitions. */
+};
+
+/* The sessions of one account. Those of followers belong to memory_unowned(). */
+struct session_owner {
+    struct memory_account *account; /* The key. The sessions' charges hold the references. */
+    int32_t count;
+    /* After a search for a session to evict has failed, it is not repeated until this time, except
+     * for a new session with a higher priority than the one that was rejected. */
+    int64_t rejected_until_ms;
+    struct priority rejected;
+    UT_hash_handle hh;
+};
 
 struct fetch_session {
     int32_t id;
-    int32_t epoch;   /* The epoch expected in the next request. */
-    bool privileged; /* The session belongs to a follower. */
-    struct principal *owner;
+    int32_t epoch; /* The epoch expected in the next request. */
+    struct priority priority;
+    struct principal *principal;
+    struct session_owner *owner;
+    struct memory_charge charge;
     uint64_t acl_version; /* The ACLs against which the idle partitions were authorized. */
     int64_t created_ms;
     int64_t used_ms;
-    int32_t size; /* The number of partitions that this session contributes to the cache's size. */
     struct fetch_set set;
     struct list used; /* Entry in the cache's LRU list. */
     UT_hash_handle hh;
@@ -45,22 +67,19 @@ struct fetch_sessions {
     int32_t slots;
     struct fetch_session *by_id; /* A hash table of all sessions. */
     struct list used;            /* All sessions, least recently used first. */
-    int64_t size;
+    struct session_owner *owners;
     uint64_t check_count;
-    int64_t swept_ms;
-    /* The last new session that was rejected because the cache was full and no session could be
-     * evicted. */
-    struct fetch_session rejected;
-    /* After a search for a fetch session to evict has failed, it is not repeated until this time.
-     * The exception is a new session with a higher priority than the one that was rejected. */
-    int64_t rejected_until_ms;
+    struct env_timer sweep; /* Armed while there are sessions. */
 };
+
+static void expire_idle_sessions(struct env_timer *timer);
 
 struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots)
 {
     struct fetch_sessions *cache = mem_zalloc(sizeof *cache);
     cache->env = env;
     cache->slots = slots;
+    cache->sweep.fire = expire_idle_sessions;
     list_init(&cache->used);
     return cache;
 }
@@ -70,12 +89,15 @@ static void session_end(struct fetch_sessions *cache, struct fetch_session *sess
     if (session->set.fetch != NULL) {
         fetch_abort(session->set.fetch, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
     }
-    cache->size -= session->size;
-    ASSERT(cache->size >= 0);
+    if (--session->owner->count == 0) {
+        HASH_DEL(cache->owners, session->owner);
+        mem_free(session->owner);
+    }
+    memory_charge_release(&session->charge);
     HASH_DEL(cache->by_id, session);
     list_remove(&session->used);
     fetch_set_free(&session->set);
-    principal_unref(session->owner);
+    principal_unref(session->principal);
     mem_free(session);
 }
 
@@ -90,6 +112,7 @@ void fetch_sessions_free(struct fetch_sessions *cache)
     {
         session_end(cache, session);
     }
+    env_timer_cancel(cache->env, &cache->sweep);
     mem_free(cache);
 }
 
@@ -132,9 +155,15 @@ static struct fetch_session *find_own(struct fetch_sessions *cache, const struct
     const struct fetch_request *body = request->body;
     struct fetch_session *session = find(cache, body->session_id);
     bool is_own = session != NULL &&
-                  strcmp(session->owner->text, request->context.principal->text) == 0 &&
-                  (!session->privileged || may_replicate(request));
+                  strcmp(session->principal->text, request->context.principal->text) == 0 &&
+                  (!session->priority.privileged || may_replicate(request));
     return is_own ? session : NULL;
+}
+
+static int64_t session_bytes(int64_t set_bytes)
+{
+    return memory_block_bytes(sizeof(struct fetch_session)) +
+           memory_block_bytes(sizeof(struct session_owner)) + MEMORY_HASH_TABLE_BYTES + set_bytes;
 }
 
 static void touch(struct fetch_sessions *cache, struct fetch_session *session)
@@ -142,9 +171,9 @@ static void touch(struct fetch_sessions *cache, struct fetch_session *session)
     session->used_ms = env_now_ms(cache->env);
     list_remove(&session->used);
     list_push(&cache->used, &session->used);
-    cache->size -= session->size;
-    session->size = fetch_set_count(&session->set);
-    cache->size += session->size;
+    session->priority.size = fetch_set_count(&session->set);
+    memory_charge_set(&session->charge, session->owner->account, MEMORY_FETCH_SESSIONS,
+                      session_bytes(session->set.bytes));
     if (session->set.pulse != NULL) {
         session->set.pulse->last_fetch_ms = session->used_ms;
     }
@@ -152,61 +181,100 @@ static void touch(struct fetch_sessions *cache, struct fetch_session *session)
 
 /* Returns true if session `a` should be evicted before session `b`. Consumer sessions are evicted
  * before follower sessions, and sessions with fewer partitions before larger ones. */
-static bool has_lower_priority(const struct fetch_session *a, const struct fetch_session *b)
+static bool has_lower_priority(struct priority a, struct priority b)
 {
-    return a->privileged != b->privileged ? b->privileged : a->size < b->size;
+    return a.privileged != b.privileged ? b.privileged : a.size < b.size;
 }
 
-static void expire_idle_sessions(struct fetch_sessions *cache)
+/* A session whose request is waiting is in use, however long that takes. */
+static bool is_idle_for(const struct fetch_sessions *cache, const struct fetch_session *session,
+                        int64_t idle_ms)
 {
-    int64_t now = env_now_ms(cache->env);
-    if (now - cache->swept_ms < SWEEP_EVERY_MS) {
-        return;
-    }
-    cache->swept_ms = now;
+    return session->set.fetch == NULL && env_now_ms(cache->env) - session->used_ms > idle_ms;
+}
+
+static void expire_idle_sessions(struct env_timer *timer)
+{
+    struct fetch_sessions *cache = CONTAINER_OF(timer, struct fetch_sessions, sweep);
+    struct memory_usage usage = memory_budget_usage(cache->env, MEMORY_FETCH_SESSIONS);
+    bool is_large = usage.bytes > LARGE_CACHE_BYTES || usage.bytes > usage.share_bytes / 4;
     LIST_FOREACH(node, &cache->used) {
         struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
-        if (now - session->used_ms < FOLLOWER_IDLE_MS) {
-            break;
-        }
-        if (session->privileged ||
-            (cache->size > PARTITIONS_MAX / 2 && now - session->used_ms > EVICT_AFTER_MS)) {
+        if (session->priority.privileged
+                ? is_idle_for(cache, session, FOLLOWER_IDLE_MS)
+                : is_large && is_idle_for(cache, session, EVICT_AFTER_MS)) {
             session_end(cache, session);
         }
     }
+    if (cache->by_id != NULL) {
+        env_timer_after(cache->env, timer, SWEEP_EVERY_MS);
+    }
 }
 
-static bool reserve_slot(struct fetch_sessions *cache, const struct fetch_session *candidate)
+static struct session_owner *find_owner(const struct fetch_sessions *cache,
+                                        const struct memory_account *account)
+{
+    struct session_owner *owner = NULL;
+    HASH_FIND_PTR(cache->owners, &account, owner);
+    return owner;
+}
+
+/* Returns the number of slots that may be in use after the owner, which may be NULL, takes one. */
+static int32_t usable_slots(const struct fetch_sessions *cache, const struct session_owner *owner,
+                            struct priority candidate)
+{
+    int32_t reserve = cache->slots < 3 ? 0 : (cache->slots - 1) / 8 + 1;
+    bool has_few = owner == NULL || owner->count < reserve / 8;
+    return candidate.privileged || has_few ? cache->slots : cache->slots - reserve;
+}
+
+static struct fetch_session *find_victim(struct fetch_sessions *cache,
+                                         const struct session_owner *owner,
+                                         struct priority candidate)
 {
     int64_t now = env_now_ms(cache->env);
     struct fetch_session *victim = NULL;
-    if (fetch_sessions_count(cache) < cache->slots) {
-        return true;
-    }
-    if (now < cache->rejected_until_ms && !has_lower_priority(&cache->rejected, candidate)) {
-        /* A recent search found no session to evict. Do not repeat it yet, because a client without
-         * a session asks for one in every Fetch request. */
-        return false;
-    }
     LIST_FOREACH(node, &cache->used) {
         struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
-        if (now - session->used_ms > EVICT_AFTER_MS) {
-            session_end(cache, session);
-            return true;
+        if (is_idle_for(cache, session, EVICT_AFTER_MS)) {
+            return session;
         }
-        bool evictable = now - session->created_ms > EVICT_AFTER_MS ||
-                         (candidate->privileged && !session->privileged);
-        if (evictable && (victim == NULL || has_lower_priority(session, victim))) {
+        if (owner == NULL && !candidate.privileged && now - session->used_ms <= EVICT_AFTER_MS) {
+            break; /* No later session is idle, and none is the client's own. */
+        }
+        bool evictable = (session->owner == owner && now - session->created_ms > EVICT_AFTER_MS) ||
+                         (candidate.privileged && !session->priority.privileged);
+        if (evictable &&
+            has_lower_priority(session->priority, victim != NULL ? victim->priority : candidate)) {
             victim = session;
         }
     }
-    if (victim == NULL || !has_lower_priority(victim, candidate)) {
-        cache->rejected = *candidate;
-        cache->rejected_until_ms = now + EVICTION_BACKOFF_MS;
+    return victim;
+}
+
+static bool reserve_slot(struct fetch_sessions *cache, const struct memory_account *account,
+                         struct priority candidate)
+{
+    int64_t now = env_now_ms(cache->env);
+    struct session_owner *owner = find_owner(cache, account);
+    if (fetch_sessions_count(cache) < usable_slots(cache, owner, candidate)) {
+        return true;
+    }
+    if (owner != NULL && now < owner->rejected_until_ms &&
+        !has_lower_priority(owner->rejected, candidate)) {
+        return false; /* A client without a session asks for one in every Fetch request. */
+    }
+    struct fetch_session *victim = find_victim(cache, owner, candidate);
+    if (victim == NULL) {
+        if (owner != NULL) {
+            owner->rejected = candidate;
+            owner->rejected_until_ms = now + EVICTION_BACKOFF_MS;
+        }
         return false;
     }
+    bool is_own = victim->owner == owner;
     session_end(cache, victim);
-    return true;
+    return is_own || fetch_sessions_count(cache) < usable_slots(cache, owner, candidate);
 }
 
 static int32_t new_id(struct fetch_sessions *cache)
@@ -227,45 +295,128 @@ static int32_t count_partitions(const struct fetch_request *body)
     return count < INT32_MAX ? (int32_t)count : INT32_MAX;
 }
 
-/* Returns true if the cache can hold the request's partitions. Followers have a higher limit, so
- * that consumers cannot deprive them of sessions. */
-static bool can_cache(const struct fetch_sessions *cache, const struct fetch_request *body,
-                      bool privileged)
+/* Omitting only the denied partitions is not possible: the client would believe that the session
+ * has them, and would not get their records once it is granted access. */
+static bool may_read_all(const struct request *request)
+{
+    const struct fetch_request *body = request->body;
+    const struct request_context *context = &request->context;
+    struct authorizer *authorizer = request->api->authorizer;
+    struct acl_action read_any = {context->principal->text, context->peer.host, ACL_READ, ACL_TOPIC,
+                                  wire_str("")};
+    bool may_read_some = false;
+    if (authorizer != NULL && (fetch_replica_id(request) >= 0 || fetch_is_repair(request))) {
+        return may_replicate(request);
+    }
+    for (int32_t i = 0; authorizer != NULL && i < body->topics.count; i++) {
+        struct wire_str name = body->topics.items[i].topic;
+        if (request->header.api_version >= 13) {
+            const struct image_topic *topic =
+                image_topic_by_id(request->api->image, &body->topics.items[i].topic_id);
+            if (topic == NULL) { /* It may be new, or have been deleted. */
+                may_read_some = may_read_some || authorizer_allows_any(authorizer, &read_any);
+                if (!may_read_some) {
+                    return false;
+                }
+                continue;
+            }
+            name = wire_str(topic->name);
+        }
+        if (!api_is_allowed(request, ACL_READ, ACL_TOPIC, name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Followers have a limit of their own, so that consumers cannot deprive them of sessions. */
+static bool has_memory(const struct fetch_sessions *cache, struct memory_account *account,
+                       int64_t bytes)
+{
+    struct memory_usage usage = memory_budget_usage(cache->env, MEMORY_FETCH_SESSIONS);
+    int64_t own_bytes = memory_account_bytes(account, MEMORY_FETCH_SESSIONS) + bytes;
+    if (account == memory_unowned(cache->env)) {
+        return own_bytes <= FOLLOWERS_MIN_BYTES || own_bytes <= usage.limit_bytes / 2;
+    }
+    /* Asking for the account's sessions twice leaves as much for its other state. */
+    return memory_admit(account, MEMORY_FETCH_SESSIONS, own_bytes + bytes);
+}
+
+static bool has_valid_names(const struct fetch_request *body)
 {
     for (int32_t i = 0; i < body->topics.count; i++) {
         if (body->topics.items[i].topic.size > CACHED_NAME_MAX_BYTES) {
             return false; /* No such topic can exist, and each partition would store its name. */
         }
     }
-    return cache->size + count_partitions(body) <= (privileged ? 2 : 1) * (int64_t)PARTITIONS_MAX;
+    return true;
+}
+
+static void add_to_owner(struct fetch_sessions *cache, struct fetch_session *session,
+                         struct memory_account *account)
+{
+    struct session_owner *owner = find_owner(cache, account);
+    if (owner == NULL) {
+        owner = mem_zalloc(sizeof *owner);
+        owner->account = account;
+        HASH_ADD_PTR(cache->owners, account, owner);
+    }
+    owner->count++;
+    session->owner = owner;
 }
 
 static struct fetch_set *create_session(struct fetch_sessions *cache, const struct request *request)
 {
     const struct fetch_request *body = request->body;
     int32_t replica_id = fetch_replica_id(request);
-    struct fetch_session candidate = {.size = count_partitions(body)};
+    bool by_id = request->header.api_version >= 13;
+    struct priority candidate = {.size = count_partitions(body)};
     candidate.privileged = replica_id >= 0 &&
                            image_broker(request->api->image, replica_id) != NULL &&
                            may_replicate(request);
-    if (!can_cache(cache, body, candidate.privileged) || !reserve_slot(cache, &candidate)) {
+    struct memory_account *account =
+        candidate.privileged ? memory_unowned(cache->env) : request->context.account;
+    if (!has_valid_names(body) || !may_read_all(request) ||
+        !has_memory(cache, account, session_bytes(fetch_set_bytes_for(body, by_id))) ||
+        !reserve_slot(cache, account, candidate)) {
         return NULL;
     }
     struct fetch_session *session = mem_zalloc(sizeof *session);
     session->id = new_id(cache);
     session->epoch = 1;
-    session->owner = principal_ref(request->context.principal);
+    session->principal = principal_ref(request->context.principal);
     session->acl_version = authorizer_version(request->api->authorizer);
-    session->privileged = candidate.privileged;
+    session->priority = candidate;
     session->created_ms = env_now_ms(cache->env);
-    fetch_set_init(&session->set, request->header.api_version >= 13);
+    fetch_set_init(&session->set, by_id);
     session->set.session = session;
     session->set.pulse = candidate.privileged ? session_clock_new() : NULL;
     list_init(&session->used);
     HASH_ADD_INT(cache->by_id, id, session);
+    add_to_owner(cache, session, account);
     fetch_set_update(&session->set, body);
     touch(cache, session);
+    if (!env_timer_armed(&cache->sweep)) {
+        env_timer_after(cache->env, &cache->sweep, SWEEP_EVERY_MS);
+    }
     return &session->set;
+}
+
+/* Applies the request's changes. Returns false if the session cannot keep the new partitions. */
+static bool update_session(const struct fetch_sessions *cache, struct fetch_session *session,
+                           const struct request *request)
+{
+    const struct fetch_request *body = request->body;
+    if (!has_valid_names(body)) {
+        return false;
+    }
+    fetch_set_update(&session->set, body);
+    if (fetch_set_count(&session->set) > session->priority.size && !may_read_all(request)) {
+        return false;
+    }
+    fetch_set_forget(&session->set, body, request->api->replicas);
+    int64_t growth = session_bytes(session->set.bytes) - session->charge.bytes;
+    return growth <= 0 || has_memory(cache, session->owner->account, growth);
 }
 
 static int16_t continue_session(struct fetch_sessions *cache, const struct request *request,
@@ -285,18 +436,16 @@ static int16_t continue_session(struct fetch_sessions *cache, const struct reque
     if (session->set.fetch != NULL) {
         fetch_abort(session->set.fetch, KAFKA_INVALID_FETCH_SESSION_EPOCH);
     }
-    if (!can_cache(cache, body, session->privileged)) {
+    if (!update_session(cache, session, request)) {
         session_end(cache, session);
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     }
-    fetch_set_update(&session->set, body);
-    fetch_set_forget(&session->set, body, request->api->replicas);
     if (fetch_set_count(&session->set) == 0) {
         session_end(cache, session);
         return KAFKA_NONE;
     }
     uint64_t acl_version = authorizer_version(request->api->authorizer);
-    if (session->acl_version != acl_version && !session->privileged) {
+    if (session->acl_version != acl_version && !session->priority.privileged) {
         session->acl_version = acl_version;
         fetch_set_recheck_all(&session->set);
     }
@@ -314,7 +463,6 @@ int16_t fetch_session_resolve(struct request *request, struct fetch_set **set)
     if (request->header.api_version < 7) {
         return KAFKA_NONE;
     }
-    expire_idle_sessions(cache);
     if (body->session_epoch != EPOCH_FULL && body->session_epoch != EPOCH_NONE) {
         return continue_session(cache, request, set);
     }

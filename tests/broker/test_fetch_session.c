@@ -1,5 +1,6 @@
 /* Tests incremental fetch sessions (KIP-227): session epochs, response contents, the work per
  * request, and cache eviction. */
+#include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/single_broker_fixture.h"
@@ -361,6 +362,93 @@ static void test_abandoned_follower_sessions_expire(void **state)
     fixture_free(s);
 }
 
+static void become(struct fixture *s, const char *user)
+{
+    raw_conn_free(s->conn);
+    s->conn = raw_conn_new_as(s->server, 9092, user);
+}
+
+static void test_a_principal_cannot_take_or_evict_the_slots_of_others(void **state)
+{
+    (void)state;
+    struct fixture *s =
+        fixture_new(68, (const char *[]){"max.incremental.fetch.session.cache.slots=4", NULL});
+    create_large_topic(s);
+    become(s, "alice");
+    int32_t alices[3];
+    for (int i = 0; i < 3; i++) {
+        alices[i] = session_fetch(s, build_fetch(s, &s->many_id, 0, 5, 0), 0, 0)->session_id;
+        assert_true(alices[i] != 0);
+    }
+    assert_int_equal(open_session(s), 0);
+    become(s, "bob");
+    int32_t bobs = open_session(s);
+    assert_true(bobs != 0);
+    one_broker_run(s->server, 100000);
+    assert_int_equal(incremental_fetch(s, bobs, 1)->error_code, KAFKA_NONE);
+    become(s, "alice");
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(incremental_fetch(s, alices[i], 1)->error_code, KAFKA_NONE);
+    }
+    one_broker_run(s->server, 30000);
+    /* Bob's session is the smallest, but Alice's larger one replaces one of her own. */
+    assert_true(session_fetch(s, build_fetch(s, &s->many_id, 0, 9, 0), 0, 0)->session_id != 0);
+    become(s, "bob");
+    assert_int_equal(incremental_fetch(s, bobs, 2)->error_code, KAFKA_NONE);
+    fixture_free(s);
+}
+
+static void test_sessions_are_limited_in_bytes(void **state)
+{
+    (void)state;
+    /* Sessions get about 480 KB of this share, and one partition takes about 700 bytes. */
+    struct fixture *s =
+        fixture_new(69, (const char *[]){"client.memory.max.bytes.per.principal=2200000", NULL});
+    const struct env *env = sim_node_env(s->server->node);
+    create_large_topic(s);
+    int32_t id = session_fetch(s, build_fetch(s, &s->many_id, 0, 500, 0), 0, 0)->session_id;
+    assert_true(id != 0);
+    const struct fetch_response *out =
+        session_fetch(s, build_fetch(s, &s->many_id, 0, 500, 0), 0, 0);
+    assert_int_equal(out->session_id, 0);
+    assert_int_equal(out->responses.items[0].partitions.count, 500);
+    assert_int_equal(session_fetch(s, build_fetch(s, &s->many_id, 0, 500, 0), id, 1)->error_code,
+                     KAFKA_NONE);
+    assert_int_equal(session_fetch(s, build_fetch(s, &s->many_id, 0, MANY, 0), id, 2)->error_code,
+                     KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(memory_budget_usage(env, MEMORY_FETCH_SESSIONS).bytes, 0);
+    assert_true(session_fetch(s, build_fetch(s, &s->many_id, 0, 500, 0), 0, 0)->session_id != 0);
+    become(s, "bob");
+    assert_true(session_fetch(s, build_fetch(s, &s->many_id, 0, 500, 0), 0, 0)->session_id != 0);
+    one_broker_run(s->server, 135000);
+    assert_int_equal(memory_budget_usage(env, MEMORY_FETCH_SESSIONS).bytes, 0);
+    fixture_free(s);
+}
+
+static void test_denied_partitions_are_not_cached(void **state)
+{
+    (void)state;
+    struct fixture *s = fixture_new(
+        70, (const char *[]){
+                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                "super.users=User:ANONYMOUS", NULL});
+    const struct uuid unknown = uuid_from_random(1, 2);
+    assert_true(open_session(s) != 0);
+    become(s, "mallory");
+    const struct fetch_response *out =
+        session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 1, 0), 0, 0);
+    assert_int_equal(out->session_id, 0);
+    assert_int_equal(only_partition(out)->error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    assert_int_equal(session_fetch(s, build_fetch(s, &unknown, 0, 1, 0), 0, 0)->session_id, 0);
+    int32_t empty =
+        session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 0, 0), 0, 0)->session_id;
+    assert_int_equal(
+        session_fetch(s, build_fetch(s, &s->server->topic_id, 0, 1, 0), empty, 1)->error_code,
+        KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(fetch_sessions_count(s->server->broker->api.fetch_sessions), 1);
+    fixture_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -373,6 +461,9 @@ int main(void)
         cmocka_unit_test(test_log_start_offset_is_reported),
         cmocka_unit_test(test_eviction),
         cmocka_unit_test(test_abandoned_follower_sessions_expire),
+        cmocka_unit_test(test_a_principal_cannot_take_or_evict_the_slots_of_others),
+        cmocka_unit_test(test_sessions_are_limited_in_bytes),
+        cmocka_unit_test(test_denied_partitions_are_not_cached),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

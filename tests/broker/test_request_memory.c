@@ -94,7 +94,7 @@ static void stalled_requests_delay_only_their_own_queue_and_only_briefly(void **
     raw_conn_send(bob, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 250000));
     one_broker_run(b, 1000);
     assert_int_equal(other->received, 2);
-    assert_int_equal(bob->received, 1);
+    assert_int_equal(bob->received - bob->consumed, 1);
     assert_int_equal(waiting->received, 0);
     one_broker_run(b, 4000);
     assert_true(overdraft->closed);
@@ -136,14 +136,14 @@ static void half_read_requests_do_not_deadlock(void **state)
     one_broker_free(b);
 }
 
-/* Sends a long poll without a session, whose state occupies about 3 MB. */
-static struct raw_conn *send_long_poll(struct one_broker *b, const char *user, struct arena *arena)
+/* Sends a long poll without a session, whose state occupies about 700 bytes per partition. */
+static struct raw_conn *send_long_poll(struct one_broker *b, const char *user, int count,
+                                       struct arena *arena)
 {
-    enum { PARTITIONS = 6000 };
     struct raw_conn *c = raw_conn_new_as(b, 9092, user);
     struct fetch_request *fetch = new_fetch_request(arena, 0, 60000, 1);
-    ALLOC_ITEMS(arena, fetch->topics.items[0].partitions, PARTITIONS);
-    for (int i = 0; i < PARTITIONS; i++) {
+    ALLOC_ITEMS(arena, fetch->topics.items[0].partitions, count);
+    for (int i = 0; i < count; i++) {
         fetch->topics.items[0].partitions.items[i] =
             (struct fetch_request_partition){.partition = i,
                                              .current_leader_epoch = -1,
@@ -160,11 +160,11 @@ static void only_the_principal_beyond_its_backlog_share_is_disconnected(void **s
     (void)state;
     struct one_broker *b = one_broker_new(6, BUDGET);
     struct arena arena = {0};
-    struct raw_conn *bob = send_long_poll(b, "bob", &arena);
+    struct raw_conn *bob = send_long_poll(b, "bob", 6000, &arena);
     struct raw_conn *alice[10];
     int closed = 0;
     for (int i = 0; i < 10; i++) {
-        alice[i] = send_long_poll(b, "alice", &arena);
+        alice[i] = send_long_poll(b, "alice", 6000, &arena);
     }
     one_broker_run(b, 1500);
     assert_false(bob->closed);
@@ -175,6 +175,13 @@ static void only_the_principal_beyond_its_backlog_share_is_disconnected(void **s
         raw_conn_free(alice[i]);
     }
     assert_in_range(closed, 1, 7);
+    /* One backlog alone may exceed the share of 16 MiB, but no Fetch the whole 32 MiB. */
+    for (int count = 30000; count <= 60000; count *= 2) {
+        struct raw_conn *large = send_long_poll(b, "alice", count, &arena);
+        one_broker_run(b, 1500);
+        assert_int_equal(large->closed, count == 60000);
+        raw_conn_free(large);
+    }
     arena_free(&arena);
     one_broker_free(b);
 }
