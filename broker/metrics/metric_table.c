@@ -68,6 +68,26 @@ const struct metric_def metric_table[METRICS] = {
         {"barnabas_certificate_expiry_timestamp_seconds", "gauge", "listener",
          "The earliest expiry in the listener's certificate chain, as Unix time.", NULL},
 
+    [METRIC_MEMORY_BUDGET] = {"barnabas_client_memory_budget_bytes", "gauge", "",
+                              "The value of client.memory.max.bytes that is in effect.",
+                              "Client memory"},
+    [METRIC_MEMORY_USED] = {"barnabas_client_memory_bytes", "gauge", "pool, use",
+                            "The memory that clients make the node keep.", NULL},
+    [METRIC_MEMORY_LIMIT] = {"barnabas_client_memory_limit_bytes", "gauge", "pool",
+                             "The pool's part of the budget. Its last eighth is reserved for "
+                             "principals that use little.",
+                             NULL},
+    [METRIC_MEMORY_SHARE] = {"barnabas_client_memory_share_bytes", "gauge", "pool",
+                             "The part of the pool that one principal may use.", NULL},
+    [METRIC_MEMORY_REFUSALS] =
+        {"barnabas_client_memory_refusals_total", "counter", "pool, use",
+         "How often a request failed or waited, or a connection was closed, for lack of memory.",
+         NULL},
+    [METRIC_PRINCIPAL_MEMORY] = {"barnabas_principal_memory_bytes", "gauge", "principal",
+                                 "The memory of the ten largest principals. The label is empty for "
+                                 "data without a known owner.",
+                                 NULL},
+
     [METRIC_MESSAGES_IN] = {"kafka_server_brokertopicmetrics_messagesin_total", "counter", "topic",
                             "Records appended as leader.", "Traffic"},
     [METRIC_BYTES_IN] = {"kafka_server_brokertopicmetrics_bytesin_total", "counter", "topic",

@@ -3,10 +3,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
 
 enum { BLOCK_SAMPLES = 32, LABEL_BYTES_PER_WORK = 8, NO_PARTITION = -1 };
+
+/* A label is repeated in many lines, and clients choose some values, such as group ids. */
+enum { LABEL_MAX_BYTES = 255, CHECKSUM_BYTES = sizeof "~01234567" - 1 };
 
 enum suffix { SUFFIX_NONE, SUFFIX_BUCKET, SUFFIX_SUM, SUFFIX_COUNT };
 
@@ -37,8 +41,17 @@ static bool needs_escape(char c)
 const struct labels *samples_label(struct samples *samples, const struct labels *parent,
                                    const char *name, const char *value)
 {
-    char *valid = mem_array(strlen(value) + 1, 3);
-    size_t size = utf8_convert(UTF8_STANDARD, value, strlen(value), UTF8_STANDARD, valid);
+    char shortened[LABEL_MAX_BYTES + 1];
+    size_t length = strlen(value);
+    samples->work += 2 + (int64_t)(length / LABEL_BYTES_PER_WORK);
+    if (length > LABEL_MAX_BYTES) {
+        snprintf(shortened, sizeof shortened, "%.*s~%08x", LABEL_MAX_BYTES - CHECKSUM_BYTES, value,
+                 crc32c(value, length));
+        value = shortened;
+        length = LABEL_MAX_BYTES;
+    }
+    char *valid = mem_array(length + 1, 3);
+    size_t size = utf8_convert(UTF8_STANDARD, value, length, UTF8_STANDARD, valid);
     size_t escapes = 0;
     for (size_t i = 0; i < size; i++) {
         escapes += needs_escape(valid[i]);
@@ -54,7 +67,6 @@ const struct labels *samples_label(struct samples *samples, const struct labels 
         *to++ = (char)(valid[i] == '\n' ? 'n' : valid[i]);
     }
     mem_free(valid);
-    samples->work += 2 + (int64_t)(size / LABEL_BYTES_PER_WORK);
     return labels;
 }
 

@@ -23,7 +23,8 @@ struct samples {
 };
 
 /* Returns `parent` with one more label. `name` must be static. `value` is copied and escaped, and
- * any bytes that are not UTF-8 are replaced. */
+ * any bytes that are not UTF-8 are replaced. A value of more than 255 bytes is cut, and ends with
+ * "~" and its checksum. */
 const struct labels *samples_label(struct samples *samples, const struct labels *parent,
                                    const char *name, const char *value);
 

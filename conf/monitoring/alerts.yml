@@ -170,6 +170,17 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasfiledescriptorslow
 
+      - alert: BarnabasClientMemoryExhausted
+        expr: |
+          sum by (job, instance) (
+            increase(barnabas_client_memory_refusals_total{pool=~"state.*|backlog|connections", use!="fetch_sessions"}[10m])
+          ) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejects or disconnects clients that use too much memory."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclientmemoryexhausted
+
       - alert: BarnabasGroupStalled
         expr: |
           count by (job, consumergroup, topic) (

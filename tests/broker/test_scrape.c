@@ -133,6 +133,8 @@ static bool interrupt_scrape(int slices, void (*change)(struct fixture *f))
     assert_null(done.run);
     int lags = count_series(&samples, "kafka_consumergroup_lag{consumergroup=\"c\"");
     assert_in_range(lags, !interrupted || change == recreate_groups ? PARTITIONS : 0, PARTITIONS);
+    assert_int_equal(count_series(&samples, "barnabas_client_memory_bytes{"), MEMORY_USES);
+    assert_int_equal(count_series(&samples, "barnabas_principal_memory_bytes{"), 2);
     arena_free(&samples.arena);
     arena_free(&f.arena);
     raw_conn_free(f.conn);

@@ -42,6 +42,7 @@ FAULTS = {
     **{alert: {'barnabas_%s_seconds_bucket{le="%s"}' % (metric, le): ('0+100', '0+90' if le == '0.1' else '0+100')
                for le in ('0.1', '1', '+Inf')} for alert, metric in (('SlowFsync', 'fsync_duration'), ('EventLoopDelayed', 'event_loop_delay'))},
     'FileDescriptorsLow': {'process_open_fds': ('30+0', '70+0'), 'process_max_fds': ('100+0', '100+0'), 'barnabas_ready': ('1+0', '1+0')},
+    'ClientMemoryExhausted': {'barnabas_client_memory_refusals_total{pool="state",use="groups"}': ('1+0', '0+1')},
     'GroupStalled': {'kafka_consumergroup_lag': ('1+0', '1+5'), 'kafka_consumergroup_current_offset': ('7+0', '7+0')},
     'HangingTransaction': {'kafka_topic_partition_current_offset': ('9+5', '9+5'), 'kafka_cluster_partition_laststableoffsetlag': ('3+0', '3+5')},
     'AuthenticationFailures': {'kafka_server_socket_server_metrics_failed_authentication_total': ('0+1', '0+60')},

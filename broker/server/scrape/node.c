@@ -1,5 +1,6 @@
 /* The metrics whose number does not grow with topics or groups. */
 #include "broker/log/batch_cache.h"
+#include "broker/memory/budget.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/server/status.h"
 
@@ -81,6 +82,32 @@ static void add_clients(const struct broker *broker, struct samples *out)
     }
 }
 
+static void add_client_memory(const struct env *env, struct samples *out)
+{
+    enum { LARGEST_USERS = 10 };
+    const struct labels *pool = NULL;
+    const char *pool_name = "";
+    samples_add(out, METRIC_MEMORY_BUDGET, NULL, memory_budget_limits(env).budget_bytes);
+    for (int use = 0; use < MEMORY_USES; use++) {
+        struct memory_usage usage = memory_budget_usage(env, (enum memory_use)use);
+        if (strcmp(usage.pool_name, pool_name) != 0) { /* The uses of a pool are adjacent. */
+            pool_name = usage.pool_name;
+            pool = samples_label(out, NULL, "pool", pool_name);
+            samples_add(out, METRIC_MEMORY_LIMIT, pool, usage.limit_bytes);
+            samples_add(out, METRIC_MEMORY_SHARE, pool, usage.share_bytes);
+        }
+        const struct labels *labels = samples_label(out, pool, "use", usage.name);
+        samples_add(out, METRIC_MEMORY_USED, labels, usage.bytes);
+        samples_add(out, METRIC_MEMORY_REFUSALS, labels, usage.refusals);
+    }
+    struct memory_user users[LARGEST_USERS];
+    int count = memory_budget_largest(env, users, LARGEST_USERS);
+    for (int i = 0; i < count; i++) {
+        samples_add(out, METRIC_PRINCIPAL_MEMORY,
+                    samples_label(out, NULL, "principal", users[i].name), users[i].bytes);
+    }
+}
+
 static void add_log_dirs(const struct broker *broker, struct samples *out)
 {
     int offline = 0;
@@ -141,6 +168,7 @@ bool scrape_node(struct scrape *scrape)
                 samples_label(out, labels, "cluster_id", broker->cluster_id), 1);
     samples_add(out, METRIC_READY, NULL, broker_status(broker).is_ready);
     add_clients(broker, out);
+    add_client_memory(broker->env, out);
     bool is_open = broker->quorum != NULL && broker->phase < BROKER_STOPPING;
     if (is_open) {
         add_log_dirs(broker, out);

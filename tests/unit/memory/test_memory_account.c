@@ -67,6 +67,11 @@ static void the_reserve_survives_loaded_data_and_is_bounded(void **state)
         fill(&charges[i], account);
         memory_account_unref(account);
     }
+    struct memory_user users[2];
+    assert_int_equal(memory_budget_largest(&env, users, 2), 2);
+    assert_string_equal(users[0].name, "");
+    assert_non_null(strstr(users[1].name, "User:ANONYMOUS at 10.0.0."));
+    assert_in_range(users[1].bytes, 240 << 10, 256 << 10);
     assert_in_range(charges[12].bytes, 240 << 10, 256 << 10);
     assert_in_range(memory_budget_usage(&env, MEMORY_GROUPS).bytes, 3 << 20, 4 << 20);
     for (int i = 0; i < 40; i++) {

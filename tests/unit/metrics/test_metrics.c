@@ -80,6 +80,26 @@ static void test_quantiles_forget_old_values(void **state)
 }
 
 /* Source: the Prometheus text format 0.0.4. */
+static void test_long_labels_are_shortened_and_stay_distinct(void **state)
+{
+    (void)state;
+    struct samples samples = {0};
+    struct bytes text = {0};
+    for (int i = 0; i < 2; i++) {
+        const char *id = arena_printf(&samples.arena, "%1000d", i);
+        samples_add(&samples, METRIC_GROUP_MEMBERS,
+                    samples_label(&samples, NULL, "consumergroup", id), 1);
+    }
+    samples_render(&samples, &(struct samples_cursor){0}, &text, SIZE_MAX);
+    bytes_append(&text, "", 1);
+    const char *first = strstr((const char *)text.data, "=\" ") + 2;
+    const char *second = strstr(first, "=\" ") + 2;
+    assert_int_equal(strcspn(first, "\""), 255);
+    assert_memory_not_equal(first, second, 255);
+    bytes_free(&text);
+    arena_free(&samples.arena);
+}
+
 static void test_text_format(void **state)
 {
     (void)state;
@@ -161,6 +181,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_bounds_are_inclusive),
         cmocka_unit_test(test_quantiles_forget_old_values),
         cmocka_unit_test(test_text_format),
+        cmocka_unit_test(test_long_labels_are_shortened_and_stay_distinct),
         cmocka_unit_test(test_stuck_event_loop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
