@@ -1,5 +1,6 @@
 /* Tests the order and timing of SASL on a connection, in simulated time. The rules are those of
  * SaslServerAuthenticator in Apache Kafka 4.3.1, except for the deadline, which Kafka lacks. */
+#include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/single_broker_fixture.h"
@@ -120,6 +121,23 @@ static void pipelined_requests_run_only_after_success(void **state)
     assert_string_equal(newest->principal->text, "User:ann");
 }
 
+static void a_principal_without_memory_for_connections_is_disconnected(void **state)
+{
+    (void)state;
+    struct env *env = sim_node_env(b->node);
+    struct memory_charge charge = {0};
+    struct memory_account *ann = memory_account_of(env, "User:ann", "");
+    memory_charge_set(&charge, ann, MEMORY_CONNECTIONS,
+                      memory_budget_usage(env, MEMORY_CONNECTIONS).share_bytes);
+    assert_int_equal(handshake("PLAIN"), KAFKA_NONE);
+    raw_conn_send(c, WIRE_SASL_AUTHENTICATE, 2, PLAIN("\0ann\0a"));
+    assert_after(200, 1, true);
+    reconnect();
+    assert_int_equal(log_in(PLAIN("\0bob\0b"))->error_code, KAFKA_NONE);
+    memory_charge_release(&charge);
+    memory_account_unref(ann);
+}
+
 static void unauthenticated_connections_are_limited(void **state)
 {
     (void)state;
@@ -192,6 +210,7 @@ int main(void)
         TEST(no_api_is_served_before_authentication),
         TEST(pipelined_requests_run_only_after_success),
         TEST(unauthenticated_connections_are_limited),
+        TEST(a_principal_without_memory_for_connections_is_disconnected),
         TEST(sessions_expire_unless_renewed),
         TEST(a_waiting_fetch_ends_with_its_session),
         TEST(renewal_keeps_the_user_and_mechanism),
