@@ -158,7 +158,8 @@ static struct raw_conn *send_long_poll(struct one_broker *b, const char *user, i
 static void only_the_principal_beyond_its_backlog_share_is_disconnected(void **state)
 {
     (void)state;
-    struct one_broker *b = one_broker_new(6, BUDGET);
+    struct one_broker *b =
+        one_broker_new(6, (const char *[]){BUDGET[0], "max.request.entries=100000", NULL});
     struct arena arena = {0};
     struct raw_conn *bob = send_long_poll(b, "bob", 6000, &arena);
     struct raw_conn *alice[10];
