@@ -285,11 +285,17 @@ void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer, c
     }
     const struct fetch_response_partition *partition = fetch->responses.items[0].partitions.items;
     struct quorum_endpoint at;
-    peer->epoch_known = peer->epoch_known || reports_epoch(partition->error_code);
+    int32_t peer_id = peer->voter.id;
     bool handled = quorum_handle_leader_info(
         quorum, partition->error_code, partition->current_leader.leader_id,
         partition->current_leader.leader_epoch,
         QUORUM_FIND_ENDPOINT(fetch->node_endpoints, partition->current_leader.leader_id, &at));
+    /* The epoch is known only if this node has adopted it. */
+    struct quorum_peer *voter = quorum_find_voter(quorum, peer_id);
+    if (voter != NULL && reports_epoch(partition->error_code) &&
+        partition->current_leader.leader_epoch <= quorum->election.epoch) {
+        voter->epoch_known = true;
+    }
     if (peer->repair) {
         quorum_on_repair_response(quorum, peer, partition);
     } else if (!handled && partition->error_code == 0 && quorum_follows(quorum, peer->voter.id)) {

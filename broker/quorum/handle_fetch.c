@@ -309,6 +309,18 @@ static uint32_t clamp_bytes(int32_t requested)
     return requested < QUORUM_FETCH_BYTES ? (uint32_t)requested : (uint32_t)QUORUM_FETCH_BYTES;
 }
 
+/* An observer starts no election and gets no BeginQuorumEpoch. If one request has raised its epoch
+ * above the quorum's, it could never fetch again, so the leader makes way for a higher epoch. */
+static void adopt_observer_epoch(struct quorum *quorum, int32_t replica_id,
+                                 const struct fetch_request_partition *requested)
+{
+    if (quorum->role == QUORUM_LEADER &&
+        quorum_find_voter_by_key(quorum, replica_id, &requested->replica_directory_id) == NULL &&
+        quorum_admit_epoch(quorum, requested->current_leader_epoch, EPOCH_IN_REQUEST)) {
+        quorum_become_unattached(quorum, requested->current_leader_epoch);
+    }
+}
+
 void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
 {
     const struct fetch_request *request = pending->call->request;
@@ -336,6 +348,9 @@ void quorum_handle_fetch(struct quorum *quorum, struct quorum_pending *pending)
     if (error != KAFKA_NONE || asks_for_snapshot(pending, requested) ||
         needs_snapshot(quorum, requested, partition_of(pending)) || report_divergence(pending)) {
         respond(pending, error);
+        if (error == KAFKA_UNKNOWN_LEADER_EPOCH && request->cluster_id.size >= 0) {
+            adopt_observer_epoch(quorum, replica_id, requested);
+        }
         return;
     }
     struct quorum_peer *peer =

@@ -38,7 +38,7 @@ static bool is_local_voter_key(const struct quorum *quorum, int32_t voter_id,
 }
 
 /* Validates the sender's node ID and epoch. Returns a Kafka error code. */
-static int16_t validate_sender(const struct quorum *quorum, int32_t id, int32_t epoch)
+static int16_t validate_sender(struct quorum *quorum, int32_t id, int32_t epoch)
 {
     if (quorum->failed || quorum->closing || quorum->role == QUORUM_OPENING) {
         return KAFKA_BROKER_NOT_AVAILABLE;
@@ -53,7 +53,10 @@ static int16_t validate_sender(const struct quorum *quorum, int32_t id, int32_t 
      * The candidate decides which votes count. */
     bool known =
         quorum_kraft_version(quorum) > 0 || quorum->voter_count == 0 || quorum_is_voter(quorum, id);
-    return known ? KAFKA_NONE : KAFKA_INCONSISTENT_VOTER_SET;
+    if (!known) {
+        return KAFKA_INCONSISTENT_VOTER_SET;
+    }
+    return quorum_admit_epoch(quorum, epoch, EPOCH_IN_REQUEST) ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }
 
 /* Records whether voter `id` has an empty log. A node that started with an empty disk may vote once

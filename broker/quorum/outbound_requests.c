@@ -45,7 +45,9 @@ bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32
         return true; /* the peer's epoch is stale */
     }
     if (epoch > quorum->election.epoch) {
-        (void)quorum_maybe_transition(quorum, epoch, leader_id, at);
+        if (quorum_admit_epoch(quorum, epoch, EPOCH_IN_RESPONSE)) {
+            (void)quorum_maybe_transition(quorum, epoch, leader_id, at);
+        }
         return true;
     }
     enum quorum_role role = quorum->role;

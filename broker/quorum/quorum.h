@@ -24,6 +24,8 @@
  * the voter has acknowledged. After a restart, and until it hears from a leader, a voter therefore
  * becomes a candidate only with the pre-votes of all voters, for up to restart_wait_ms.
  *
+ * Epochs: a node ignores a message whose epoch is implausibly far ahead (epoch_limit.c).
+ *
  * Damage: a node replaces damaged files with a new snapshot of the server's state. It copies
  * records that the server has not received from another node, and is no candidate meanwhile
  * (damage.c).

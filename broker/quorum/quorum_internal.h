@@ -11,10 +11,19 @@
 #include "broker/log/damage.h"
 #include "broker/quorum/state_types.h"
 #include "common/base/assert.h"
+#include "common/base/logger_limit.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
+
+/* The allowance for increases of the epoch by other nodes (epoch_limit.c). */
+struct quorum_epoch_limit {
+    int64_t empty_at_ms; /* The allowance is what has accrued since this time. */
+    struct logger_limit warning;
+};
+
+enum quorum_epoch_source { EPOCH_IN_REQUEST, EPOCH_IN_RESPONSE };
 
 struct quorum {
     struct env *env;
@@ -36,6 +45,7 @@ struct quorum {
     /* the current epoch, leader and vote, which may not have been written to the quorum-state file
      * yet */
     struct quorum_election election;
+    struct quorum_epoch_limit epoch_limit;
     struct quorum_state_file state_file;
     /* False while a node that started with an empty disk or an unreadable quorum-state file is not
      * yet allowed to vote. See "Wiped disks" in quorum.h. */
@@ -70,6 +80,12 @@ struct quorum {
 /* Closes the log once no I/O or request is outstanding. Call it whenever one completes during
  * shutdown. */
 void quorum_try_finish_close(struct quorum *quorum);
+
+void quorum_epoch_limit_init(struct quorum *quorum);
+void quorum_epoch_limit_poll(struct quorum *quorum);
+/* Returns false, and logs a warning, if a message with this epoch must be ignored. Otherwise the
+ * increase, if any, is deducted from the allowance. */
+bool quorum_admit_epoch(struct quorum *quorum, int32_t epoch, enum quorum_epoch_source source);
 
 /* Enters the initial role, once the log and quorum-state are loaded. */
 void quorum_on_state_loaded(struct quorum *quorum);

@@ -216,6 +216,7 @@ void quorum_poll(struct quorum *quorum)
     if (quorum->failed || quorum->closing || quorum->role == QUORUM_OPENING) {
         return;
     }
+    quorum_epoch_limit_poll(quorum);
     quorum_update_gap(quorum);
     if (!quorum->failed) {
         quorum_recover_lost_vote(quorum);

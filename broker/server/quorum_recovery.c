@@ -376,6 +376,13 @@ static void execute(struct recovery *r, const struct endpoint_list *listeners, i
         snprintf(endpoint->host, sizeof endpoint->host, "%s", listeners->items[i].host);
         endpoint->port = listeners->items[i].port;
     }
+    if (r->newest_end.epoch >= INT32_MAX - EPOCH_GAP) {
+        REJECT(r,
+               "the newest metadata has epoch %d, too close to the maximum for a recovery; restore "
+               "an older copy",
+               r->newest_end.epoch);
+        return;
+    }
     struct quorum_log_position end = {r->newest_end.end_offset + OFFSET_GAP,
                                       r->newest_end.epoch + EPOCH_GAP};
     struct quorum_snapshot_source source = {

@@ -23,6 +23,7 @@ struct arguments {
     bool dir_moves;
     bool full_follower;
     bool restores;
+    bool epoch_jumps;
     bool stop;
     bool phases;
     /* If nonzero, inject only cluster-wide power failures, at least this many. */
@@ -78,6 +79,7 @@ static int usage(void)
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
+          "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
           "  --stop         stop at the first failing seed\n",
           stderr);
     return 2;
@@ -118,6 +120,10 @@ static bool parse(int argc, char **argv, struct arguments *a)
         }
         if (strcmp(argv[i], "--transactions") == 0) {
             a->transactions = true;
+            continue;
+        }
+        if (strcmp(argv[i], "--epoch-jumps") == 0) {
+            a->epoch_jumps = true;
             continue;
         }
         if (strcmp(argv[i], "--restores") == 0) {
@@ -188,6 +194,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.blackouts = a->blackouts > 0;
     options.sink = a->verbose ? print_line : NULL;
     options.transactions = a->transactions;
+    options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
     options.dir_moves = a->dir_moves;
     options.full_follower = a->full_follower;

@@ -5,13 +5,19 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/faults/restore.h"
+#include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/workloads/transactions.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
 enum { RECOVERY_TIMEOUT_MS = 180000, LAST_CRASH_PERCENT = 50, CONVERGENCE_CHECK_US = 20000 };
-enum { TRANSACTIONS_EVERY_SEEDS = 3, DIR_MOVES_EVERY_SEEDS = 5, RESTORES_EVERY_SEEDS = 7 };
+enum {
+    TRANSACTIONS_EVERY_SEEDS = 3,
+    DIR_MOVES_EVERY_SEEDS = 5,
+    EPOCH_JUMPS_EVERY_SEEDS = 11,
+    RESTORES_EVERY_SEEDS = 7
+};
 
 int64_t random_below(struct simulation *run, int64_t bound)
 {
@@ -252,6 +258,8 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->full_follower = options->full_follower;
     run->dir_moves =
         !options->quorum && (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
+    run->epoch_jumps =
+        options->epoch_jumps || (options->quorum && options->seed % EPOCH_JUMPS_EVERY_SEEDS == 0);
     run->sim = sim_new(&sim);
     run->rng = sim_rng(run->sim);
     run->history = client_history_new(&run->status);
@@ -304,6 +312,7 @@ static bool check_invariants(void *ctx)
     checker_step(run->checker);
     voters_step(run);
     metadata_damage_step(run);
+    epoch_jumps_check(run);
     fencing_checker_step(run);
     faults_disk_watch(run);
     return failed(run);
@@ -391,6 +400,9 @@ static void run_phases(struct simulation *run)
             faults_restores_begin(run);
         }
         metadata_damage_begin(run);
+        if (run->epoch_jumps) {
+            epoch_jumps_begin(run);
+        }
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
         sim_run_until(run->sim, check_invariants, run, 2000 + random_below(run, max_ms), 0);
     }

@@ -202,6 +202,7 @@ struct simulation {
     bool dir_moves;     /* Every broker has two log directories, and replicas move between them. */
     bool full_follower; /* The only fault is one full disk. */
     bool restoring;     /* Brokers are restored from old copies of their disks. */
+    bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
     struct restores *restores;
     bool reassigns; /* The run has the reassignment workload. */
     struct cluster_config config;
@@ -257,6 +258,7 @@ struct simulation_options {
     bool transactions;                         /* Run transactions with every seed. */
     bool dir_moves;                            /* Move replicas with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
+    bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool restores;                             /* Restore old copies of disks with every seed. */
     bool quorum;                               /* Run controllers only and fail their leaders. */
     bool blackouts;                            /* Inject only cluster-wide power failures. */

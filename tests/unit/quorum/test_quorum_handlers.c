@@ -75,7 +75,7 @@ static void fetch_requests_are_validated(void **state)
     struct member *follower = cluster_other_voter(&cluster, leader, NULL);
     assert_int_equal(fetch(leader, epoch, 0, 0, "other").error_code, 104);
     assert_int_equal(fetch(leader, epoch - 1, 0, 0, "test").error_code, 74);
-    assert_int_equal(fetch(leader, epoch + 1, 0, 0, "test").error_code, 75);
+    assert_int_equal(fetch(leader, epoch + 1, 0, 0, NULL).error_code, 75);
     assert_int_equal(fetch(leader, epoch, -5, 0, "test").error_code, 42);
     struct fetch_response_partition found = fetch(follower, epoch, 0, 0, "test");
     assert_int_equal(found.error_code, 6);
@@ -88,6 +88,10 @@ static void fetch_requests_are_validated(void **state)
     found = fetch(leader, epoch, 0, 0, "test");
     assert_true(found.records.size > 0);
     assert_int_equal(found.high_watermark, cluster.committed_end);
+    /* The quorum moves past the epoch of an observer that is ahead of it. */
+    assert_int_equal(fetch(leader, epoch + 1, 0, 0, "test").error_code, 75);
+    assert_int_equal(quorum_epoch(leader->quorum), epoch + 1);
+    cluster_expect_progress(&cluster, 10000);
     cluster_destroy(&cluster);
 }
 

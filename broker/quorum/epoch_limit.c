@@ -1,0 +1,65 @@
+/* Limits how fast other nodes can raise this node's epoch. An epoch never decreases, and a quorum
+ * whose epoch reaches INT32_MAX can elect no further leader. Kafka has no such limit.
+ *
+ * Each increase uses up an allowance, which grows by ten epochs a second, so no sequence of
+ * messages can exhaust the epochs in less than three years. Honest nodes stay far below that rate,
+ * but may be far ahead after `barnabasd recover-quorum` or a long absence. Three rules cover that:
+ *   - A response, which comes from a node that this one chose to ask, may name any epoch in the
+ *     lower half of the range.
+ *   - A node starts with a larger allowance than the nodes that have a leader can keep.
+ *   - The allowance has no upper limit while the node has no leader, so a node catches up in the
+ * end. */
+#include <inttypes.h>
+
+#include "broker/quorum/quorum_internal.h"
+
+enum {
+    MS_PER_EPOCH = 100,
+    ALLOWANCE_AT_START = 10000000,
+    ALLOWANCE_WITH_LEADER = 1000000,
+    FREE_RESPONSE_EPOCH_MAX = 1 << 30,
+    WARNING_INTERVAL_MS = 30000
+};
+
+void quorum_epoch_limit_init(struct quorum *quorum)
+{
+    quorum->epoch_limit.empty_at_ms =
+        env_now_ms(quorum->env) - (int64_t)ALLOWANCE_AT_START * MS_PER_EPOCH;
+}
+
+void quorum_epoch_limit_poll(struct quorum *quorum)
+{
+    int64_t full_ms = env_now_ms(quorum->env) - (int64_t)ALLOWANCE_WITH_LEADER * MS_PER_EPOCH;
+    bool has_leader = quorum->role == QUORUM_LEADER || quorum->follower.leader_alive;
+    if (has_leader && quorum->epoch_limit.empty_at_ms < full_ms) {
+        quorum->epoch_limit.empty_at_ms = full_ms;
+    }
+}
+
+bool quorum_admit_epoch(struct quorum *quorum, int32_t epoch, enum quorum_epoch_source source)
+{
+    struct quorum_epoch_limit *limit = &quorum->epoch_limit;
+    int64_t now_ms = env_now_ms(quorum->env);
+    int64_t free_max = quorum->election.epoch;
+    if (source == EPOCH_IN_RESPONSE && free_max < FREE_RESPONSE_EPOCH_MAX) {
+        free_max = FREE_RESPONSE_EPOCH_MAX;
+    }
+    if (epoch <= free_max) {
+        return true;
+    }
+    quorum_epoch_limit_poll(quorum);
+    int64_t allowance = (now_ms - limit->empty_at_ms) / MS_PER_EPOCH;
+    if (epoch - free_max <= allowance && epoch < INT32_MAX) {
+        limit->empty_at_ms += (epoch - free_max) * MS_PER_EPOCH;
+        return true;
+    }
+    if (logger_limit_is_first(&limit->warning, now_ms, WARNING_INTERVAL_MS)) {
+        logger_warn(env_logger(quorum->env),
+                    "quorum: ignoring a %s with epoch %" PRId32 ", which is implausibly far above "
+                    "this node's epoch %" PRId32 ". Check the other controllers' logs, and which "
+                    "clients can reach the controller listener",
+                    source == EPOCH_IN_RESPONSE ? "response" : "request", epoch,
+                    quorum->election.epoch);
+    }
+    return false;
+}
