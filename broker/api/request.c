@@ -5,8 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-/* A larger response would exceed NODE_CLIENT_MAX_FRAME_BYTES. The forwarding broker would then drop
- * the connection and repeat all of its requests. */
+/* A larger response would occupy the connection that a broker's forwarded requests share. */
 enum { EMBEDDED_RESPONSE_MAX_BYTES = 99 << 20 };
 enum { RESPONSE_FIRST_BYTES = 128 };
 

@@ -196,9 +196,10 @@ static void rewrite(const uint8_t *data, const struct batch *batch, const struct
     if (batch_rewrite(data, batch, &how, &out)) {
         result->rewritten = buf_copy(out.data, out.size);
     } else {
-        reject(result, KAFKA_MESSAGE_TOO_LARGE,
-               "the batch is larger than max.message.bytes after conversion to the topic's "
-               "compression.type; send smaller batches or raise the limit");
+        reject(
+            result, KAFKA_MESSAGE_TOO_LARGE,
+            "the batch is larger than max.message.bytes or socket.request.max.bytes after "
+            "conversion to the topic's compression.type; send smaller batches or raise the limit");
     }
     result->cost += summary->decompressed_bytes;
     bytes_free(&out);

@@ -34,7 +34,7 @@ static struct os_conn *slot_alloc(struct os *os, uint32_t max_frame_bytes)
     os->env.conn_count++;
     slot->conn = mem_zalloc(sizeof *slot->conn);
     slot->conn->os = os;
-    slot->conn->initial_max_frame_bytes = slot->conn->max_frame_bytes = max_frame_bytes;
+    slot->conn->highest_max_frame_bytes = slot->conn->max_frame_bytes = max_frame_bytes;
     slot->conn->handle = (env_conn){.index = index, .generation = slot->generation};
     return slot->conn;
 }
@@ -290,6 +290,9 @@ void os_conn_set_max_frame(struct env *env, env_conn handle, uint32_t max_frame_
         return;
     }
     conn->max_frame_bytes = max_frame_bytes;
+    if (max_frame_bytes > conn->highest_max_frame_bytes) {
+        conn->highest_max_frame_bytes = max_frame_bytes;
+    }
     if (conn->net != NULL) {
         net_conn_set_max_frame(conn->net, max_frame_bytes);
     }

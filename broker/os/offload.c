@@ -225,7 +225,7 @@ static void on_detached(void *ctx, struct net_conn *net)
     struct offloaded_conn *conn = owner->offloaded;
     owner->net = NULL;
     owner->tls = NULL;
-    net_conn_set_max_frame(net, owner->initial_max_frame_bytes);
+    net_conn_set_max_frame(net, owner->highest_max_frame_bytes);
     add_conn_command(conn, COMMAND_ATTACH)->net = net;
 }
 

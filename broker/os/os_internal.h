@@ -74,7 +74,7 @@ struct os_conn {
     const struct env_conn_events *events;
     void *ctx;
     env_conn handle;
-    uint32_t initial_max_frame_bytes;
+    uint32_t highest_max_frame_bytes; /* The limit that a network thread applies. */
     uint32_t max_frame_bytes;
     bool paused;
 };

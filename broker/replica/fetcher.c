@@ -12,6 +12,7 @@
  *   unknown session ID or invalid session epoch is retried at once.
  * - If the leader creates no session, every request is a full fetch.
  * - A failing partition leaves the session until its backoff ends.
+ * - A partition whose write takes more than a second leaves the session until it has finished.
  * - Response data is ignored for partitions that left or rejoined after the request was sent.
  * - If a partition becomes ready while the leader is delaying a fetch, that fetch is soon cancelled
  *   and replaced by a full one, so acks=all producers do not wait for it. The wait before
@@ -24,7 +25,7 @@
 /* Fetch v15 has topic IDs and the broker epoch (KIP-903). v18 adds the follower's high watermark
  * (KIP-1166). */
 enum { FETCH_MIN_VERSION = 15, FETCH_MAX_VERSION = 18 };
-enum { FIRST_BACKOFF_MS = 10 };
+enum { FIRST_BACKOFF_MS = 10, WRITE_WAIT_MS = 1000 };
 enum { RESTART_DELAY_MS = 10, RESTART_DOUBLINGS_MAX = 4 };
 
 struct fetcher {
@@ -36,6 +37,7 @@ struct fetcher {
     struct list members;
     int32_t member_count;
     int32_t writing_count; /* The number of partitions with unfinished disk writes. */
+    int64_t writes_due_ms; /* When the fetcher stops waiting for them. */
     /* Fetch session state. */
     int32_t session_id;
     int32_t session_epoch; /* The epoch of the next request; 0 means a full fetch. */
@@ -380,6 +382,19 @@ static bool has_new_partition(const struct fetcher *fetcher)
     return false;
 }
 
+/* One partition's write can take long while the disk is healthy, for example if it has to wait for
+ * a truncation that rebuilds producer state. */
+static void await_writes(struct fetcher *fetcher)
+{
+    if (env_now_ms(fetcher->manager->env) < fetcher->writes_due_ms) {
+        env_timer_set(fetcher->manager->env, &fetcher->timer, fetcher->writes_due_ms);
+        return;
+    }
+    LIST_FOREACH(node, &fetcher->members) {
+        follower_stop_awaiting_write(CONTAINER_OF(node, struct following, node)->replica);
+    }
+}
+
 static void maybe_send_fetch(struct env_post *post)
 {
     struct fetcher *fetcher = CONTAINER_OF(post, struct fetcher, send_post);
@@ -389,7 +404,11 @@ static void maybe_send_fetch(struct env_post *post)
             fetcher->restarts < RESTART_DOUBLINGS_MAX ? fetcher->restarts : RESTART_DOUBLINGS_MAX;
         env_timer_after(env, &fetcher->restart_timer, (int64_t)RESTART_DELAY_MS << doublings);
     }
-    if (fetcher->sent || fetcher->writing_count > 0 || fetcher->member_count == 0) {
+    if (fetcher->sent || fetcher->member_count == 0) {
+        return;
+    }
+    if (fetcher->writing_count > 0) {
+        await_writes(fetcher);
         return;
     }
     env_timer_cancel(env, &fetcher->timer);
@@ -422,6 +441,9 @@ void fetcher_mark_changed(struct replica *replica)
 
 void fetcher_count_writing(struct fetcher *fetcher, bool increment)
 {
+    if (increment && fetcher->writing_count == 0) {
+        fetcher->writes_due_ms = env_now_ms(fetcher->manager->env) + WRITE_WAIT_MS;
+    }
     fetcher->writing_count += increment ? 1 : -1;
     ASSERT(fetcher->writing_count >= 0 && fetcher->writing_count <= fetcher->member_count);
     if (fetcher->writing_count == 0) {

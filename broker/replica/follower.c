@@ -22,6 +22,7 @@
 enum { LATEST = -1, EARLIEST = -2 }; /* Special ListOffsets timestamps. */
 enum { ANY_REPLICA = -2 };           /* With this replica ID, a follower answers ListOffsets. */
 enum { PAUSE_MS = 500 };             /* The fetch delay while throttled or out of disk space. */
+enum { ISOLATION_MS = 60000 };
 enum { PROBE_MIN_VERSION = 4 /* ListOffsets v4 adds the leader epoch. */, PROBE_MAX_VERSION = 9 };
 
 /* A ListOffsets lookup of the leader's log end offset and then its log start offset. */
@@ -45,11 +46,22 @@ static bool writes_finished(const struct replica *replica)
 static void update_writing(struct replica *replica)
 {
     struct following *following = replica->following;
-    bool writing = !writes_finished(replica) && !log_dir_full(replica->dir);
-    if (following != NULL && writing != following->writing) {
+    if (following == NULL) {
+        return;
+    }
+    following->write_overdue = following->write_overdue && !writes_finished(replica);
+    bool writing =
+        !writes_finished(replica) && !log_dir_full(replica->dir) && !following->write_overdue;
+    if (writing != following->writing) {
         following->writing = writing;
         fetcher_count_writing(following->fetcher, writing);
     }
+}
+
+void follower_stop_awaiting_write(struct replica *replica)
+{
+    replica->following->write_overdue = true;
+    update_writing(replica);
 }
 
 /* A few failed fetches are normal during a leader change, and thousands of partitions can fail at
@@ -360,13 +372,19 @@ static void handle_error(struct replica *replica, int16_t error)
 
 /* Moves a lagging partition to a separate catch-up fetcher, so that it does not delay in-sync
  * partitions. A partition is lagging if it is still below the leader's high watermark after a large
- * Fetch response. It moves back once it reaches the high watermark. */
+ * Fetch response. It moves back once it reaches the high watermark. A partition whose single
+ * batches exceed the limit of a whole response stays there while it has such batches. */
 static void update_catch_up(struct replica *replica, int32_t received)
 {
     struct following *following = replica->following;
     bool large_response = received >= replica->manager->config.replication.fetch_max_bytes / 2;
-    bool behind = (large_response || following->behind) &&
-                  following->leader_high_watermark > log_assigned_end(replica->log);
+    int64_t now_ms = env_now_ms(replica->manager->env);
+    if (received > replica->manager->config.replication.fetch_response_max_bytes) {
+        following->isolated_until_ms = now_ms + ISOLATION_MS;
+    }
+    bool behind = now_ms < following->isolated_until_ms ||
+                  ((large_response || following->behind) &&
+                   following->leader_high_watermark > log_assigned_end(replica->log));
     if (behind != following->behind) {
         following->behind = behind;
         log_set_separate_commit(replica->log, behind);
@@ -480,6 +498,7 @@ void follower_start(struct replica *replica, int32_t source)
     following->conflict_offset = -1;
     list_init(&following->pending);
     following->retry_at_ms = INT64_MIN;
+    following->isolated_until_ms = INT64_MIN;
     following->leader_high_watermark = -1;
     following->leader_log_start = -1;
     fetcher_join(replica);

@@ -202,6 +202,9 @@ struct following {
     int64_t retry_at_ms; /* The earliest time of the next fetch. */
     int32_t failures;    /* Consecutive fetch failures. */
     bool writing;        /* Fetched records are still being written or fsynced. */
+    bool write_overdue;  /* The fetcher has stopped waiting for that write. */
+    /* After an oversized response, the replica uses the catch-up fetcher until this time. */
+    int64_t isolated_until_ms;
     /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
      * response. */
     int64_t leader_high_watermark;
@@ -217,6 +220,8 @@ struct following {
 void follower_start(struct replica *replica, int32_t source);
 /* Stops fetching. Does nothing if the replica is not following a leader. */
 void follower_stop(struct replica *replica);
+/* Lets the fetcher continue without this partition until its pending writes have finished. */
+void follower_stop_awaiting_write(struct replica *replica);
 /* Advances the high watermark and log start offset, and wakes the fetcher once writes finish. */
 void follower_advance(struct replica *replica);
 /* Delays the next fetch if the replication quota is exceeded (KIP-73) or the disk is still full

@@ -31,6 +31,19 @@ static void set_compression(const struct topic_settings *topic, struct log_confi
     }
 }
 
+/* Limits a topic's own max.message.bytes. No request can carry a larger batch, but recompression
+ * could produce one. The operator's message.max.bytes always applies in full, except that a Fetch
+ * response must have room for its other fields. */
+static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_bytes)
+{
+    enum { BATCH_BYTES_MAX = 1900 << 20 };
+    int32_t request_bytes = settings_int(broker->settings->values, "socket.request.max.bytes");
+    int32_t default_bytes = settings_int(broker->settings->values, "message.max.bytes");
+    int32_t limit = request_bytes > default_bytes ? request_bytes : default_bytes;
+    limit = limit < BATCH_BYTES_MAX ? limit : BATCH_BYTES_MAX;
+    return topic_bytes < limit ? topic_bytes : limit;
+}
+
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out)
 {
     struct broker *broker = ctx;
@@ -48,7 +61,7 @@ void node_topic_settings(void *ctx, const char *topic, struct replica_settings *
     out->log.segment_jitter_ms = topic_settings.segment_jitter_ms;
     out->log.index_interval_bytes = topic_settings.index_interval_bytes;
     out->log.segment_index_bytes = topic_settings.segment_index_bytes;
-    out->log.max_message_bytes = topic_settings.max_message_bytes;
+    out->log.max_message_bytes = limit_batch_bytes(broker, topic_settings.max_message_bytes);
     out->log.flush_messages = node_flush_messages(broker, topic_settings.flush_messages);
     out->log.flush_ms = topic_settings.flush_ms;
     out->log.retention_ms = topic_settings.retention_ms;

@@ -13,6 +13,9 @@
 #include "common/base/mem.h"
 #include "common/client/sasl_client.h"
 
+/* The limit on a frame until the peer has proved to be a node. Afterwards there is none, because a
+ * leader may hold a batch of any size, whatever this node's settings are. */
+enum { HANDSHAKE_MAX_FRAME_BYTES = 1 << 20 };
 enum { HANDSHAKE_TIMEOUT_MS = 5000, LOGIN_WARNING_INTERVAL_MS = 30000 };
 
 struct queued_request {
@@ -39,6 +42,8 @@ struct node_client {
     struct env_timer timer; /* Fires at the next request deadline, or when the backoff ends. */
     struct env_post post;   /* A deferred callback that sends the queued requests. */
     int64_t reconnect_at_ms;
+    uint32_t received_bytes; /* The part of an incomplete response that has arrived, or 0. */
+    int64_t received_ms;
     struct client_credentials *credentials; /* NULL until the first SASL login. */
     struct logger_limit login_warning;
 };
@@ -76,6 +81,7 @@ static void fail_connection(struct node_client *client, enum err error, const ch
     struct client_conn *protocol = client->protocol;
     client->protocol = NULL;
     client->conn_open = false;
+    client->received_bytes = 0;
     client->conn = (env_conn){0, 0};
     client->reconnect_at_ms = env_now_ms(client->env) + NODE_CLIENT_BACKOFF_MS;
     if (protocol != NULL) {
@@ -125,6 +131,7 @@ static void on_client_send(void *ctx, struct buf *frame)
 static void on_client_ready(void *ctx)
 {
     struct node_client *client = ctx;
+    env_conn_set_max_frame(client->env, client->conn, INT32_MAX);
     env_post(client->env, &client->post); /* Defer sending, because client_conn is not reentrant. */
 }
 
@@ -195,6 +202,7 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
     struct node_client *client = ctx;
     (void)conn;
     struct err_text text = {""};
+    client->received_bytes = 0;
     enum err error = client_conn_frame(client->protocol, frame, env_now_ms(client->env), &text);
     if (client->credentials != NULL && (error == ERR_ACCESS || error == ERR_UNSUPPORTED)) {
         warn_of_login_failure(client, text.text);
@@ -217,9 +225,13 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
 /* Allocates a response at its full size, so that fetched records are not copied as it grows. */
 static bool on_partial_frame(void *ctx, env_conn conn, const struct env_partial_frame *progress)
 {
+    struct node_client *client = ctx;
     (void)conn;
-    (void)progress;
-    return node_client_is_ready(ctx);
+    if (progress->received != client->received_bytes) {
+        client->received_bytes = progress->received;
+        client->received_ms = env_now_ms(client->env);
+    }
+    return node_client_is_ready(client);
 }
 
 static const struct env_conn_events conn_events = {.connected = on_connected,
@@ -237,7 +249,7 @@ static void open_connection(struct node_client *client)
         return;
     }
     client->conn_open = true;
-    client->conn = env_connect(client->env, client->host, client->port, NODE_CLIENT_MAX_FRAME_BYTES,
+    client->conn = env_connect(client->env, client->host, client->port, HANDSHAKE_MAX_FRAME_BYTES,
                                &conn_events, client);
     if (security_protocol_uses_tls(client->channel.protocol)) {
         env_tls_start(client->env, client->conn, client->channel.listener, client->host);
@@ -369,4 +381,9 @@ env_conn node_client_conn(const struct node_client *client)
 uint32_t node_client_outstanding(const struct node_client *client)
 {
     return node_client_is_ready(client) ? client_conn_outstanding(client->protocol) : 0;
+}
+
+int64_t node_client_progress_ms(const struct node_client *client)
+{
+    return client->received_bytes > 0 ? client->received_ms : INT64_MIN;
 }

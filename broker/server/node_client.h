@@ -15,7 +15,7 @@
 
 struct node_client;
 
-enum { NODE_CLIENT_BACKOFF_MS = 50, NODE_CLIENT_MAX_FRAME_BYTES = 100 << 20 };
+enum { NODE_CLIENT_BACKOFF_MS = 50 };
 
 /* Creates a client. `name`, such as "node 2 at 127.0.0.1:9093", prefixes its error messages. The
  * strings and `channel` are copied. */
@@ -35,5 +35,7 @@ env_conn node_client_conn(const struct node_client *client);
 /* Returns the number of in-flight requests, including cancelled ones. The peer responds in order,
  * so a new request waits behind all of them. */
 uint32_t node_client_outstanding(const struct node_client *client);
+/* Returns when more of an incomplete response last arrived, or INT64_MIN if none is incomplete. */
+int64_t node_client_progress_ms(const struct node_client *client);
 
 #endif

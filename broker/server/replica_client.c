@@ -18,6 +18,9 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
+/* A response that keeps arriving may take this many times the request's timeout. */
+enum { TRANSFER_TIMEOUTS_MAX = 20 };
+
 /* A connection to another broker. Each kind of replication traffic (enum replica_channel) has its
  * own connection. */
 struct peer_conn {
@@ -209,11 +212,18 @@ static void on_response(void *ctx, const struct client_result *received)
 }
 
 /* Fails a request that has timed out. This timer is needed because the timeout in node_client does
- * not include the time spent connecting. */
+ * not include the time spent connecting. It is extended while a response is arriving: a large batch
+ * on a slow link would otherwise fail every Fetch, and with it the other partitions. */
 static void on_timeout(struct env_timer *timer)
 {
     struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, timer);
     struct peer_conn *conn = pending->conn;
+    struct env *env = pending->client->broker->env;
+    int64_t due_ms = node_client_progress_ms(conn->peer) + pending->call->timeout_ms;
+    if (due_ms > env_now_ms(env)) {
+        env_timer_set(env, timer, due_ms);
+        return;
+    }
     struct err_text why;
     err_set(&why, "broker %" PRId32 " at %s:%u did not respond within %lld ms", conn->broker_id,
             conn->host, (unsigned)conn->port, (long long)pending->call->timeout_ms);
@@ -246,7 +256,8 @@ static void send_to_broker(struct replica_client *client, struct pending_call *p
     }
     list_push(&pending->conn->calls, &pending->node);
     struct client_request request =
-        client_request_of(call->api_key, call->request, call->timeout_ms, on_response, pending);
+        client_request_of(call->api_key, call->request, call->timeout_ms * TRANSFER_TIMEOUTS_MAX,
+                          on_response, pending);
     request.min_version = call->min_version;
     request.max_version = call->max_version;
     node_client_send(pending->conn->peer, &request);

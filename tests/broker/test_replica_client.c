@@ -47,8 +47,8 @@ struct fixture {
     int16_t fetch_max; /* The highest Fetch version that the peer advertises. */
 };
 
-static void send_response(struct fixture *s, const struct peer_conn *link, int32_t correlation,
-                          int16_t key, int16_t version, const void *response)
+static struct buf *encode_response(int32_t correlation, int16_t key, int16_t version,
+                                   const void *response)
 {
     struct wire_out out = {0};
     wire_put_i32(&out, 0);
@@ -56,10 +56,17 @@ static void send_response(struct fixture *s, const struct peer_conn *link, int32
     assert_int_equal(wire_encode(wire_api_of(key)->response, version, response, &out), ERR_NONE);
     wire_patch_i32(&out, 0, (int32_t)out.bytes.size - 4);
     struct buf *buf = buf_copy(out.bytes.data, out.bytes.size);
+    wire_out_free(&out);
+    return buf;
+}
+
+static void send_response(struct fixture *s, const struct peer_conn *link, int32_t correlation,
+                          int16_t key, int16_t version, const void *response)
+{
+    struct buf *buf = encode_response(correlation, key, version, response);
     struct env_send_part piece = {.bytes = slice_of(buf, 0, buf->size)};
     env_send(sim_node_env(s->peer), link->conn, &piece, 1);
     buf_unref(buf);
-    wire_out_free(&out);
 }
 
 static void respond_to_versions(struct peer_conn *link, const struct wire_request_header *header)
@@ -326,6 +333,38 @@ static void test_channels(void **state)
     assert_int_equal(again.done, 0);
 }
 
+/* The response exceeds the limit that applies during the handshake, and takes several timeouts. */
+static void test_large_response_on_slow_link(void **state)
+{
+    (void)state;
+    enum { SIZE = 3 << 20, PIECE = 1 << 20 };
+    struct fixture *s = fixture_new();
+    struct caller caller = new_caller(REPLICA_CHANNEL_DURABLE);
+    register_peer(s, "BROKERS", PORT);
+    send_call(s, &caller);
+    run(s, 200);
+    uint8_t *records = mem_zalloc(SIZE);
+    struct fetch_response_partition partition;
+    wire_struct_defaults(&wire_struct_fetch_response_partition, &partition);
+    partition.records = (struct wire_records){.data = records, .size = SIZE};
+    struct fetch_response_response topic = {.partitions = {.items = &partition, .count = 1}};
+    struct fetch_response response = {.responses = {.items = &topic, .count = 1}};
+    struct buf *frame =
+        encode_response(s->requests[0].correlation, WIRE_FETCH, s->requests[0].version, &response);
+    mem_free(records);
+    for (size_t at = 0; at < frame->size; at += PIECE) {
+        assert_int_equal(caller.done, 0);
+        struct env_send_part piece = {
+            .bytes = slice_of(frame, at, frame->size - at < PIECE ? frame->size - at : PIECE)};
+        env_send(sim_node_env(s->peer), s->conns[0].conn, &piece, 1);
+        run(s, 3000);
+    }
+    buf_unref(frame);
+    assert_int_equal(caller.done, 1);
+    assert_int_equal(caller.error, ERR_NONE);
+    fixture_free(s);
+}
+
 static void test_version_negotiation(void **state)
 {
     (void)state;
@@ -523,6 +562,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_channels),
+        cmocka_unit_test(test_large_response_on_slow_link),
         cmocka_unit_test(test_version_negotiation),
         cmocka_unit_test(test_unknown_endpoint),
         cmocka_unit_test(test_address_change),

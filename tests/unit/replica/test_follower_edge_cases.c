@@ -1,6 +1,8 @@
 /* Follower edge cases and races. The test acts as the leader. */
 #include "tests/unit/replica/fixture.h"
 
+#include "broker/replica/replica_internal.h"
+
 enum { LEADER = 2, RECORDS = 10 };
 static const int32_t pair[] = {1, LEADER};
 
@@ -191,6 +193,70 @@ static void test_later_epoch_batches_are_ignored(void **state)
     assert_int_equal(log_assigned_end(replica_log(replica)), 1);
     fixture_run(f, 1000);
     assert_int_equal(log_last_epoch(replica_log(replica)), replica_leader_epoch(replica));
+    fixture_free(f);
+}
+
+/* Makes this broker follow both partitions of a new topic, and waits for its first Fetch. */
+static struct uuid follow_two_partitions(struct fixture *f, struct peer *peer)
+{
+    peer->links = (struct replica_transport){on_send, on_cancel, peer};
+    fixture_close(f);
+    f->links = &peer->links;
+    fixture_open(f);
+    fixture_apply_all(f);
+    struct uuid id = fixture_topic(f, "orders", 2, (const int32_t[]){LEADER, 1}, 2);
+    fixture_run(f, 1000);
+    assert_non_null(peer->fetch);
+    return id;
+}
+
+static void respond_with_batch(struct peer *peer, struct uuid id, const char *value)
+{
+    struct buf *batch = fixture_batch(-1, -1, value);
+    struct fetch_response_partition partition;
+    batch_set_leader_epoch(batch->data, 0);
+    wire_struct_defaults(&wire_struct_fetch_response_partition, &partition);
+    partition.records.data = batch->data;
+    partition.records.size = (int32_t)batch->size;
+    respond_with(peer, id, &partition);
+    buf_unref(batch);
+}
+
+static int32_t requested_partitions(const struct peer *peer)
+{
+    const struct fetch_request *request = peer->fetch->request;
+    assert_int_equal(request->topics.count, 1);
+    return request->topics.items[0].partitions.count;
+}
+
+static void test_slow_write_delays_no_other_partition(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(5);
+    struct peer peer = {.w = f};
+    struct uuid id = follow_two_partitions(f, &peer);
+    sim_disk_stall(f->node, 5000000);
+    respond_with_batch(&peer, id, "a value");
+    fixture_run(f, 900);
+    assert_null(peer.fetch);
+    fixture_run(f, 200);
+    assert_non_null(peer.fetch);
+    assert_int_equal(requested_partitions(&peer), 1);
+    fixture_run(f, 5000);
+    assert_int_equal(requested_partitions(&peer), 2);
+    fixture_free(f);
+}
+
+static void test_oversized_batch_moves_to_another_connection(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(6);
+    struct peer peer = {.w = f};
+    struct uuid id = follow_two_partitions(f, &peer);
+    f->replicas->config.replication.fetch_response_max_bytes = 50;
+    respond_with_batch(&peer, id, "a value");
+    assert_true(fixture_replica(f, id, 0)->following->fetcher !=
+                fixture_replica(f, id, 1)->following->fetcher);
     fixture_free(f);
 }
 
@@ -393,6 +459,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_become_leader_during_truncation),
         cmocka_unit_test(test_later_epoch_batches_are_ignored),
+        cmocka_unit_test(test_slow_write_delays_no_other_partition),
+        cmocka_unit_test(test_oversized_batch_moves_to_another_connection),
         cmocka_unit_test(test_outdated_log_is_copied_again),
         cmocka_unit_test(test_rejoined_partition_stays_in_session),
         cmocka_unit_test(test_new_dir_is_reported_after_open),
