@@ -553,6 +553,7 @@ static void create_parts(struct produce *produce)
         for (int32_t j = 0; j < in->partition_data.count; j++, part++) {
             *part = (struct produce_part){.append = {.done = on_appended,
                                                      .ctx = part,
+                                                     .account = request->context.account,
                                                      .log_append_time_ms = -1,
                                                      .log_start_offset = -1},
                                           .produce = produce,

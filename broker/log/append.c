@@ -11,6 +11,12 @@ struct rejection {
     const char *message;
 };
 
+/* Where the batches of a leader's append come from. */
+struct origin {
+    bool is_coordinator;
+    struct memory_account *account; /* NULL unless a client has sent them */
+};
+
 const char *const log_full_message =
     "the broker's disk is full; writes resume within seconds after space is freed";
 
@@ -26,7 +32,7 @@ static void reject(struct log_append_result *result, int16_t error, const char *
 }
 
 static struct rejection check_producer(const struct log *log, const struct batch *batch,
-                                       bool from_coordinator,
+                                       struct origin origin,
                                        const struct producer_batch **duplicate)
 {
     if (!log->producers_loaded || damage_blocks_producers(log)) {
@@ -35,8 +41,15 @@ static struct rejection check_producer(const struct log *log, const struct batch
             "the partition's producer state is being rebuilt; retry the request"};
     }
     struct producer_append append = producer_append_of(batch, NULL);
-    append.from_coordinator = from_coordinator;
+    append.from_coordinator = origin.is_coordinator;
     int16_t error = producers_check(&log->producers, &append, duplicate);
+    if (error == KAFKA_NONE && *duplicate == NULL && origin.account != NULL &&
+        !producer_memory_admit(log, &append, origin.account)) {
+        return (struct rejection){
+            KAFKA_THROTTLING_QUOTA_EXCEEDED,
+            "the broker has no memory left for this client's producer ids and aborted "
+            "transactions; reuse producers, or see the broker's log for the limit to raise"};
+    }
     return (struct rejection){error, NULL};
 }
 
@@ -48,8 +61,8 @@ bool log_has_producer(const struct log *log, int64_t producer_id)
 /* Checks the size and producer sequence of every batch before any is appended. If a producer has
  * several batches here, each must continue the sequence of the one before it. */
 static struct rejection check_batches(const struct log *log, const uint8_t *data, size_t size,
-                                      bool from_coordinator,
-                                      const struct producer_batch **duplicate, int *count)
+                                      struct origin origin, const struct producer_batch **duplicate,
+                                      int *count)
 {
     struct batch previous = {.producer_id = -1};
     *count = 0;
@@ -76,7 +89,7 @@ static struct rejection check_batches(const struct log *log, const uint8_t *data
                 return (struct rejection){KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, NULL};
             }
         } else if (batch.producer_id >= 0) {
-            r = check_producer(log, &batch, from_coordinator, duplicate);
+            r = check_producer(log, &batch, origin, duplicate);
             if (r.error != KAFKA_NONE || *duplicate != NULL) {
                 return r;
             }
@@ -88,7 +101,8 @@ static struct rejection check_batches(const struct log *log, const uint8_t *data
     return accepted;
 }
 
-static void append_batch(struct log *log, struct buf *buf, size_t at, const struct batch *batch)
+static void append_batch(struct log *log, struct buf *buf, size_t at, const struct batch *batch,
+                         struct memory_account *account)
 {
     log->epoch_file.dirty =
         epochs_assign(&log->epochs, batch->partition_leader_epoch, batch->base_offset) ||
@@ -96,12 +110,12 @@ static void append_batch(struct log *log, struct buf *buf, size_t at, const stru
     write_queue_add(log, buf, at, batch);
     if (batch->producer_id >= 0) {
         struct producer_append append = producer_append_of(batch, buf->data + at);
-        producers_update(&log->producers, &append);
+        producer_memory_append(log, &append, account);
     }
 }
 
 static void append_leader_batch(struct log *log, struct buf *buf, size_t at, int32_t leader_epoch,
-                                int64_t append_time_ms)
+                                int64_t append_time_ms, struct memory_account *account)
 {
     struct batch batch;
     enum err parsed = batch_parse(buf->data + at, buf->size - at, &batch, NULL);
@@ -115,11 +129,11 @@ static void append_leader_batch(struct log *log, struct buf *buf, size_t at, int
     batch_set_leader_epoch(buf->data + at, leader_epoch);
     batch.base_offset = log->assigned;
     batch.partition_leader_epoch = leader_epoch;
-    append_batch(log, buf, at, &batch);
+    append_batch(log, buf, at, &batch, account);
 }
 
 static void append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
-                             int32_t leader_epoch, bool from_coordinator,
+                             int32_t leader_epoch, struct origin origin,
                              struct log_append_result *result)
 {
     ASSERT(offset <= buf->size && size <= buf->size - offset);
@@ -134,8 +148,7 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
     }
     const struct producer_batch *duplicate = NULL;
     int count = 0;
-    struct rejection r =
-        check_batches(log, buf->data + offset, size, from_coordinator, &duplicate, &count);
+    struct rejection r = check_batches(log, buf->data + offset, size, origin, &duplicate, &count);
     if (r.error != KAFKA_NONE || (count == 0 && duplicate == NULL)) {
         reject(result, r.error == KAFKA_NONE ? KAFKA_INVALID_RECORD : r.error,
                r.error == KAFKA_NONE ? "the request contains no records" : r.message);
@@ -159,7 +172,7 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
         struct batch batch;
         enum err parsed = batch_parse_header(buf->data + at, offset + size - at, &batch, NULL);
         ASSERT(parsed == ERR_NONE);
-        append_leader_batch(log, buf, at, leader_epoch, result->append_time_ms);
+        append_leader_batch(log, buf, at, leader_epoch, result->append_time_ms, origin.account);
         at += batch.size;
     }
     result->last_offset = log->assigned - 1;
@@ -169,13 +182,22 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
 void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
                           int32_t leader_epoch, struct log_append_result *result)
 {
-    append_as_leader(log, buf, offset, size, leader_epoch, false, result);
+    append_as_leader(log, buf, offset, size, leader_epoch, (struct origin){0}, result);
+}
+
+void log_append_for_client(struct log *log, struct buf *buf, size_t offset, size_t size,
+                           int32_t leader_epoch, struct memory_account *account,
+                           struct log_append_result *result)
+{
+    append_as_leader(log, buf, offset, size, leader_epoch, (struct origin){.account = account},
+                     result);
 }
 
 void log_append_as_coordinator(struct log *log, struct buf *buf, size_t offset, size_t size,
                                int32_t leader_epoch, struct log_append_result *result)
 {
-    append_as_leader(log, buf, offset, size, leader_epoch, true, result);
+    append_as_leader(log, buf, offset, size, leader_epoch, (struct origin){.is_coordinator = true},
+                     result);
 }
 
 /* Validates a batch that a follower has fetched from the leader. Offset gaps are accepted under any
@@ -233,7 +255,7 @@ enum err log_append_as_follower(struct log *log, struct buf *buf, size_t offset,
                  * too high only delays retention. */
                 batch.max_timestamp = env_wall_ms(log->env);
             }
-            append_batch(log, buf, at, &batch);
+            append_batch(log, buf, at, &batch, NULL);
             at += batch.size;
         }
     }

@@ -142,6 +142,7 @@ static void submit_write(struct log *log, struct segment *segment, struct scan_t
     for (size_t i = 0; i < scan->aborted.count; i++) {
         txns_add(&log->producers.aborted, &scan->aborted.items[i]);
     }
+    producer_memory_recount(log);
     /* A crash must not leave an entry for a marker that it has lost. */
     int64_t end_offset = segment->end_offset < log->durable ? segment->end_offset : log->durable;
     txns_encode(&log->producers.aborted, segment->base_offset, end_offset,

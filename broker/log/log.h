@@ -33,6 +33,7 @@
 struct batch_cache;
 struct log_dir;
 struct log;
+struct memory_account;
 
 struct log_dir_open_result {
     /* ERR_IN_USE if another process holds .lock; ERR_CORRUPT if meta.properties, or both the
@@ -265,6 +266,13 @@ extern const char *const log_full_message;
  * are overwritten in place. The log takes its own reference to `buf`. */
 void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_t size,
                           int32_t leader_epoch, struct log_append_result *result);
+
+/* Like log_append_as_leader, and charges the producer's state to `account`, which may be NULL. If
+ * the account has no room, a new producer ID gets THROTTLING_QUOTA_EXCEEDED, as KIP-936 proposes.
+ * So does a new transaction, if the client has many aborted ones in this log. */
+void log_append_for_client(struct log *log, struct buf *buf, size_t offset, size_t size,
+                           int32_t leader_epoch, struct memory_account *account,
+                           struct log_append_result *result);
 
 /* Like log_append_as_leader, for batches that a coordinator writes on behalf of a producer. They
  * have no sequence numbers of their own, so only the producer epoch is checked. */

@@ -382,6 +382,16 @@ int64_t log_recoverable_end(const struct log *log);
  * then applies retention again. */
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);
 
+/* Returns false if the batch would add producer state that the account has no room for. */
+bool producer_memory_admit(const struct log *log, const struct producer_append *append,
+                           struct memory_account *account);
+/* Updates the producer state and its charges with a batch. `account` is NULL unless a client has
+ * sent the batch to this broker. */
+void producer_memory_append(struct log *log, const struct producer_append *append,
+                            struct memory_account *account);
+/* Updates the charges after any other change of the producer state. */
+void producer_memory_recount(struct log *log);
+
 /* Starts removing the producers that have been idle for producer.id.expiration.ms. */
 void producer_expiry_start(struct log *log);
 void producer_expiry_cancel(struct log *log);

@@ -49,6 +49,7 @@ static void apply_load(struct log *log, struct load *load)
     log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
     producers_swap(&log->producers, &load->producers);
     log->producers_loaded = true;
+    producer_memory_recount(log);
     int64_t high_watermark = load->high_watermark;
     if (high_watermark < log->start) {
         high_watermark = log->start;

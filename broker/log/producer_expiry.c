@@ -6,8 +6,10 @@ enum { STEP_PAGES = 32, STEP_INTERVAL_MS = 1 };
 
 static bool expire_pages(struct log *log, int64_t *next_id, size_t *pages)
 {
-    return producers_expire(&log->producers, env_now_ms(log->env),
-                            log->config->producer_id_expiration_ms, next_id, pages);
+    bool finished = producers_expire(&log->producers, env_now_ms(log->env),
+                                     log->config->producer_id_expiration_ms, next_id, pages);
+    producer_memory_recount(log);
+    return finished;
 }
 
 static void run_step(struct env_timer *timer)

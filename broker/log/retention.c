@@ -107,6 +107,7 @@ static void drop_finished(struct task *task)
     memmove(log->segments, log->segments + t->base_count,
             log->segment_count * sizeof *log->segments);
     txns_keep(&log->producers.aborted, log->segments[0]->base_offset, INT64_MAX);
+    producer_memory_recount(log);
     /* If the job deleted every segment, it also created the file of a new, empty active segment.
      * Record that this file exists. */
     if (log->segments[0]->base_offset == t->active_base) {

@@ -22,6 +22,7 @@ void log_fail_alone(struct log *log, enum err error, const struct err_text *text
     if (!producers_truncate(&log->producers, log->written)) {
         log->producers_loaded = false;
     }
+    producer_memory_recount(log);
     group_commit_cancel(log);
     log_activate(log)->events.failed = true;
     log_notify_owner(log);

@@ -327,6 +327,7 @@ static void truncate_finished(struct task *task)
         log->producers_loaded = true;
         log->truncation.stable_offset = 0;
         replay_deferred(log);
+        producer_memory_recount(log);
     }
     damage_list_remove(log, segment->base_offset, INT64_MAX); /* The scan has found them again. */
     damage_list_adopt(log, &t->reader.findings);
@@ -548,6 +549,7 @@ void log_truncate(struct log *log, int64_t offset)
     if (!producers_truncate(&log->producers, offset)) {
         log->producers_loaded = false;
     }
+    producer_memory_recount(log);
     request_truncation(log, offset, false);
 }
 

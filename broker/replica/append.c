@@ -72,7 +72,8 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     if (append->from_coordinator) {
         log_append_as_coordinator(replica->log, buf, offset, size, replica->leader_epoch, &result);
     } else {
-        log_append_as_leader(replica->log, buf, offset, size, replica->leader_epoch, &result);
+        log_append_for_client(replica->log, buf, offset, size, replica->leader_epoch,
+                              append->account, &result);
     }
     if (result.error != KAFKA_NONE) {
         if (log_dir_full(replica->dir)) {

@@ -195,9 +195,10 @@ bool replicas_should_redirect(struct replica_manager *manager, const struct uuid
 struct replica_append {
     void (*done)(struct replica_append *append);
     void *ctx;
-    bool from_coordinator; /* Selects log_append_as_coordinator. */
-                           /* The result of the append. */
-    int16_t error;         /* Kafka error code. */
+    bool from_coordinator;          /* Selects log_append_as_coordinator. */
+    struct memory_account *account; /* As in log_append_for_client; may be NULL. */
+    /* The result of the append. */
+    int16_t error; /* Kafka error code. */
     const char *message;
     int64_t base_offset;
     int64_t log_append_time_ms;
@@ -230,7 +231,7 @@ struct replica_append {
  *
  * Errors, as Kafka codes in append->error:
  * - On return, with nothing appended: NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS,
- *   KAFKA_STORAGE_ERROR and the errors of log_append_as_leader.
+ *   KAFKA_STORAGE_ERROR and the errors of log_append_for_client.
  * - In `done`, when the records may remain in the log: NOT_ENOUGH_REPLICAS_AFTER_APPEND,
  *   NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR, UNKNOWN_TOPIC_OR_PARTITION (topic deleted).
  *

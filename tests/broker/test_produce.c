@@ -127,6 +127,57 @@ static void test_batch_validation(void **state)
     one_broker_free(b);
 }
 
+static void test_recompression_is_limited_by_the_broker(void **state)
+{
+    (void)state;
+    static const char *const overrides[] = {"socket.request.max.bytes=8000",
+                                            "message.max.bytes=4000",
+                                            "compression.type=uncompressed", NULL};
+    struct one_broker *b = one_broker_new(5, overrides);
+    struct raw_conn *c = raw_conn_new(b);
+    struct arena arena = {0};
+    struct create_topics_request *create = request_new(WIRE_CREATE_TOPICS, &arena);
+    __typeof__(*create->topics.items) topic = {
+        .name = wire_str("large"), .num_partitions = 1, .replication_factor = 1};
+    __typeof__(*topic.configs.items) config = {.name = wire_str("max.message.bytes"),
+                                               .value = wire_str("50000")};
+    topic.configs.items = &config;
+    topic.configs.count = 1;
+    create->topics.items = &topic;
+    create->topics.count = 1;
+    (void)raw_conn_call(c, WIRE_CREATE_TOPICS, 7, create, &arena);
+    one_broker_run(b, 1000);
+    struct batch_spec spec = {.topic = "large", .codec = BATCH_GZIP, .records = 500};
+    assert_int_equal(produce(c, spec), KAFKA_NONE);
+    spec.records = 1000;
+    assert_int_equal(produce(c, spec), KAFKA_MESSAGE_TOO_LARGE);
+    arena_free(&arena);
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
+static void test_new_producer_needs_memory(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(6, NULL);
+    struct raw_conn *c = raw_conn_new(b);
+    assert_int_equal(produce(c, (struct batch_spec){.producer_id = 5}), KAFKA_NONE);
+    struct memory_account *account =
+        memory_account_of(b->broker->env, "User:ANONYMOUS", "10.0.0.2");
+    assert_true(memory_account_bytes(account, MEMORY_PRODUCER_STATE) > 0);
+    struct memory_charge others = {0};
+    memory_charge_set(&others, account, MEMORY_GROUPS, INT64_C(1) << 45);
+    assert_int_equal(produce(c, (struct batch_spec){.producer_id = 6}),
+                     KAFKA_THROTTLING_QUOTA_EXCEEDED);
+    assert_int_equal(produce(c, (struct batch_spec){.producer_id = 5, .sequence = 1}), KAFKA_NONE);
+    assert_int_equal(produce(c, (struct batch_spec){0}), KAFKA_NONE);
+    memory_charge_release(&others);
+    assert_int_equal(produce(c, (struct batch_spec){.producer_id = 6}), KAFKA_NONE);
+    memory_account_unref(account);
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
 /* An idempotent producer's first batch fails because the topic does not exist yet, and its second
  * arrives after the topic is created. The second must be rejected too, or the retry of the first
  * would be out of sequence forever. */
@@ -418,6 +469,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_batch_validation),
+        cmocka_unit_test(test_recompression_is_limited_by_the_broker),
+        cmocka_unit_test(test_new_producer_needs_memory),
         cmocka_unit_test(test_rejected_batch_is_not_overtaken),
         cmocka_unit_test(test_rejected_batch_arrives_by_replication),
         cmocka_unit_test(test_record_errors_for_null_keys),

@@ -312,6 +312,7 @@ static void end_swap(struct log *log)
     log->bytes += segment->size;
     damage_list_remove(log, segment->base_offset, end_offset);
     txn_tracker_prune(&c->txns, &log->producers.aborted);
+    producer_memory_recount(log);
     log->layout++;
     log_activate(log)->jobs.segment_changes--;
     log_activate(log)->cleaning.state = CLEANING_PAUSED;

@@ -11,6 +11,7 @@
 #include "broker/env/env.h"
 #include "broker/log/format/meta_properties.h"
 #include "broker/log/format/producer_table.h"
+#include "broker/memory/account.h"
 #include "common/base/arena.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"
@@ -209,6 +210,13 @@ struct producers_damage {
     int64_t stable_limit; /* The outcome of transactions is certain only below this offset. */
 };
 
+/* One client's part of the producer state (broker/log/producer_memory.c). */
+struct producer_owner {
+    struct memory_charge charge;
+    size_t producers;
+    size_t aborted;
+};
+
 struct producers {
     struct producer_table table;
     struct {
@@ -219,6 +227,12 @@ struct producers {
     struct txns aborted; /* all aborted transactions in the log */
     struct txns ended; /* completed transactions whose marker is not yet below the high watermark */
     struct producers_damage damage;
+    /* Only the state of an open log has charges. It must be freed on the event loop. */
+    struct producer_owner *owners;
+    size_t owner_count;
+    size_t owner_capacity;
+    int64_t owned_bytes;
+    struct memory_charge unowned;
 };
 
 /* The fields of a batch that affect producer state. */
@@ -244,8 +258,8 @@ void producers_free(struct producers *p);
 int16_t producers_check(const struct producers *p, const struct producer_append *append,
                         const struct producer_batch **duplicate);
 /* Updates the producer state with a batch, without checking its sequence. Applying the same batch
- * again has no effect. */
-void producers_update(struct producers *p, const struct producer_append *append);
+ * again has no effect. The result is valid until the next change. */
+struct producer *producers_update(struct producers *p, const struct producer_append *append);
 /* Rolls the producer state back for a log truncation to `end_offset`. Returns false if the cached
  * batches do not reach back far enough, or if too many producers are affected to do this on the
  * event loop. The caller must then rebuild the state from the log. */

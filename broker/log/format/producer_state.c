@@ -51,9 +51,23 @@ static void set_txn(struct producers *p, struct producer *producer, int64_t firs
     producer->txn_first_offset = first_offset;
 }
 
+/* Call before the producer is removed from the table. */
+static void forget(struct producers *p, struct producer *producer)
+{
+    set_txn(p, producer, -1);
+    if (producer->owner != 0) {
+        p->owners[producer->owner - 1].producers--;
+    }
+}
+
 void producers_free(struct producers *p)
 {
     producer_table_free(&p->table);
+    for (size_t i = 0; i < p->owner_count; i++) {
+        memory_charge_release(&p->owners[i].charge);
+    }
+    mem_free(p->owners);
+    memory_charge_release(&p->unowned);
     mem_free(p->open.first_offsets);
     txns_free(&p->aborted);
     txns_free(&p->ended);
@@ -195,7 +209,7 @@ static void end_txn(struct producers *p, struct producer *producer,
     }
 }
 
-void producers_update(struct producers *p, const struct producer_append *append)
+struct producer *producers_update(struct producers *p, const struct producer_append *append)
 {
     ASSERT(append->id >= 0);
     /* A marker can leave its producer without batches, and any truncation then affects it. */
@@ -204,7 +218,7 @@ void producers_update(struct producers *p, const struct producer_append *append)
     producer->active = true;
     if (producer->count > 0 &&
         producer->batches[producer->count - 1].last_offset >= append->last_offset) {
-        return;
+        return producer;
     }
     if (append->epoch != producer->epoch) {
         producer->has_older_batches = producer->has_older_batches || producer->count > 0;
@@ -214,7 +228,7 @@ void producers_update(struct producers *p, const struct producer_append *append)
     producer->last_timestamp = append->timestamp;
     if (append->control) {
         end_txn(p, producer, append);
-        return;
+        return producer;
     }
     if (append->transactional && producer->txn_first_offset < 0) {
         set_txn(p, producer, append->first_offset);
@@ -232,6 +246,7 @@ void producers_update(struct producers *p, const struct producer_append *append)
                                 .first_offset = append->first_offset,
                                 .last_offset = append->last_offset,
                                 .timestamp = append->timestamp};
+    return producer;
 }
 
 struct truncation {
@@ -259,7 +274,7 @@ static bool truncate_producer(void *ctx, struct producer *producer)
     }
     if (producer->count == 0) {
         t->complete = t->complete && !producer->has_older_batches;
-        set_txn(t->producers, producer, -1);
+        forget(t->producers, producer);
         return false;
     }
     const struct producer_batch *last = &producer->batches[producer->count - 1];
@@ -287,6 +302,7 @@ bool producers_truncate(struct producers *p, int64_t end_offset)
 }
 
 struct expiry {
+    struct producers *producers;
     int64_t now_ms;
     int64_t keep_ms;
 };
@@ -296,14 +312,18 @@ static bool is_unexpired(void *ctx, struct producer *producer)
     const struct expiry *expiry = ctx;
     producer->last_active_ms = producer->active ? expiry->now_ms : producer->last_active_ms;
     producer->active = false;
-    return producer->txn_first_offset >= 0 ||
-           expiry->now_ms - producer->last_active_ms < expiry->keep_ms;
+    if (producer->txn_first_offset >= 0 ||
+        expiry->now_ms - producer->last_active_ms < expiry->keep_ms) {
+        return true;
+    }
+    forget(expiry->producers, producer);
+    return false;
 }
 
 bool producers_expire(struct producers *p, int64_t now_ms, int64_t keep_ms, int64_t *next_id,
                       size_t *pages)
 {
-    struct expiry expiry = {now_ms, keep_ms};
+    struct expiry expiry = {p, now_ms, keep_ms};
     size_t i = producer_table_page_of(&p->table, *next_id);
     for (; i<p->table.page_count && * pages> 0; (*pages)--) {
         i = producer_table_filter_page(&p->table, i, is_unexpired, &expiry);

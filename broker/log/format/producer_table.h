@@ -36,6 +36,7 @@ struct producer {
     int64_t last_active_ms;
     bool active;            /* the producer has appended since the last expiry check */
     bool has_older_batches; /* the log may hold batches of this producer that `batches` lacks */
+    uint32_t owner;         /* an index in producers.owners plus 1, or 0 */
     struct producer_batch batches[PRODUCER_BATCHES]; /* the latest batches, oldest first */
 };
 

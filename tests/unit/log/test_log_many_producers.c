@@ -6,6 +6,8 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
+#include "broker/memory/budget.h"
+#include "common/wire/kafka_error.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 #include "tests/unit/log/txn_batches.h"
 
@@ -222,6 +224,74 @@ static void test_expiry_runs_in_steps(void **state)
     fixture_free(fx);
 }
 
+static int16_t append_for(struct log_fixture *fx, struct memory_account *account, int64_t id,
+                          uint16_t flags)
+{
+    struct batch_builder builder;
+    struct bytes bytes = {0};
+    struct log_append_result result;
+    batch_builder_init(&builder);
+    builder.producer_id = id;
+    builder.producer_epoch = 0;
+    builder.base_sequence = log_find_producer(fx->log, id).last_sequence + 1;
+    builder.flags = flags;
+    batch_builder_add(&builder, env_wall_ms(fx->env), (struct wire_bytes){NULL, -1},
+                      (struct wire_bytes){NULL, -1}, NULL, 0);
+    assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
+    struct buf *buf = buf_copy(bytes.data, bytes.size);
+    log_append_for_client(fx->log, buf, 0, buf->size, 1, account, &result);
+    buf_unref(buf);
+    bytes_free(&bytes);
+    batch_builder_free(&builder);
+    return result.error;
+}
+
+static int64_t charged(const struct memory_account *account)
+{
+    return memory_account_bytes(account, MEMORY_PRODUCER_STATE);
+}
+
+static void test_producer_state_is_charged(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_keyed_log(false);
+    memory_budget_configure(fx->env, (struct memory_limits){.budget_bytes = 1 << 30});
+    struct memory_account *alice = memory_account_of(fx->env, "User:alice", "10.0.0.7");
+    struct memory_account *bob = memory_account_of(fx->env, "User:bob", "10.0.0.7");
+    append_from(fx, 0, 1, 1);
+    int64_t each = charged(memory_unowned(fx->env));
+    assert_true(each >= (int64_t)sizeof(struct producer));
+    assert_int_equal(append_for(fx, alice, 1, 0), KAFKA_NONE);
+    struct memory_charge full = {0};
+    memory_charge_set(&full, alice, MEMORY_GROUPS, 1 << 30);
+    assert_int_equal(append_for(fx, alice, 2, 0), KAFKA_THROTTLING_QUOTA_EXCEEDED);
+    assert_int_equal(append_for(fx, bob, 3, 0), KAFKA_NONE);
+    assert_int_equal(append_for(fx, alice, 0, 0),
+                     KAFKA_NONE); /* She takes over the replicated one. */
+    assert_int_equal(charged(alice), 2 * each);
+    assert_int_equal(charged(memory_unowned(fx->env)), 0);
+    int aborted = 0;
+    for (; aborted < 1000 && append_for(fx, alice, 1, BATCH_TRANSACTIONAL) == KAFKA_NONE;
+         aborted++) {
+        assert_int_equal(txn_append(fx->log, 1, TXN_ABORT, env_wall_ms(fx->env)), ERR_NONE);
+    }
+    assert_int_equal(aborted, 64);
+    assert_true(charged(alice) > 2 * each);
+    memory_charge_release(&full);
+    fx->config.producer_id_expiration_ms = 500;
+    fx->config.retention_ms = 0;
+    log_configure(fx->log, &fx->config);
+    for (int check = 0; check < 3; check++) {
+        settle(fx);
+        log_apply_retention(fx->log, log_end(fx->log));
+    }
+    assert_int_equal(memory_budget_usage(fx->env, MEMORY_PRODUCER_STATE).bytes, 0);
+    memory_account_unref(alice);
+    memory_account_unref(bob);
+    memory_budget_close(fx->env);
+    fixture_free(fx);
+}
+
 static void test_small_rolls_are_limited(void **state)
 {
     (void)state;
@@ -252,6 +322,7 @@ int main(void)
         cmocka_unit_test(test_deletion_waits_for_a_snapshot),
         cmocka_unit_test(test_compaction_removes_superseded_snapshots),
         cmocka_unit_test(test_expiry_runs_in_steps),
+        cmocka_unit_test(test_producer_state_is_charged),
         cmocka_unit_test(test_small_rolls_are_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
