@@ -2,7 +2,7 @@
 #include "broker/coordinator/runtime/coordinator.h"
 #include "tests/sim/workloads/rebalancer.h"
 
-enum { THINK_MS = 1000, FILTER_ENTRIES_MAX = 5 };
+enum { THINK_MS = 1000, FILTER_ENTRIES_MAX = 10 };
 
 static void check_distinct(struct actor *actor, struct wire_str a, struct wire_str b)
 {
