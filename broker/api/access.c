@@ -214,13 +214,16 @@ static struct wire_value copy_array(struct request *request, const char *field)
     return array;
 }
 
-static void check_each(struct request *request, const struct access_check *check)
+/* Returns false if too many elements are denied. An honest client may be denied every topic. */
+static bool check_each(struct request *request, const struct access_check *check)
 {
     struct access_state *state = request->access;
     int32_t count = resource_count(request, check);
     if (count == 0) {
-        return;
+        return true;
     }
+    int64_t denied_max =
+        request->api->max_request_entries + (int64_t)image_topic_count(request->api->image);
     ASSERT(state->errors == NULL); /* Each API version has at most one such check. */
     state->errors = arena_array(&request->arena, (size_t)count, sizeof *state->errors);
     state->elements = check->decide != NULL ? copy_array(request, check->field)
@@ -228,11 +231,15 @@ static void check_each(struct request *request, const struct access_check *check
     for (int32_t i = 0; i < count; i++) {
         state->errors[i] = check_element(request, check, wire_value_item(state->elements, i));
         state->denied_count += state->errors[i] != KAFKA_NONE;
+        if (state->denied_count > denied_max) {
+            return false;
+        }
     }
     if (state->denied_count > 0) {
         state->check = check;
         wire_value_remove_failed(copy_array(request, check->field), state->errors);
     }
+    return true;
 }
 
 void *request_authorize(struct request *request)
@@ -249,7 +256,11 @@ void *request_authorize(struct request *request)
     }
     for (const struct access_check *check = checks; check < checks + ACCESS_CHECKS_MAX; check++) {
         if (check->kind == ACCESS_EACH && !is_waived(request, check)) {
-            check_each(request, check);
+            if (!check_each(request, check)) {
+                request_reset_authorization(request);
+                request->has_too_many_denials = true;
+                return api_response(request);
+            }
         } else if (check->kind == ACCESS_WHOLE && !is_waived(request, check)) {
             void *denial = check_whole(request, check);
             if (denial != NULL) {

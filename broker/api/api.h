@@ -163,6 +163,11 @@ struct request {
     void (*resume)(struct request *request);
     struct turn turn;
     struct list jobs;
+    /* Private to large_request.c. */
+    bool (*step)(struct request *request);
+    struct image *image;    /* NULL unless the request is large. */
+    bool is_borrowed;       /* A job reads the request's memory. */
+    bool is_released;       /* request_free() has been called. */
     int64_t dispatched_us;  /* On the clock of env_stopwatch_us(). */
     int64_t arrived_ms;     /* When the earlier requests of the connection let this one start. */
     int64_t session_end_ms; /* When the SASL session expires, or INT64_MAX. */
@@ -176,7 +181,8 @@ struct request {
     /* The API version in which the response is encoded. It equals the request's version, except
      * that an ApiVersions request of an unknown version gets a version 0 response. */
     int16_t encode_version;
-    bool unsupported_version; /* This is an ApiVersions request of an unknown version (KIP-511). */
+    bool unsupported_version;  /* This is an ApiVersions request of an unknown version (KIP-511). */
+    bool has_too_many_denials; /* request_respond() rejects the request instead of responding. */
     bool close_after_response;
     bool ends_connection; /* The connection closes in place of a response; private to the server. */
     bool completed;

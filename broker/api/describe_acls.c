@@ -1,7 +1,9 @@
 /* DescribeAcls (KIP-140) lists the committed ACLs that match a filter, by resource pattern. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/api/handlers.h"
+#include "broker/metadata/security_entries.h"
 
 struct listing {
     struct describe_acls_response *response;
@@ -9,9 +11,8 @@ struct listing {
     const struct acl *previous;
 };
 
-static void add_acl(void *ctx, const struct acl *acl)
+static void add_acl(struct listing *listing, const struct acl *acl)
 {
-    struct listing *listing = ctx;
     struct describe_acls_response *response = listing->response;
     const struct acl *previous = listing->previous;
     if (previous == NULL || previous->resource_type != acl->resource_type ||
@@ -31,6 +32,52 @@ static void add_acl(void *ctx, const struct acl *acl)
     listing->previous = acl;
 }
 
+struct matches {
+    struct acl filter;
+    const struct acl **items;
+    size_t count;
+};
+
+static bool add_if_matching(void *ctx, const struct image_entry *entry)
+{
+    struct matches *matches = ctx;
+    if (acl_filter_matches(&matches->filter, &entry->acl)) {
+        matches->items[matches->count++] = &entry->acl;
+    }
+    return true;
+}
+
+static int by_pattern(const void *a, const void *b)
+{
+    const struct acl *x = *(const struct acl *const *)a;
+    const struct acl *y = *(const struct acl *const *)b;
+    int order = x->resource_type - y->resource_type;
+    order = order != 0 ? order : x->pattern_type - y->pattern_type;
+    order = order != 0 ? order : strcmp(x->resource_name, y->resource_name);
+    order = order != 0 ? order : strcmp(x->principal, y->principal);
+    return order != 0 ? order : memcmp(&x->id, &y->id, sizeof x->id);
+}
+
+/* This reads the image, because a worker cannot use the authorizer's index. */
+static void list_acls(struct request *request, void *message)
+{
+    const struct describe_acls_request *body = request->body;
+    const struct image *image = request_image(request);
+    struct matches matches = {.filter = ACL_FILTER_OF(&request->arena, body),
+                              .items = arena_array(&request->arena,
+                                                   image_entry_count(image, IMAGE_ACL) + 1,
+                                                   sizeof(struct acl *))};
+    image_each_entry(image, IMAGE_ACL, add_if_matching, &matches);
+    qsort(matches.items, matches.count, sizeof(struct acl *), by_pattern);
+    struct listing listing = {.response = message};
+    listing.next = arena_array(&request->arena, matches.count, sizeof *listing.next);
+    API_ARRAY(request, listing.response->resources, matches.count);
+    listing.response->resources.count = 0;
+    for (size_t i = 0; i < matches.count; i++) {
+        add_acl(&listing, matches.items[i]);
+    }
+}
+
 void api_describe_acls(struct request *request)
 {
     const struct describe_acls_request *body = request->body;
@@ -44,13 +91,9 @@ void api_describe_acls(struct request *request)
         response->error_code = KAFKA_INVALID_REQUEST;
         response->error_message = wire_str(acl_check_unknown(&filter));
     } else {
-        const struct acl_index *acls = authorizer_acls(request->api->authorizer);
-        size_t count = acl_index_count(acls, &filter);
-        struct listing listing = {.response = response};
-        listing.next = arena_array(&request->arena, count, sizeof *listing.next);
-        API_ARRAY(request, response->resources, count);
-        response->resources.count = 0;
-        acl_index_each(acls, &filter, add_acl, &listing);
+        request_respond_from_image(request, image_entry_count(request_image(request), IMAGE_ACL),
+                                   list_acls);
+        return;
     }
     request_respond(request, response);
 }

@@ -99,20 +99,25 @@ static bool add_quota(void *ctx, const struct image_entry *from)
     return true;
 }
 
-void api_describe_client_quotas(struct request *request)
+static void list_quotas(struct request *request, void *message)
 {
-    struct describe_client_quotas_response *response = api_response(request);
+    struct describe_client_quotas_response *response = message;
     struct listing listing = {.request = request, .response = response};
     const char *why = "";
     response->error_code = read_filter(&listing, &why);
     response->error_message = wire_str(why);
     response->entries.count = -1;
     if (response->error_code == KAFKA_NONE) {
-        size_t count = image_entry_count(request->api->image, IMAGE_QUOTA);
+        size_t count = image_entry_count(request_image(request), IMAGE_QUOTA);
         API_ARRAY(request, response->entries, count);
         response->entries.count = 0;
         listing.next_value = arena_array(&request->arena, count, sizeof *listing.next_value);
-        image_each_entry(request->api->image, IMAGE_QUOTA, add_quota, &listing);
+        image_each_entry(request_image(request), IMAGE_QUOTA, add_quota, &listing);
     }
-    request_respond(request, response);
+}
+
+void api_describe_client_quotas(struct request *request)
+{
+    request_respond_from_image(request, image_entry_count(request_image(request), IMAGE_QUOTA),
+                               list_quotas);
 }

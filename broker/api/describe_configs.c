@@ -9,6 +9,8 @@ enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */
 enum { CONFIGS_MAX = 512 };
 enum { GROUPS_MAX = 50000 };
+/* Topics share their entries, so a response can take much longer to encode than to build. */
+enum { LARGE_RESOURCE_COUNT = 50 };
 
 struct resource_override {
     const struct image *image;
@@ -42,6 +44,12 @@ struct collector {
     size_t capacity;
 };
 
+/* The settings may change before the response is encoded. */
+static struct wire_str copy_text(struct request *request, const char *text)
+{
+    return text != NULL ? wire_str(arena_strdup(&request->arena, text)) : WIRE_STR_NULL;
+}
+
 static void collect(void *ctx, const struct config_view *view)
 {
     struct collector *collector = ctx;
@@ -53,8 +61,8 @@ static void collect(void *ctx, const struct config_view *view)
     struct describe_configs_response_config *out =
         MEM_PUSH(collector->entries, collector->count, collector->capacity);
     memset(out, 0, sizeof *out);
-    out->name = wire_str(view->name);
-    out->value = wire_str(view->value);
+    out->name = copy_text(request, view->name);
+    out->value = copy_text(request, view->value);
     out->read_only = view->read_only;
     out->config_source = (int8_t)view->source;
     out->is_sensitive = view->sensitive;
@@ -65,8 +73,8 @@ static void collect(void *ctx, const struct config_view *view)
     int count = body->include_synonyms ? view->synonym_count : 0;
     API_ARRAY(request, out->synonyms, count);
     for (int i = 0; i < count; i++) {
-        out->synonyms.items[i].name = wire_str(view->synonyms[i].name);
-        out->synonyms.items[i].value = wire_str(view->synonyms[i].value);
+        out->synonyms.items[i].name = copy_text(request, view->synonyms[i].name);
+        out->synonyms.items[i].value = copy_text(request, view->synonyms[i].value);
         out->synonyms.items[i].source = (int8_t)view->synonyms[i].source;
     }
 }
@@ -93,7 +101,7 @@ static void describe_topic(struct request *request, struct api_seen **seen,
                            const struct config_visitor *visitor)
 {
     const struct image_topic *topic =
-        api_topic(request->api->image, requested->resource_name, NULL);
+        api_topic(request_image(request), requested->resource_name, NULL);
     if (topic == NULL) {
         bool valid = api_topic_name_valid(requested->resource_name);
         result->error_code =
@@ -103,14 +111,15 @@ static void describe_topic(struct request *request, struct api_seen **seen,
     if (reject_duplicate(request, seen, topic, result)) {
         return;
     }
-    bool is_plain = requested->configuration_keys.count <= 0 &&
-                    image_configs(request->api->image, IMAGE_RESOURCE_TOPIC, topic->name) == NULL;
+    bool is_plain =
+        requested->configuration_keys.count <= 0 &&
+        image_configs(request_image(request), IMAGE_RESOURCE_TOPIC, topic->name) == NULL;
     if (is_plain && *plain != NULL) {
         result->configs = (*plain)->configs;
         return;
     }
     *plain = is_plain ? result : *plain;
-    struct resource_override from = {request->api->image, IMAGE_RESOURCE_TOPIC, topic->name};
+    struct resource_override from = {request_image(request), IMAGE_RESOURCE_TOPIC, topic->name};
     topic_configs_describe(request->api->settings, override_of, &from, visitor);
 }
 
@@ -125,7 +134,7 @@ static void describe_group(struct request *request, int32_t index,
                                                              : "the group name must not be empty");
         return;
     }
-    struct resource_override from = {request->api->image, IMAGE_RESOURCE_GROUP,
+    struct resource_override from = {request_image(request), IMAGE_RESOURCE_GROUP,
                                      wire_str_dup(&request->arena, result->resource_name)};
     group_configs_describe(request->api->settings, override_of, &from, visitor);
 }
@@ -182,50 +191,84 @@ static void describe_broker(struct request *request, struct api_seen **seen,
     }
 }
 
+struct description {
+    struct describe_configs_response *response;
+    struct api_seen *seen;
+    const struct describe_configs_response_result *plain;
+    struct collector collector;
+    int32_t next;
+};
+
+static void describe_resource(struct request *request, struct description *state, int32_t index)
+{
+    const struct describe_configs_request *body = request->body;
+    const struct describe_configs_request_resource *requested = &body->resources.items[index];
+    struct describe_configs_response_result *result = &state->response->results.items[index];
+    struct collector *collector = &state->collector;
+    const struct config_visitor visitor = {collect, collector, &request->arena};
+    result->resource_type = requested->resource_type;
+    result->resource_name = requested->resource_name;
+    result->error_message = WIRE_STR_NULL;
+    collector->requested = requested;
+    collector->count = 0;
+    if (requested->configuration_keys.count > CONFIGS_MAX) {
+        /* Limit the number of requested keys, because each key is compared with every known
+         * setting. */
+        result->error_code = KAFKA_INVALID_REQUEST;
+        result->error_message =
+            wire_str("the request lists too many configuration keys for this resource");
+    } else if (result->resource_type == RESOURCE_TOPIC) {
+        describe_topic(request, &state->seen, requested, result, &state->plain, &visitor);
+    } else if (result->resource_type == RESOURCE_BROKER) {
+        describe_broker(request, &state->seen, requested, result, &visitor);
+    } else if (result->resource_type == IMAGE_RESOURCE_GROUP) {
+        describe_group(request, index, result, &visitor);
+    } else if (result->resource_type == API_BROKER_LOGGER) {
+        describe_logger(request, &state->seen, requested, result, &visitor);
+    } else {
+        result->error_code = KAFKA_INVALID_REQUEST;
+        result->error_message = wire_str(arena_printf(
+            &request->arena, "this version of Barnabas does not support configs for %s",
+            image_resource_type_name(result->resource_type)));
+    }
+    if (collector->count > 0) {
+        result->configs.count = (int32_t)collector->count;
+        result->configs.items = arena_dup(&request->arena, collector->entries,
+                                          collector->count * sizeof *collector->entries);
+    }
+}
+
+static void free_state(struct request *request)
+{
+    struct description *state = request->state;
+    mem_free(state->collector.entries);
+    api_seen_free(&state->seen);
+}
+
+static bool step(struct request *request)
+{
+    struct description *state = request->state;
+    if (state->next < state->response->results.count) {
+        describe_resource(request, state, state->next++);
+        return true;
+    }
+    free_state(request);
+    request_respond(request, state->response);
+    return false;
+}
+
 void api_describe_configs(struct request *request)
 {
     const struct describe_configs_request *body = request->body;
-    struct describe_configs_response *response = api_response(request);
-    int32_t count = body->resources.count > 0 ? body->resources.count : 0;
-    API_ARRAY(request, response->results, count);
-    struct api_seen *seen = NULL;
-    const struct describe_configs_response_result *plain = NULL;
-    struct collector collector = {.request = request};
-    const struct config_visitor visitor = {collect, &collector, &request->arena};
-    for (int32_t i = 0; i < count; i++) {
-        struct describe_configs_response_result *result = &response->results.items[i];
-        result->resource_type = body->resources.items[i].resource_type;
-        result->resource_name = body->resources.items[i].resource_name;
-        result->error_message = WIRE_STR_NULL;
-        collector.requested = &body->resources.items[i];
-        collector.count = 0;
-        if (body->resources.items[i].configuration_keys.count > CONFIGS_MAX) {
-            /* Limit the number of requested keys, because each key is compared with every known
-             * setting. */
-            result->error_code = KAFKA_INVALID_REQUEST;
-            result->error_message =
-                wire_str("the request lists too many configuration keys for this resource");
-        } else if (result->resource_type == RESOURCE_TOPIC) {
-            describe_topic(request, &seen, &body->resources.items[i], result, &plain, &visitor);
-        } else if (result->resource_type == RESOURCE_BROKER) {
-            describe_broker(request, &seen, &body->resources.items[i], result, &visitor);
-        } else if (result->resource_type == IMAGE_RESOURCE_GROUP) {
-            describe_group(request, i, result, &visitor);
-        } else if (result->resource_type == API_BROKER_LOGGER) {
-            describe_logger(request, &seen, &body->resources.items[i], result, &visitor);
-        } else {
-            result->error_code = KAFKA_INVALID_REQUEST;
-            result->error_message = wire_str(arena_printf(
-                &request->arena, "this version of Barnabas does not support configs for %s",
-                image_resource_type_name(result->resource_type)));
-        }
-        if (collector.count > 0) {
-            result->configs.count = (int32_t)collector.count;
-            result->configs.items = arena_dup(&request->arena, collector.entries,
-                                              collector.count * sizeof *collector.entries);
-        }
+    struct description *state = arena_alloc(&request->arena, sizeof *state);
+    state->response = api_response(request);
+    state->collector.request = request;
+    API_ARRAY(request, state->response->results,
+              body->resources.count > 0 ? body->resources.count : 0);
+    if (body->resources.count >= LARGE_RESOURCE_COUNT) {
+        request_mark_large(request);
     }
-    mem_free(collector.entries);
-    api_seen_free(&seen);
-    request_respond(request, response);
+    request->state = state;
+    request->cancel = free_state;
+    request_run_in_slices(request, step);
 }

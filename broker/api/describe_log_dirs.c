@@ -9,112 +9,110 @@
 #include "broker/log/damage.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/replica/statistics.h"
-#include "common/base/mem.h"
 
 enum { MAX_LISTED_RANGES = 1000 }; /* For each directory. */
 
-struct replica_list {
-    struct replica **items;
-    size_t count;
-    size_t capacity;
+struct requested_partition {
+    const struct image_topic *topic;
+    int32_t index;
 };
 
-static void add_replica(void *ctx, struct replica *replica)
-{
-    struct replica_list *list = ctx;
-    if (replica != NULL && replica_log(replica) != NULL) {
-        *MEM_PUSH(list->items, list->count, list->capacity) = replica;
-    }
-}
+struct listing {
+    struct describe_log_dirs_response *response;
+    /* For each directory, the ranges that are being repaired. They are listed after those that need
+     * an operator, so that the limit never hides all of those. */
+    struct describe_log_dirs_response_integrity *repairs;
+    /* The position among the requested partitions, which are sorted and may repeat. */
+    struct {
+        struct requested_partition *items;
+        int32_t count;
+    } requested;
+    int32_t next_requested;
+    /* The position in a listing of all partitions. */
+    struct topic_cursor all_topics;
+    struct requested_partition current;
+};
 
 static int by_name(const void *a, const void *b)
 {
-    const struct replica *const *x = a;
-    const struct replica *const *y = b;
-    int order = strcmp(replica_topic(*x), replica_topic(*y));
-    return order != 0 ? order : replica_partition(*x) - replica_partition(*y);
+    const struct requested_partition *x = a;
+    const struct requested_partition *y = b;
+    int order = x->topic == y->topic ? 0 : strcmp(x->topic->name, y->topic->name);
+    return order != 0 ? order : (x->index > y->index) - (x->index < y->index);
 }
 
-/* Returns the requested online replicas in topic and partition order, possibly with repeats. */
-static struct replica_list find_requested(const struct request *request)
+static void sort_requested(struct request *request, struct listing *listing)
 {
     const struct describe_log_dirs_request *body = request->body;
-    struct replica_list list = {0};
-    if (body->topics.count < 0) {
-        replicas_each(request->api->replicas, add_replica, &list);
-        return list;
-    }
     for (int32_t i = 0; i < body->topics.count; i++) {
         const struct image_topic *topic =
-            api_topic(request->api->image, body->topics.items[i].topic, NULL);
+            api_topic(request_image(request), body->topics.items[i].topic, NULL);
         for (int32_t j = 0; topic != NULL && j < body->topics.items[i].partitions.count; j++) {
-            add_replica(&list, replicas_find(request->api->replicas, &topic->id,
-                                             body->topics.items[i].partitions.items[j]));
+            *API_APPEND(request, listing->requested) =
+                (struct requested_partition){topic, body->topics.items[i].partitions.items[j]};
         }
     }
-    if (list.count > 1) {
-        qsort(list.items, list.count, sizeof(struct replica *), by_name);
+    if (listing->requested.count > 1) {
+        qsort(listing->requested.items, (size_t)listing->requested.count,
+              sizeof *listing->requested.items, by_name);
     }
-    return list;
 }
 
-static bool is_listed_in(const struct replica_list *list, size_t i, const struct log_dir *dir)
+/* Moves to the next partition in topic and partition order. Returns false after the last one. */
+static bool advance(struct request *request, struct listing *listing)
 {
-    const struct replica *replica = list->items[i];
-    return (i == 0 || replica != list->items[i - 1]) &&
-           (replica_dir(replica) == dir || replica_future(replica).dir == dir);
+    const struct describe_log_dirs_request *body = request->body;
+    struct requested_partition *current = &listing->current;
+    if (body->topics.count >= 0) {
+        while (listing->next_requested < listing->requested.count) {
+            struct requested_partition next = listing->requested.items[listing->next_requested++];
+            if (next.topic != current->topic || next.index != current->index) {
+                *current = next;
+                return true;
+            }
+        }
+        return false;
+    }
+    if (current->topic == NULL || ++current->index >= current->topic->partition_count) {
+        *current =
+            (struct requested_partition){topic_cursor_next(&listing->all_topics, request), 0};
+    }
+    return current->topic != NULL;
 }
 
-static void fill_replicas(struct request *request, const struct replica_list *list,
-                          const struct log_dir *dir,
-                          struct describe_log_dirs_response_result *result)
+static void add_replica(struct request *request, const struct image_topic *topic,
+                        const struct replica *replica, bool is_future,
+                        struct describe_log_dirs_response_result *result)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < list->count; i++) {
-        count += is_listed_in(list, i, dir);
+    int32_t count = result->topics.count;
+    if (count == 0 || result->topics.items[count - 1].name.data != topic->name) {
+        API_APPEND(request, result->topics)->name = wire_str(topic->name);
     }
-    struct describe_log_dirs_response_partition *partitions =
-        arena_array(&request->arena, count + 1, sizeof *partitions);
-    struct describe_log_dirs_response_topic *topic = NULL;
-    API_ARRAY(request, result->topics, count);
-    result->topics.count = 0;
-    for (size_t i = 0; i < list->count; i++) {
-        const struct replica *replica = list->items[i];
-        if (!is_listed_in(list, i, dir)) {
-            continue;
-        }
-        if (topic == NULL || !wire_str_is(topic->name, replica_topic(replica))) {
-            topic = &result->topics.items[result->topics.count++];
-            topic->name = wire_str(arena_strdup(&request->arena, replica_topic(replica)));
-            topic->partitions.items = partitions;
-        }
-        struct future_replica future = replica_future(replica);
-        bool is_future = future.dir == dir;
-        *partitions++ = (struct describe_log_dirs_response_partition){
-            .partition_index = replica_partition(replica),
-            .partition_size = is_future ? future.bytes : log_bytes(replica_log(replica)),
-            .offset_lag = is_future ? future.offset_lag : replica_lag(replica),
-            .is_future_key = is_future};
-        topic->partitions.count++;
-    }
+    struct describe_log_dirs_response_topic *out = &result->topics.items[result->topics.count - 1];
+    struct future_replica future = replica_future(replica);
+    *API_APPEND(request, out->partitions) = (struct describe_log_dirs_response_partition){
+        .partition_index = replica_partition(replica),
+        .partition_size = is_future ? future.bytes : log_bytes(replica_log(replica)),
+        .offset_lag = is_future ? future.offset_lag : replica_lag(replica),
+        .is_future_key = is_future};
 }
 
-/* Lists the ranges that are being repaired, or else the other ones, as far as `out` has room. */
 static void add_damaged_ranges(struct request *request, const struct replica *replica,
-                               bool being_repaired,
-                               struct describe_log_dirs_response_integrity *out)
+                               struct describe_log_dirs_response_integrity *out,
+                               struct describe_log_dirs_response_integrity *repairs)
 {
     static const int8_t wire_states[] = {
         [LOG_DAMAGE_REPAIRING] = 0, [LOG_DAMAGE_SOURCE_UNAVAILABLE] = 1, [LOG_DAMAGE_NO_COPY] = 2};
     const struct log *log = replica_log(replica);
-    for (size_t i = 0; i < log_damage_count(log) && out->damaged_ranges.count < MAX_LISTED_RANGES;
-         i++) {
+    out->unlisted_count += (int64_t)log_damage_count(log);
+    for (size_t i = 0; i < log_damage_count(log); i++) {
         const struct log_damage *damage = log_damage_at(log, i);
-        if ((damage->state == LOG_DAMAGE_REPAIRING) != being_repaired) {
+        struct describe_log_dirs_response_integrity *to =
+            damage->state == LOG_DAMAGE_REPAIRING ? repairs : out;
+        if (to->damaged_ranges.count == MAX_LISTED_RANGES) {
             continue;
         }
-        out->unlisted_count--;
-        out->damaged_ranges.items[out->damaged_ranges.count++] =
+        *API_APPEND(request, to->damaged_ranges) =
             (struct describe_log_dirs_response_damaged_range){
                 .topic = wire_str(arena_strdup(&request->arena, replica_topic(replica))),
                 .partition = replica_partition(replica),
@@ -140,14 +138,8 @@ static void add_conflict(struct request *request, const struct replica *replica,
     }
 }
 
-static bool is_stored_in(const struct replica_list *list, size_t i, const struct log_dir *dir)
-{
-    return is_listed_in(list, i, dir) && replica_dir(list->items[i]) == dir;
-}
-
-static struct describe_log_dirs_response_integrity *
-describe_integrity(struct request *request, const struct replica_list *list,
-                   const struct log_dir *dir)
+static struct describe_log_dirs_response_integrity *describe_integrity(struct request *request,
+                                                                       const struct log_dir *dir)
 {
     struct log_damage_stats stats = log_dir_damage_stats(dir);
     struct log_scrub_progress scrub = log_dir_scrub_progress(dir);
@@ -163,47 +155,79 @@ describe_integrity(struct request *request, const struct replica_list *list,
                                                          .scrub_completed_ms =
                                                              scrub.last_completed_ms};
     out->conflict_topic = wire_str("");
-    for (size_t i = 0; i < list->count; i++) {
-        if (is_stored_in(list, i, dir)) {
-            add_conflict(request, list->items[i], out);
-            out->unlisted_count += (int64_t)log_damage_count(replica_log(list->items[i]));
-        }
-    }
-    API_ARRAY(request, out->damaged_ranges,
-              out->unlisted_count < MAX_LISTED_RANGES ? out->unlisted_count : MAX_LISTED_RANGES);
-    out->damaged_ranges.count = 0;
-    /* The ranges that need an operator come first, so that the limit never hides all of them. */
-    for (int pass = 0; pass < 2; pass++) {
-        for (size_t i = 0; i < list->count && out->unlisted_count > 0; i++) {
-            if (is_stored_in(list, i, dir)) {
-                add_damaged_ranges(request, list->items[i], pass == 1, out);
-            }
-        }
-    }
     return out;
+}
+
+static void list_current(struct request *request, struct listing *listing)
+{
+    const struct api_context *api = request->api;
+    const struct image_topic *topic = listing->current.topic;
+    const struct replica *replica =
+        replicas_find(api->replicas, &topic->id, listing->current.index);
+    for (int i = 0; replica != NULL && replica_log(replica) != NULL && i < api->dir_count; i++) {
+        struct describe_log_dirs_response_result *result = &listing->response->results.items[i];
+        bool is_stored = replica_dir(replica) == api->dirs[i];
+        bool is_future = replica_future(replica).dir == api->dirs[i];
+        if (result->error_code == KAFKA_NONE && (is_stored || is_future)) {
+            add_replica(request, topic, replica, is_future, result);
+        }
+        if (is_stored && result->integrity != NULL) {
+            add_conflict(request, replica, result->integrity);
+            add_damaged_ranges(request, replica, result->integrity, &listing->repairs[i]);
+        }
+    }
+}
+
+static void add_repairs(struct request *request, struct describe_log_dirs_response_integrity *out,
+                        const struct describe_log_dirs_response_integrity *repairs)
+{
+    for (int32_t i = 0;
+         i < repairs->damaged_ranges.count && out->damaged_ranges.count < MAX_LISTED_RANGES; i++) {
+        *API_APPEND(request, out->damaged_ranges) = repairs->damaged_ranges.items[i];
+    }
+    out->unlisted_count -= out->damaged_ranges.count;
+}
+
+static bool step(struct request *request)
+{
+    struct listing *listing = request->state;
+    if (advance(request, listing)) {
+        list_current(request, listing);
+        return true;
+    }
+    for (int32_t i = 0; i < listing->response->results.count; i++) {
+        if (listing->response->results.items[i].integrity != NULL) {
+            add_repairs(request, listing->response->results.items[i].integrity,
+                        &listing->repairs[i]);
+        }
+    }
+    request_respond(request, listing->response);
+    return false;
 }
 
 void api_describe_log_dirs(struct request *request)
 {
     const struct describe_log_dirs_request *body = request->body;
-    struct describe_log_dirs_response *response = api_response(request);
     const struct api_context *api = request->api;
-    struct replica_list requested = find_requested(request);
-    API_ARRAY(request, response->results, api->dir_count);
+    struct listing *listing = arena_alloc(&request->arena, sizeof *listing);
+    listing->response = api_response(request);
+    listing->repairs =
+        arena_array(&request->arena, (size_t)api->dir_count, sizeof *listing->repairs);
+    API_ARRAY(request, listing->response->results, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
-        struct describe_log_dirs_response_result *result = &response->results.items[i];
-        result->log_dir = wire_str(log_dir_path(api->dirs[i]));
+        struct describe_log_dirs_response_result *result = &listing->response->results.items[i];
+        result->log_dir = wire_str(arena_strdup(&request->arena, log_dir_path(api->dirs[i])));
         log_dir_space(api->dirs[i], &result->usable_bytes, &result->total_bytes);
         if (log_dir_failed(api->dirs[i])) {
             result->error_code = KAFKA_KAFKA_STORAGE_ERROR;
             continue;
         }
         result->is_cordoned = cordoned_dirs_contain(api->settings, log_dir_path(api->dirs[i]));
-        fill_replicas(request, &requested, api->dirs[i], result);
         if (body->include_integrity) {
-            result->integrity = describe_integrity(request, &requested, api->dirs[i]);
+            result->integrity = describe_integrity(request, api->dirs[i]);
         }
     }
-    mem_free(requested.items);
-    request_respond(request, response);
+    sort_requested(request, listing);
+    request->state = listing;
+    request_run_in_slices(request, step);
 }

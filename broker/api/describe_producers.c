@@ -19,36 +19,74 @@ static void list_producers(struct request *request, const struct log *log,
     }
 }
 
+struct description {
+    struct describe_producers_response *response;
+    int32_t topic;
+    int32_t partition;
+    struct api_seen *seen;
+};
+
+static void describe_partition(struct request *request, struct wire_str name,
+                               struct describe_producers_response_partition *out)
+{
+    struct description *state = request->state;
+    const struct image_topic *topic = api_topic(request_image(request), name, NULL);
+    out->error_message = WIRE_STR_NULL;
+    struct replica *replica =
+        api_replica(request, topic, false, out->partition_index, &out->error_code);
+    if (replica == NULL) {
+        out->error_code =
+            api_topic_name_valid(name) ? out->error_code : KAFKA_INVALID_TOPIC_EXCEPTION;
+        return;
+    }
+    out->error_code = replica_check(replica, -1, false);
+    /* If the request repeats a partition, list its producers only the first time. Otherwise a small
+     * request could cause a huge response. */
+    if (out->error_code == KAFKA_NONE &&
+        !api_seen(request, &state->seen, topic->partitions[out->partition_index])) {
+        list_producers(request, replica_log(replica), out);
+    }
+}
+
+static void free_state(struct request *request)
+{
+    api_seen_free(&((struct description *)request->state)->seen);
+}
+
+static bool step(struct request *request)
+{
+    const struct describe_producers_request *body = request->body;
+    struct description *state = request->state;
+    if (state->topic == state->response->topics.count) {
+        free_state(request);
+        request_respond(request, state->response);
+        return false;
+    }
+    __typeof__(&body->topics.items[0]) requested = &body->topics.items[state->topic];
+    __typeof__(&state->response->topics.items[0]) out =
+        &state->response->topics.items[state->topic];
+    if (state->partition == 0) {
+        out->name = requested->name;
+        API_ARRAY(request, out->partitions, requested->partition_indexes.count);
+    }
+    if (state->partition < out->partitions.count) {
+        int32_t i = state->partition++;
+        out->partitions.items[i].partition_index = requested->partition_indexes.items[i];
+        describe_partition(request, requested->name, &out->partitions.items[i]);
+    } else {
+        state->topic++;
+        state->partition = 0;
+    }
+    return true;
+}
+
 void api_describe_producers(struct request *request)
 {
     const struct describe_producers_request *body = request->body;
-    struct describe_producers_response *response = api_response(request);
-    struct api_seen *seen = NULL;
-    API_ARRAY(request, response->topics, body->topics.count);
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        __typeof__(&body->topics.items[0]) requested = &body->topics.items[i];
-        __typeof__(&response->topics.items[0]) out = &response->topics.items[i];
-        const struct image_topic *topic = api_topic(request->api->image, requested->name, NULL);
-        out->name = requested->name;
-        API_ARRAY(request, out->partitions, requested->partition_indexes.count);
-        for (int32_t j = 0; j < requested->partition_indexes.count; j++) {
-            struct describe_producers_response_partition *partition = &out->partitions.items[j];
-            partition->partition_index = requested->partition_indexes.items[j];
-            partition->error_message = WIRE_STR_NULL;
-            struct replica *replica = api_replica(request, topic, false, partition->partition_index,
-                                                  &partition->error_code);
-            if (replica != NULL) {
-                partition->error_code = replica_check(replica, -1, false);
-            } else if (!api_topic_name_valid(requested->name)) {
-                partition->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
-            }
-            /* If the request repeats a partition, list its producers only the first time. Otherwise
-             * a small request could cause a huge response. */
-            if (partition->error_code == KAFKA_NONE && !api_seen(request, &seen, replica)) {
-                list_producers(request, replica_log(replica), partition);
-            }
-        }
-    }
-    api_seen_free(&seen);
-    request_respond(request, response);
+    struct description *state = arena_alloc(&request->arena, sizeof *state);
+    state->response = api_response(request);
+    API_ARRAY(request, state->response->topics, body->topics.count);
+    request->state = state;
+    request->cancel = free_state;
+    request_run_in_slices(request, step);
 }

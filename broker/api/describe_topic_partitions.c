@@ -16,6 +16,11 @@ struct pages {
     int32_t left;           /* The number of partitions that still fit in the response. */
     int32_t first;          /* The first partition to describe in the cursor's topic. */
     struct wire_str cursor; /* The topic to resume at, or null. */
+    struct topic_cursor all_topics;
+    /* The requested names in order, and the error of each one that is denied. */
+    struct wire_str *names;
+    int16_t *denied;
+    int32_t steps;
 };
 
 static void fill_partition(struct request *request, response_partition *out,
@@ -54,7 +59,7 @@ static void set_next_cursor(struct pages *pages, struct wire_str topic, int32_t 
 
 static response_topic *add_topic_entry(struct pages *pages, struct wire_str name)
 {
-    response_topic *out = &pages->response->topics.items[pages->response->topics.count++];
+    response_topic *out = API_APPEND(pages->request, pages->response->topics);
     wire_struct_defaults(&wire_struct_describe_topic_partitions_response_topic, out);
     out->name = name;
     /* This API always reports the authorized operations. */
@@ -80,19 +85,18 @@ static void add_unknown(struct pages *pages, struct wire_str name)
 }
 
 /* Adds a topic's partitions to the response. If the response reaches its partition limit, sets the
- * cursor for the next page and returns false. */
-static bool add_topic(void *ctx, const struct image_topic *topic)
+ * cursor for the next page. */
+static void add_topic(struct pages *pages, const struct image_topic *topic)
 {
-    struct pages *pages = ctx;
     struct wire_str name = wire_str(topic->name);
     bool resumed = pages->cursor.size >= 0 && wire_str_is(pages->cursor, topic->name);
     int32_t first = resumed ? pages->first : 0;
     if (!api_is_allowed(pages->request, ACL_DESCRIBE, ACL_TOPIC, name)) {
-        return true; /* Not even the cursor may name this topic. */
+        return; /* Not even the cursor may name this topic. */
     }
     if (pages->left == 0) {
         set_next_cursor(pages, name, 0);
-        return false;
+        return;
     }
     first = first < topic->partition_count ? first : topic->partition_count;
     int32_t more = topic->partition_count - first;
@@ -108,21 +112,19 @@ static bool add_topic(void *ctx, const struct image_topic *topic)
     ASSERT(pages->left >= 0);
     if (count < more) {
         set_next_cursor(pages, name, first + count);
-        return false;
     }
-    return true;
 }
 
-static void describe_all(struct pages *pages)
+static bool describe_next_topic(struct request *request)
 {
-    struct request *request = pages->request;
-    const struct image *image = request->api->image;
-    size_t topics = image_topic_count(image);
-    size_t limit = topics < (size_t)pages->left + 1 ? topics : (size_t)pages->left + 1;
-    API_ARRAY(request, pages->response->topics, limit);
-    pages->response->topics.count = 0;
-    const char *from = pages->cursor.size > 0 ? wire_str_dup(&request->arena, pages->cursor) : "";
-    image_each_topic_from(image, from, add_topic, pages);
+    struct pages *pages = request->state;
+    const struct image_topic *topic = topic_cursor_next(&pages->all_topics, request);
+    if (topic == NULL || pages->response->next_cursor != NULL) {
+        request_respond(request, pages->response);
+        return false;
+    }
+    add_topic(pages, topic);
+    return true;
 }
 
 static int compare(struct wire_str a, struct wire_str b)
@@ -137,45 +139,59 @@ static int by_name(const void *a, const void *b)
     return compare(*(const struct wire_str *)a, *(const struct wire_str *)b);
 }
 
+static void describe_name(struct pages *pages, int32_t i)
+{
+    struct request *request = pages->request;
+    struct wire_str name = pages->names[i];
+    bool duplicate = i > 0 && compare(pages->names[i - 1], name) == 0;
+    if (duplicate || (pages->cursor.size >= 0 && compare(name, pages->cursor) < 0)) {
+        return;
+    }
+    pages->denied[i] = api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
+    if (pages->denied[i] != KAFKA_NONE || pages->response->next_cursor != NULL) {
+        return;
+    }
+    const struct image_topic *topic = api_topic(request_image(request), name, NULL);
+    if (topic != NULL) {
+        add_topic(pages, topic);
+    } else if (pages->left > 0) {
+        add_unknown(pages, name);
+    } else {
+        set_next_cursor(pages, name, 0);
+    }
+}
+
+/* A second pass over the names puts the denied ones at the end. */
+static bool describe_next_name(struct request *request)
+{
+    struct pages *pages = request->state;
+    const struct describe_topic_partitions_request *body = request->body;
+    int32_t count = body->topics.count;
+    int32_t i = pages->steps++;
+    if (i == 2 * count) {
+        request_respond(request, pages->response);
+        return false;
+    }
+    if (i < count) {
+        describe_name(pages, i);
+    } else if (pages->denied[i - count] != KAFKA_NONE) {
+        add_rejected(pages, pages->names[i - count], pages->denied[i - count]);
+    }
+    return true;
+}
+
 static void describe_named(struct pages *pages)
 {
     struct request *request = pages->request;
     const struct describe_topic_partitions_request *body = request->body;
-    int32_t count = body->topics.count;
-    struct wire_str *names = arena_array(&request->arena, (size_t)count, sizeof *names);
-    for (int32_t i = 0; i < count; i++) {
-        names[i] = body->topics.items[i].name;
+    size_t count = (size_t)body->topics.count;
+    pages->names = arena_array(&request->arena, count, sizeof *pages->names);
+    pages->denied = arena_array(&request->arena, count, sizeof *pages->denied);
+    for (size_t i = 0; i < count; i++) {
+        pages->names[i] = body->topics.items[i].name;
     }
-    qsort(names, (size_t)count, sizeof *names, by_name);
-    API_ARRAY(request, pages->response->topics, count);
-    pages->response->topics.count = 0;
-    int16_t *denied = arena_array(&request->arena, (size_t)count, sizeof *denied);
-    bool has_space = true;
-    for (int32_t i = 0; i < count; i++) {
-        bool duplicate = i > 0 && compare(names[i - 1], names[i]) == 0;
-        bool before = pages->cursor.size >= 0 && compare(names[i], pages->cursor) < 0;
-        if (duplicate || before) {
-            continue;
-        }
-        denied[i] = api_authorize(request, ACL_DESCRIBE, ACL_TOPIC, names[i]);
-        if (denied[i] != KAFKA_NONE || !has_space) {
-            continue;
-        }
-        const struct image_topic *topic = api_topic(request->api->image, names[i], NULL);
-        if (topic != NULL) {
-            has_space = add_topic(pages, topic);
-        } else if (pages->left > 0) {
-            add_unknown(pages, names[i]);
-        } else {
-            set_next_cursor(pages, names[i], 0);
-            has_space = false;
-        }
-    }
-    for (int32_t i = 0; i < count; i++) {
-        if (denied[i] != KAFKA_NONE) {
-            add_rejected(pages, names[i], denied[i]);
-        }
-    }
+    qsort(pages->names, count, sizeof *pages->names, by_name);
+    request_run_in_slices(request, describe_next_name);
 }
 
 static bool lists_cursor_topic(const struct describe_topic_partitions_request *body)
@@ -192,8 +208,6 @@ static bool lists_cursor_topic(const struct describe_topic_partitions_request *b
 static void reject_all(struct pages *pages, int16_t error)
 {
     const struct describe_topic_partitions_request *body = pages->request->body;
-    API_ARRAY(pages->request, pages->response->topics, body->topics.count);
-    pages->response->topics.count = 0;
     for (int32_t i = 0; i < body->topics.count; i++) {
         add_rejected(pages, body->topics.items[i].name, error);
     }
@@ -204,22 +218,22 @@ void api_describe_topic_partitions(struct request *request)
     const struct describe_topic_partitions_request *body = request->body;
     int64_t limit =
         settings_int(request->api->settings->values, "max.request.partition.size.limit");
-    struct pages pages = {.request = request,
-                          .response = api_response(request),
-                          .left = body->response_partition_limit,
-                          .cursor = WIRE_STR_NULL};
-    pages.left = pages.left < limit ? pages.left : (int32_t)limit;
-    pages.left = pages.left > 1 ? pages.left : 1;
-    if (body->cursor != NULL) {
-        pages.cursor = body->cursor->topic_name;
-        pages.first = body->cursor->partition_index;
-    }
-    if (pages.first < 0 || (body->cursor != NULL && !lists_cursor_topic(body))) {
-        reject_all(&pages, KAFKA_INVALID_REQUEST); /* The cursor is invalid. */
+    struct pages *pages = arena_alloc(&request->arena, sizeof *pages);
+    pages->request = request;
+    pages->response = api_response(request);
+    pages->left =
+        body->response_partition_limit < limit ? body->response_partition_limit : (int32_t)limit;
+    pages->left = pages->left > 1 ? pages->left : 1;
+    pages->cursor = body->cursor != NULL ? body->cursor->topic_name : WIRE_STR_NULL;
+    pages->first = body->cursor != NULL ? body->cursor->partition_index : 0;
+    request->state = pages;
+    if (pages->first < 0 || (body->cursor != NULL && !lists_cursor_topic(body))) {
+        reject_all(pages, KAFKA_INVALID_REQUEST); /* The cursor is invalid. */
+        request_respond(request, pages->response);
     } else if (body->topics.count == 0) {
-        describe_all(&pages);
+        pages->all_topics.from = wire_str_dup(&request->arena, pages->cursor);
+        request_run_in_slices(request, describe_next_topic);
     } else {
-        describe_named(&pages);
+        describe_named(pages);
     }
-    request_respond(request, pages.response);
 }

@@ -37,7 +37,7 @@ static struct coordinator_result find(struct request *request, struct wire_str k
         return found;
     }
     const char *name = key_type == KEY_GROUP ? "__consumer_offsets" : "__transaction_state";
-    const struct image_topic *topic = image_topic_by_name(request->api->image, name);
+    const struct image_topic *topic = image_topic_by_name(request_image(request), name);
     if (topic == NULL) {
         request->api->auto_create(request->api->ctx, name, api_requester(request));
         found.message = key_type == KEY_GROUP ? "__consumer_offsets is being created"
@@ -54,6 +54,26 @@ static struct coordinator_result find(struct request *request, struct wire_str k
     return found;
 }
 
+static bool find_next_key(struct request *request)
+{
+    const struct find_coordinator_request *body = request->body;
+    struct find_coordinator_response *response = request->state;
+    if (response->coordinators.count >= body->coordinator_keys.count) {
+        request_respond(request, response);
+        return false;
+    }
+    struct wire_str key = body->coordinator_keys.items[response->coordinators.count];
+    struct coordinator_result found = find(request, key, body->key_type);
+    __typeof__(&response->coordinators.items[0]) out = API_APPEND(request, response->coordinators);
+    out->key = key;
+    out->error_code = found.error;
+    out->error_message = wire_str(found.message != NULL ? found.message : "");
+    out->node_id = found.node_id;
+    out->host = wire_str(found.host);
+    out->port = found.port;
+    return true;
+}
+
 void api_find_coordinator(struct request *request)
 {
     const struct find_coordinator_request *body = request->body;
@@ -66,20 +86,9 @@ void api_find_coordinator(struct request *request)
         response->node_id = found.node_id;
         response->host = wire_str(found.host);
         response->port = found.port;
+        request_respond(request, response);
     } else {
-        int32_t count = body->coordinator_keys.count > 0 ? body->coordinator_keys.count : 0;
-        API_ARRAY(request, response->coordinators, count);
-        for (int32_t i = 0; i < count; i++) {
-            struct coordinator_result found =
-                find(request, body->coordinator_keys.items[i], key_type);
-            response->coordinators.items[i].key = body->coordinator_keys.items[i];
-            response->coordinators.items[i].error_code = found.error;
-            response->coordinators.items[i].error_message =
-                wire_str(found.message != NULL ? found.message : "");
-            response->coordinators.items[i].node_id = found.node_id;
-            response->coordinators.items[i].host = wire_str(found.host);
-            response->coordinators.items[i].port = found.port;
-        }
+        request->state = response;
+        request_run_in_slices(request, find_next_key);
     }
-    request_respond(request, response);
 }

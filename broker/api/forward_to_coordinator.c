@@ -7,6 +7,9 @@
 static void on_done(struct coordinator_call *call)
 {
     struct request *request = call->ctx;
+    if (call->resume != NULL) { /* The call has needed more than one turn. */
+        request_mark_large(request);
+    }
     request_respond(request, call->response);
 }
 

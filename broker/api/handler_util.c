@@ -68,7 +68,7 @@ bool api_is_this_node(const struct request *request, struct wire_str name)
 
 const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id)
 {
-    const struct image_broker *broker = image_broker(request->api->image, broker_id);
+    const struct image_broker *broker = image_broker(request_image(request), broker_id);
     if (broker == NULL || broker->fenced) {
         return NULL;
     }
@@ -80,7 +80,7 @@ bool api_replica_offline(const struct request *request, const struct image_parti
 {
     ASSERT(replica_index >= 0 && replica_index < partition->replicas.count);
     int32_t id = partition->replicas.ids[replica_index];
-    const struct image_broker *broker = image_broker(request->api->image, id);
+    const struct image_broker *broker = image_broker(request_image(request), id);
     return api_endpoint(request, id) == NULL ||
            !image_has_directory(broker, &partition->directories[replica_index]);
 }

@@ -3,6 +3,7 @@
 #define BROKER_API_HANDLERS_H
 
 #include "broker/api/api.h"
+#include "broker/api/large_request.h"
 #include "common/wire/reflection.h"
 
 /* Gives an array field `n` zeroed items from the request's arena. */

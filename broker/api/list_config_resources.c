@@ -68,15 +68,14 @@ static int requested_types(const struct list_config_resources_request *body)
     return types != 0 ? types : ALL;
 }
 
-void api_list_config_resources(struct request *request)
+static void list_resources(struct request *request, void *message)
 {
-    const struct image *image = request->api->image;
-    struct list_config_resources_response *response = api_response(request);
+    const struct image *image = request_image(request);
+    struct list_config_resources_response *response = message;
     struct fill fill = {.request = request, .response = response};
     int types = request->header.api_version == 0 ? CLIENT_METRICS : requested_types(request->body);
     if (types == 0) {
         response->error_code = KAFKA_UNSUPPORTED_VERSION;
-        request_respond(request, response);
         return;
     }
     size_t group_count = 0;
@@ -97,5 +96,11 @@ void api_list_config_resources(struct request *request)
         fill.type = TOPIC;
         image_each_topic(image, add_topic, &fill);
     }
-    request_respond(request, response);
+}
+
+void api_list_config_resources(struct request *request)
+{
+    const struct image *image = request_image(request);
+    request_respond_from_image(request, image_topic_count(image) + image_configs_count(image),
+                               list_resources);
 }

@@ -43,6 +43,26 @@ struct list_offsets {
     struct lookup_part *parts;
     int32_t part_count; /* The number of lookups started. */
     int32_t waiting;
+    /* The progress of the handler's steps, which first list the queries and then answer them. */
+    bool is_starting;
+    int32_t next_topic;
+    int32_t next_partition;
+    struct query *queries;
+    struct query *next_query;
+};
+
+/* One requested partition. The entries form a hash table, which detects duplicate partitions. */
+struct query {
+    struct {
+        /* A pointer that identifies the topic. It points into the metadata image, or into the
+         * request if the topic is unknown. */
+        const void *topic;
+        intptr_t partition;
+    } key;
+    const struct image_topic *topic;
+    const struct list_offsets_request_partition *requested;
+    struct list_offsets_response_partition *out;
+    UT_hash_handle hh;
 };
 
 static void operation_free(struct list_offsets *operation)
@@ -93,6 +113,31 @@ static int16_t offset_unavailable_error(const struct request *request)
                                             : KAFKA_LEADER_NOT_AVAILABLE;
 }
 
+/* Ends one of the things that the response waits for. This may free the operation. */
+static void stop_waiting(struct list_offsets *operation)
+{
+    if (--operation->waiting > 0) {
+        return;
+    }
+    struct request *request = operation->request;
+    const struct list_offsets_response *response = operation->response;
+    operation_free(operation);
+    if (request != NULL) {
+        request_respond(request, response);
+    }
+}
+
+static void finish_steps(struct list_offsets *operation)
+{
+    operation->is_starting = false;
+    if (operation->request != NULL && operation->waiting > 1) {
+        /* Lookups may wait long for the disk, so the memory slot goes to the next request. */
+        scheduler_cancel_turn(&operation->request->turn);
+    }
+    HASH_CLEAR(hh, operation->queries);
+    stop_waiting(operation);
+}
+
 static void on_found(struct log_lookup *lookup)
 {
     struct lookup_part *part = lookup->ctx;
@@ -109,15 +154,7 @@ static void on_found(struct log_lookup *lookup)
                                                                    : KAFKA_KAFKA_STORAGE_ERROR;
         }
     }
-    if (--operation->waiting > 0) {
-        return;
-    }
-    struct request *request = operation->request;
-    const struct list_offsets_response *response = operation->response;
-    operation_free(operation);
-    if (request != NULL) {
-        request_respond(request, response);
-    }
+    stop_waiting(operation);
 }
 
 static void on_cancel(struct request *request)
@@ -125,6 +162,9 @@ static void on_cancel(struct request *request)
     struct list_offsets *operation = request->state;
     operation->request = NULL;
     list_push(&request->api->orphans, &operation->orphan);
+    if (operation->is_starting) {
+        finish_steps(operation);
+    }
 }
 
 /* Returns the end offset visible to the client: the high watermark for a consumer, the last stable
@@ -157,6 +197,9 @@ static void start_lookup(struct list_offsets *operation,
                          int64_t timestamp_ms)
 {
     struct log *log = replica_log(replica);
+    if (operation->parts == NULL) {
+        operation->parts = mem_array(HASH_COUNT(operation->queries), sizeof *operation->parts);
+    }
     struct lookup_part *part = &operation->parts[operation->part_count++];
     part->operation = operation;
     part->out = out;
@@ -230,50 +273,60 @@ static void handle_partition(struct list_offsets *operation, const struct image_
     start_lookup(operation, out, replica, requested->timestamp);
 }
 
-/* One requested partition. The entries form a hash table, which detects duplicate partitions. */
-struct query {
-    struct {
-        const void
-            /* A pointer that identifies the topic. It points into the metadata image, or into the
-             * request if the topic is unknown. */
-            *topic;
-        intptr_t partition;
-    } key;
-    const struct image_topic *topic;
-    const struct list_offsets_request_partition *requested;
-    struct list_offsets_response_partition *out;
-    UT_hash_handle hh;
-};
-
-/* Adds a response entry for each partition of the topic at position `index` in the request. As in
- * Kafka, a partition that is listed more than once gets a single entry with INVALID_REQUEST. */
-static void add_queries(struct list_offsets *operation, int32_t index, struct query **queries)
+/* Adds a response entry for the next requested partition. As in Kafka, a partition that is listed
+ * more than once gets a single entry with INVALID_REQUEST. */
+static void add_next_query(struct list_offsets *operation)
 {
     struct request *request = operation->request;
     const struct list_offsets_request *body = request->body;
-    __typeof__(&body->topics.items[0]) requested = &body->topics.items[index];
+    __typeof__(&body->topics.items[0]) requested = &body->topics.items[operation->next_topic];
     __typeof__(&operation->response->topics.items[0]) out =
-        &operation->response->topics.items[index];
-    struct query next = {.topic = api_topic(request->api->image, requested->name, NULL)};
-    next.key.topic = next.topic != NULL ? (const void *)next.topic : requested;
-    out->name = requested->name;
-    API_ARRAY(request, out->partitions, requested->partitions.count);
-    out->partitions.count = 0;
-    for (int32_t i = 0; i < requested->partitions.count; i++) {
-        next.requested = &requested->partitions.items[i];
-        next.key.partition = next.requested->partition_index;
-        struct query *query = NULL;
-        HASH_FIND(hh, *queries, &next.key, sizeof next.key, query);
-        if (query != NULL) {
-            query->out->error_code = KAFKA_INVALID_REQUEST;
-            continue;
-        }
-        next.out = &out->partitions.items[out->partitions.count++];
-        wire_struct_defaults(&wire_struct_list_offsets_response_partition, next.out);
-        next.out->partition_index = next.requested->partition_index;
-        query = arena_dup(&request->arena, &next, sizeof next);
-        HASH_ADD(hh, *queries, key, sizeof query->key, query);
+        &operation->response->topics.items[operation->next_topic];
+    if (operation->next_partition == 0) {
+        out->name = requested->name;
+        API_ARRAY(request, out->partitions, requested->partitions.count);
+        out->partitions.count = 0;
     }
+    if (operation->next_partition == requested->partitions.count) {
+        operation->next_topic++;
+        operation->next_partition = 0;
+        return;
+    }
+    struct query next = {.topic = api_topic(request_image(request), requested->name, NULL),
+                         .requested = &requested->partitions.items[operation->next_partition++]};
+    next.key.topic = next.topic != NULL ? (const void *)next.topic : requested;
+    next.key.partition = next.requested->partition_index;
+    struct query *query = NULL;
+    HASH_FIND(hh, operation->queries, &next.key, sizeof next.key, query);
+    if (query != NULL) {
+        query->out->error_code = KAFKA_INVALID_REQUEST;
+        return;
+    }
+    next.out = &out->partitions.items[out->partitions.count++];
+    wire_struct_defaults(&wire_struct_list_offsets_response_partition, next.out);
+    next.out->partition_index = next.requested->partition_index;
+    query = arena_dup(&request->arena, &next, sizeof next);
+    HASH_ADD(hh, operation->queries, key, sizeof query->key, query);
+    operation->next_query = operation->queries;
+}
+
+static bool step(struct request *request)
+{
+    struct list_offsets *operation = request->state;
+    struct query *query = operation->next_query;
+    if (operation->next_topic < operation->response->topics.count) {
+        add_next_query(operation);
+        return true;
+    }
+    if (query == NULL) {
+        finish_steps(operation);
+        return false;
+    }
+    operation->next_query = query->hh.next;
+    if (query->out->error_code == KAFKA_NONE) {
+        handle_partition(operation, query->topic, query->requested, query->out);
+    }
+    return true;
 }
 
 void api_list_offsets(struct request *request)
@@ -284,23 +337,9 @@ void api_list_offsets(struct request *request)
     operation->request = request;
     operation->response = api_response(request);
     operation->waiting = 1; /* Keeps the request open until every lookup has started. */
+    operation->is_starting = true;
     request->state = operation;
     request->cancel = on_cancel;
     API_ARRAY(request, operation->response->topics, body->topics.count);
-    struct query *queries = NULL;
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        add_queries(operation, i, &queries);
-    }
-    operation->parts = mem_array(HASH_COUNT(queries), sizeof *operation->parts);
-    for (struct query *query = queries; query != NULL; query = query->hh.next) {
-        if (query->out->error_code == KAFKA_NONE) {
-            handle_partition(operation, query->topic, query->requested, query->out);
-        }
-    }
-    HASH_CLEAR(hh, queries);
-    if (--operation->waiting == 0) {
-        const struct list_offsets_response *response = operation->response;
-        operation_free(operation);
-        request_respond(request, response);
-    }
+    request_run_in_slices(request, step);
 }

@@ -10,10 +10,18 @@
 
 /* Each auto-created topic is a request to the controller. */
 enum { AUTO_CREATE_TOPICS_MAX = 100, AUTO_CREATE_PARTITIONS_MAX = 10000 };
+enum { PARTITIONS_PER_STEP = 8 };
 
 struct fill {
     struct request *request;
     struct metadata_response *response;
+    /* The topic of the response's last entry, until all of its partitions are described. */
+    const struct image_topic *topic;
+    struct topic_cursor all_topics;
+    int32_t next_requested;
+    int32_t creations_left;
+    struct api_seen *ids;
+    struct api_seen *unknown_names;
 };
 
 static bool add_broker(void *ctx, const struct image_broker *broker)
@@ -68,27 +76,42 @@ static int32_t topic_operations(const struct request *request, struct wire_str n
                                      name);
 }
 
-static void fill_topic(struct request *request, struct metadata_response_topic *out,
-                       const struct image_topic *topic)
+static void begin_topic(struct fill *fill, const struct image_topic *topic)
 {
+    struct metadata_response_topic *out = API_APPEND(fill->request, fill->response->topics);
     out->name = wire_str(topic->name);
     out->topic_id = topic->id;
     out->is_internal = api_topic_internal(topic->name);
-    out->topic_authorized_operations = topic_operations(request, out->name);
-    API_ARRAY(request, out->partitions, topic->partition_count);
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        fill_partition(request, &out->partitions.items[i], &topic->id, topic->partitions[i]);
-    }
+    out->topic_authorized_operations = topic_operations(fill->request, out->name);
+    fill->topic = topic;
 }
 
-static bool add_topic(void *ctx, const struct image_topic *topic)
+static void add_partitions(struct fill *fill)
 {
-    struct fill *fill = ctx;
-    if (!api_is_allowed(fill->request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))) {
-        return true;
+    const struct image_topic *topic = fill->topic;
+    struct metadata_response_topic *out =
+        &fill->response->topics.items[fill->response->topics.count - 1];
+    if (out->partitions.count == 0) {
+        API_ARRAY(fill->request, out->partitions, topic->partition_count);
+        out->partitions.count = 0;
     }
-    fill_topic(fill->request, &fill->response->topics.items[fill->response->topics.count++], topic);
-    return true;
+    for (int n = 0; n < PARTITIONS_PER_STEP && out->partitions.count < topic->partition_count;
+         n++) {
+        int32_t i = out->partitions.count++;
+        fill_partition(fill->request, &out->partitions.items[i], &topic->id, topic->partitions[i]);
+    }
+    fill->topic = out->partitions.count < topic->partition_count ? topic : NULL;
+}
+
+/* Returns false if no topic is left. */
+static bool add_next_topic(struct fill *fill)
+{
+    const struct image_topic *topic = topic_cursor_next(&fill->all_topics, fill->request);
+    if (topic != NULL &&
+        api_is_allowed(fill->request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))) {
+        begin_topic(fill, topic);
+    }
+    return topic != NULL;
 }
 
 /* Describes a topic name that is not in the image, and starts its creation if `*creations`,
@@ -173,61 +196,88 @@ static int32_t max_creations(const struct request *request)
     return topics < 1 ? 1 : topics < AUTO_CREATE_TOPICS_MAX ? topics : AUTO_CREATE_TOPICS_MAX;
 }
 
-/* Describes each requested topic once, however often the request names it. */
-static void fill_requested_topics(struct request *request, struct metadata_response *response)
+/* Describes each requested topic once, however often the request names it. Returns false if no
+ * topic is left. */
+static bool add_next_requested_topic(struct fill *fill)
 {
+    struct request *request = fill->request;
     const struct metadata_request *body = request->body;
+    if (fill->next_requested == body->topics.count) {
+        return false;
+    }
     bool may_create = request->api->auto_create_topics &&
                       (request->header.api_version < 4 || body->allow_auto_topic_creation);
-    int32_t creations = may_create ? max_creations(request) : 0;
-    struct api_seen *ids = NULL;
-    struct api_seen *unknown_names = NULL;
-    API_ARRAY(request, response->topics, body->topics.count);
-    response->topics.count = 0;
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        const struct metadata_request_topic *requested = &body->topics.items[i];
-        bool by_id = is_by_id(requested);
-        const struct image_topic *topic = api_topic(
-            request->api->image, by_id ? WIRE_STR_NULL : requested->name, &requested->topic_id);
-        struct wire_str name = topic != NULL ? wire_str(topic->name) : requested->name;
-        int16_t error = topic == NULL && by_id
-                            ? KAFKA_UNKNOWN_TOPIC_ID
-                            : authorize_topic(request, name, topic == NULL && may_create);
-        topic = error == KAFKA_NONE ? topic : NULL;
-        const struct uuid *id = topic != NULL ? &topic->id : &requested->topic_id;
-        bool is_repeated = topic != NULL || by_id
-                               ? api_seen_key(request, &ids, id, sizeof *id)
-                               : api_seen_key(request, &unknown_names, requested->name.data,
-                                              (size_t)requested->name.size);
-        if (is_repeated) {
-            continue;
-        }
-        struct metadata_response_topic *out = &response->topics.items[response->topics.count++];
-        if (topic != NULL) {
-            fill_topic(request, out, topic);
-        } else if (error != KAFKA_NONE) {
-            fill_error(out, by_id ? WIRE_STR_NULL : name, id, error);
-        } else {
-            fill_unknown(request, out, requested, &creations);
-        }
+    if (may_create && fill->next_requested == 0) {
+        fill->creations_left = max_creations(request);
     }
-    api_seen_free(&ids);
-    api_seen_free(&unknown_names);
+    const struct metadata_request_topic *requested = &body->topics.items[fill->next_requested++];
+    bool by_id = is_by_id(requested);
+    const struct image_topic *topic = api_topic(
+        request_image(request), by_id ? WIRE_STR_NULL : requested->name, &requested->topic_id);
+    struct wire_str name = topic != NULL ? wire_str(topic->name) : requested->name;
+    int16_t error = topic == NULL && by_id
+                        ? KAFKA_UNKNOWN_TOPIC_ID
+                        : authorize_topic(request, name, topic == NULL && may_create);
+    topic = error == KAFKA_NONE ? topic : NULL;
+    const struct uuid *id = topic != NULL ? &topic->id : &requested->topic_id;
+    bool is_repeated = topic != NULL || by_id
+                           ? api_seen_key(request, &fill->ids, id, sizeof *id)
+                           : api_seen_key(request, &fill->unknown_names, requested->name.data,
+                                          (size_t)requested->name.size);
+    if (is_repeated) {
+        return true;
+    }
+    if (topic != NULL) {
+        begin_topic(fill, topic);
+    } else if (error != KAFKA_NONE) {
+        fill_error(API_APPEND(request, fill->response->topics), by_id ? WIRE_STR_NULL : name, id,
+                   error);
+    } else {
+        fill_unknown(request, API_APPEND(request, fill->response->topics), requested,
+                     &fill->creations_left);
+    }
+    return true;
+}
+
+static void free_state(struct request *request)
+{
+    struct fill *fill = request->state;
+    api_seen_free(&fill->ids);
+    api_seen_free(&fill->unknown_names);
+}
+
+static bool step(struct request *request)
+{
+    struct fill *fill = request->state;
+    const struct metadata_request *body = request->body;
+    bool all =
+        body->topics.count < 0 || (request->header.api_version == 0 && body->topics.count == 0);
+    if (fill->topic == NULL && !(all ? add_next_topic(fill) : add_next_requested_topic(fill))) {
+        free_state(request);
+        request_respond(request, fill->response);
+        return false;
+    }
+    if (fill->topic != NULL) {
+        add_partitions(fill);
+    }
+    return true;
 }
 
 void api_metadata(struct request *request)
 {
     const struct metadata_request *body = request->body;
-    const struct image *image = request->api->image;
+    const struct image *image = request_image(request);
     struct metadata_response *response = api_response(request);
     if (has_unsupported_id(request)) {
         reject_request(request, response);
         return;
     }
-    struct fill fill = {request, response};
+    struct fill *fill = arena_alloc(&request->arena, sizeof *fill);
+    fill->request = request;
+    fill->response = response;
     API_ARRAY(request, response->brokers, image_broker_count(image));
     response->brokers.count = 0;
-    image_each_broker(image, add_broker, &fill);
+    image_each_broker(image, add_broker, fill);
     response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations = api_authorized_operations(
         request, body->include_cluster_authorized_operations, ACL_CLUSTER, ACL_CLUSTER_NAME);
@@ -236,14 +286,7 @@ void api_metadata(struct request *request)
         uint64_t pick = env_random(request->api->env) % (uint64_t)response->brokers.count;
         response->controller_id = response->brokers.items[pick].node_id;
     }
-    bool all =
-        body->topics.count < 0 || (request->header.api_version == 0 && body->topics.count == 0);
-    if (all) {
-        API_ARRAY(request, response->topics, image_topic_count(image));
-        response->topics.count = 0;
-        image_each_topic(image, add_topic, &fill);
-    } else {
-        fill_requested_topics(request, response);
-    }
-    request_respond(request, response);
+    request->state = fill;
+    request->cancel = free_state;
+    request_run_in_slices(request, step);
 }

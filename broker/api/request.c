@@ -1,6 +1,6 @@
 /* Completes a request: encodes the response and passes it to the server for sending. */
 #include "broker/api/throttling.h"
-#include "broker/api/api.h"
+#include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -20,7 +20,8 @@ void request_yield(struct request *request, void (*resume)(struct request *reque
     request->resume = resume;
     request->turn.run = resume_request;
     request->turn.activity = wire_api_of(request->header.api_key)->name;
-    scheduler_request_turn(request->api->env, request->client, &request->turn);
+    scheduler_request_slice(request->api->env, request->client, &request->turn,
+                            request->arena.used_bytes);
 }
 
 void request_submit_job(struct request *request, struct client_job *job)
@@ -39,6 +40,15 @@ void request_free(struct request *request)
     }
     principal_unref(request->context.principal);
     memory_account_unref(request->context.account);
+    request->is_released = true;
+    if (!request->is_borrowed) {
+        request_free_memory(request);
+    }
+}
+
+void request_free_memory(struct request *request)
+{
+    image_free(request->image);
     buf_unref(request->frame);
     arena_free(&request->arena);
     mem_free(request);
@@ -89,40 +99,53 @@ static void drop_ranges(const struct wire_out *out)
     }
 }
 
-/* Returns false, after logging the handler's bug, if the version cannot represent the response. */
-static bool encode_response(const struct request *request, const struct wire_request_header *header,
-                            int16_t version, const void *response, struct wire_out *out)
+/* Returns NULL, or the name of a field whose value the version cannot represent. */
+static const char *encode_response(const struct wire_request_header *header, int16_t version,
+                                   const void *response, struct wire_out *out)
 {
-    const struct wire_api *api = wire_api_of(header->api_key);
     wire_put_response_header(out, header->api_key, header->api_version, header->correlation_id);
-    const char *field = wire_encode_fields(api->response, version, response, out);
-    if (field != NULL) {
-        logger_error(env_logger(request->api->env),
-                     "cannot encode the %s response for %.200s: version %d cannot represent the "
-                     "value of its field %s",
-                     api->name, request->context.principal->text, version, field);
-    }
-    return field == NULL;
+    return wire_encode_fields(wire_api_of(header->api_key)->response, version, response, out);
+}
+
+static void log_invalid_field(const struct request *request, const char *field)
+{
+    logger_error(env_logger(request->api->env),
+                 "cannot encode the %s response for %.200s: version %d cannot represent the "
+                 "value of its field %s",
+                 wire_api_of(request->header.api_key)->name, request->context.principal->text,
+                 request->encode_version, field);
 }
 
 /* All clients of the forwarding broker share this connection. An embedded response that cannot be
  * sent therefore fails only its Envelope. */
-static bool encode_in_envelope(const struct request *request, const void *response,
-                               struct wire_out *out)
+static const char *encode_in_envelope(const struct request *request, const void *response,
+                                      struct wire_out *out)
 {
     struct wire_out embedded = {0};
     struct envelope_response envelope = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR,
                                          .response_data = {NULL, -1}};
-    if (encode_response(request, &request->header, request->encode_version, response, &embedded) &&
-        embedded.bytes.size <= EMBEDDED_RESPONSE_MAX_BYTES) {
+    const char *field =
+        encode_response(&request->header, request->encode_version, response, &embedded);
+    if (field != NULL) {
+        log_invalid_field(request, field);
+    } else if (embedded.bytes.size <= EMBEDDED_RESPONSE_MAX_BYTES) {
         envelope = (struct envelope_response){
             .response_data = {embedded.bytes.data, (int32_t)embedded.bytes.size}};
     }
     ASSERT(embedded.splice_count == 0); /* Fetch is never forwarded. */
-    bool encoded =
-        encode_response(request, request->envelope, request->envelope->api_version, &envelope, out);
+    field = encode_response(request->envelope, request->envelope->api_version, &envelope, out);
     wire_out_free(&embedded);
-    return encoded;
+    return field;
+}
+
+const char *request_encode_frame(const struct request *request, const void *response,
+                                 struct wire_out *out)
+{
+    *out = (struct wire_out){.bytes = bytes_for_buf(RESPONSE_FIRST_BYTES)};
+    wire_put_i32(out, 0);
+    return request->envelope != NULL
+               ? encode_in_envelope(request, response, out)
+               : encode_response(&request->header, request->encode_version, response, out);
 }
 
 /* Marks a request as finished, which prevents a call to the handler's `cancel`. */
@@ -133,32 +156,60 @@ static void complete_request(struct request *request)
     request_metrics_complete(request);
 }
 
-void request_respond(struct request *request, const void *response)
+void request_send_encoded(struct request *request, struct wire_out *out, const char *invalid_field)
 {
-    struct wire_out out = {.bytes = bytes_for_buf(RESPONSE_FIRST_BYTES)};
-    response = request_authorize_response(request, response);
-    request_metrics_errors(request, response);
-    response = throttling_finish(request, response);
-    wire_put_i32(&out, 0);
-    bool encoded =
-        request->envelope != NULL
-            ? encode_in_envelope(request, response, &out)
-            : encode_response(request, &request->header, request->encode_version, response, &out);
-    int64_t size = (int64_t)out.bytes.size - BUF_HEADER_BYTES + out.spliced_bytes - 4;
+    int64_t size = (int64_t)out->bytes.size - BUF_HEADER_BYTES + out->spliced_bytes - 4;
+    if (invalid_field != NULL) {
+        log_invalid_field(request, invalid_field);
+    }
     /* A response that returns a lot of stored data can overflow the int32 size prefix of the
      * frame. */
-    if (!encoded || size > INT32_MAX) {
-        drop_ranges(&out);
-        wire_out_free(&out);
-        request_close_connection(request, encoded ? "the response exceeds the maximum frame size"
-                                                  : "the response cannot be encoded");
+    if (invalid_field != NULL || size > INT32_MAX) {
+        drop_ranges(out);
+        wire_out_free(out);
+        request_close_connection(request, invalid_field != NULL
+                                              ? "the response cannot be encoded"
+                                              : "the response exceeds the maximum frame size");
         return;
     }
-    wire_patch_i32(&out, BUF_HEADER_BYTES, (int32_t)size);
-    make_pieces(request, &out);
-    wire_out_free(&out);
+    wire_patch_i32(out, BUF_HEADER_BYTES, (int32_t)size);
+    make_pieces(request, out);
+    wire_out_free(out);
     complete_request(request);
     request->api->send_response(request->api->ctx, request);
+}
+
+static void reject_denied_request(struct request *request)
+{
+    request->has_too_many_denials = false;
+    if (request->envelope != NULL) {
+        api_reject_envelope(request, KAFKA_INVALID_REQUEST);
+        return;
+    }
+    struct err_text why;
+    err_set(&why,
+            "%.200s is denied too many of the resources in its %s request; grant it access, or "
+            "raise max.request.entries",
+            request->context.principal->text, wire_api_of(request->header.api_key)->name);
+    request_close_connection(request, why.text);
+}
+
+void request_respond(struct request *request, const void *response)
+{
+    if (request->has_too_many_denials) {
+        reject_denied_request(request);
+        return;
+    }
+    response = request_authorize_response(request, response);
+    if (request->image != NULL) {
+        request_encode_on_worker(request, response);
+        return;
+    }
+    request_metrics_errors(request, response);
+    struct wire_out out;
+    const char *invalid_field =
+        request_encode_frame(request, throttling_finish(request, response), &out);
+    request_send_encoded(request, &out, invalid_field);
 }
 
 void request_finish(struct request *request)

@@ -49,6 +49,17 @@ void request_metrics_errors(const struct request *request, const void *response)
     }
 }
 
+void request_metrics_add_errors(const struct request *request, const int64_t *counts)
+{
+    if (request->api->counters != NULL) {
+        struct request_counters *counters =
+            counters_of_request(request->api->counters, type_of(request->row->key));
+        for (int i = 0; i < COUNTED_ERRORS; i++) {
+            counters->by_error[i] += counts[i];
+        }
+    }
+}
+
 /* Returns false for success, and for errors that only reflect a client's outdated view. */
 static bool is_failure(int16_t error)
 {

@@ -9,6 +9,8 @@
 void request_metrics_complete(const struct request *request);
 /* Counts the error codes in the request's response. */
 void request_metrics_errors(const struct request *request, const void *response);
+/* Does the same with the COUNTED_ERRORS results of wire_count_errors(). */
+void request_metrics_add_errors(const struct request *request, const int64_t *counts);
 /* These count one partition of a response. `error` is its Kafka error code. */
 void request_metrics_produced(const struct request *request, const struct uuid *topic_id,
                               int16_t error);

@@ -36,7 +36,7 @@ static void describe_user(struct request *request, const char *user,
     API_ARRAY(request, result->credential_infos, 2);
     for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= (int8_t)SASL_SCRAM_SHA_512;
          mechanism++) {
-        const struct image_scram *credential = image_scram(request->api->image, user, mechanism);
+        const struct image_scram *credential = image_scram(request_image(request), user, mechanism);
         if (credential != NULL) {
             result->credential_infos.items[count].mechanism = mechanism;
             result->credential_infos.items[count++].iterations = credential->iterations;
@@ -48,16 +48,16 @@ static void describe_user(struct request *request, const char *user,
     result->error_message = wire_str(count > 0 ? "" : "the user has no SCRAM credentials");
 }
 
-void api_describe_user_scram_credentials(struct request *request)
+static void list_credentials(struct request *request, void *message)
 {
     const struct describe_user_scram_credentials_request *body = request->body;
-    struct describe_user_scram_credentials_response *response = api_response(request);
+    struct describe_user_scram_credentials_response *response = message;
     bool all = body->users.count <= 0;
     size_t capacity =
-        all ? image_entry_count(request->api->image, IMAGE_SCRAM) : (size_t)body->users.count;
+        all ? image_entry_count(request_image(request), IMAGE_SCRAM) : (size_t)body->users.count;
     struct user_names names = {arena_array(&request->arena, capacity + 1, sizeof *names.items), 0};
     if (all) {
-        image_each_entry(request->api->image, IMAGE_SCRAM, collect_user, &names);
+        image_each_entry(request_image(request), IMAGE_SCRAM, collect_user, &names);
     }
     for (int32_t i = 0; i < body->users.count; i++) {
         names.items[names.count++] = wire_str_dup(&request->arena, body->users.items[i].name);
@@ -77,5 +77,12 @@ void api_describe_user_scram_credentials(struct request *request)
         }
     }
     response->results.count = count;
-    request_respond(request, response);
+}
+
+void api_describe_user_scram_credentials(struct request *request)
+{
+    const struct describe_user_scram_credentials_request *body = request->body;
+    size_t count = body->users.count > 0 ? (size_t)body->users.count
+                                         : image_entry_count(request_image(request), IMAGE_SCRAM);
+    request_respond_from_image(request, count, list_credentials);
 }

@@ -18,6 +18,7 @@ enum {
      * would otherwise lose its place whenever the kernel preempts one of its turns. */
     CREDIT_US = 10000,
     SOCKET_BYTES_PER_US = 4096,
+    MEMORY_WITHOUT_SLOT_BYTES = 128 << 10,
     SLOW_TURN_US = 10000,
     SIMULATED_TURN_US = 50,
     SIMULATED_CHECK_US = SCHEDULER_TURN_US / 4
@@ -47,6 +48,7 @@ static struct tenant *find_or_add_tenant(struct scheduler *scheduler, const char
         tenant->scheduler = scheduler;
         tenant->id = ++scheduler->tenants_created;
         tenant->virtual_us = scheduler->tenants.virtual_us;
+        list_init(&tenant->slot_waiters);
         list_init(&tenant->waiting_jobs);
         memcpy(tenant->name, name, size);
         HASH_ADD_KEYPTR(hh, scheduler->tenants_by_name, tenant->name, (unsigned)size, tenant);
@@ -255,6 +257,11 @@ static struct scheduler_client *dequeue(struct turn *turn)
     struct scheduler_client *client = turn->client;
     struct tenant *tenant = client->tenant;
     turn->client = NULL;
+    if (turn->slot_node.next != NULL) {
+        list_remove(&turn->slot_node);
+        turn->slot_node = (struct list){0};
+        return client;
+    }
     if (!heap_node_linked(&turn->node)) {
         env_post_cancel(tenant->scheduler->env, &turn->post);
         return client;
@@ -352,10 +359,46 @@ void scheduler_request_turn(struct env *env, struct scheduler_client *client, st
     env_post(env, &scheduler->run_round);
 }
 
+bool scheduler_needs_memory_slot(const struct turn *turn, size_t memory_bytes)
+{
+    return memory_bytes > MEMORY_WITHOUT_SLOT_BYTES && turn->slot_client == NULL;
+}
+
+static void pass_on_slot(struct tenant *tenant)
+{
+    if (tenant->slot_is_taken || list_empty(&tenant->slot_waiters)) {
+        return;
+    }
+    struct turn *turn = CONTAINER_OF(tenant->slot_waiters.next, struct turn, slot_node);
+    tenant->slot_is_taken = true;
+    turn->slot_client = dequeue(turn);
+    scheduler_request_turn(tenant->scheduler->env, turn->slot_client, turn);
+}
+
+void scheduler_request_slice(struct env *env, struct scheduler_client *client, struct turn *turn,
+                             size_t memory_bytes)
+{
+    if (turn->client != NULL || !scheduler_needs_memory_slot(turn, memory_bytes)) {
+        scheduler_request_turn(env, client, turn);
+        return;
+    }
+    client = client != NULL ? client : env->scheduler->background;
+    turn->client = scheduler_client_ref(client);
+    list_push(&client->tenant->slot_waiters, &turn->slot_node);
+    pass_on_slot(client->tenant);
+}
+
 void scheduler_cancel_turn(struct turn *turn)
 {
     if (turn->client != NULL) {
         scheduler_client_unref(dequeue(turn));
+    }
+    struct scheduler_client *client = turn->slot_client;
+    if (client != NULL) {
+        turn->slot_client = NULL;
+        client->tenant->slot_is_taken = false;
+        pass_on_slot(client->tenant);
+        scheduler_client_unref(client);
     }
 }
 

@@ -51,11 +51,21 @@ struct turn {
     struct scheduler_client *client; /* NULL unless the turn is pending. */
     struct heap_node node;
     struct env_post post;
+    struct list slot_node; /* Zeroed unless the turn waits for its tenant's memory slot. */
+    struct scheduler_client *slot_client; /* Set while the turn has that slot. */
 };
 
 /* Runs turn->run once, in a later callback. Does nothing if the turn is already pending. */
 void scheduler_request_turn(struct env *env, struct scheduler_client *client, struct turn *turn);
-void scheduler_cancel_turn(struct turn *turn); /* Does nothing unless the turn is pending. */
+/* Like scheduler_request_turn(), for work that holds `memory_bytes` and builds up more. Beyond a
+ * small amount, such work needs its tenant's only memory slot, and waits in order for it. Otherwise
+ * hundreds of connections could each have a large listing half done. */
+void scheduler_request_slice(struct env *env, struct scheduler_client *client, struct turn *turn,
+                             size_t memory_bytes);
+/* Returns true if scheduler_request_slice() would have to obtain the slot. */
+bool scheduler_needs_memory_slot(const struct turn *turn, size_t memory_bytes);
+/* Cancels the turn if it is pending, and frees its memory slot if it has one. */
+void scheduler_cancel_turn(struct turn *turn);
 /* Returns true if the running callback has used up its time, and should request another turn for
  * the rest of its work. It costs about 30 ns. The first call in a turn returns false, so that every
  * slice makes progress. Any state can change between two slices. */

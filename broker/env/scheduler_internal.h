@@ -18,6 +18,8 @@ struct tenant {
     int64_t virtual_us;
     struct heap_node node; /* In scheduler.tenants while `turns` is not empty. */
     struct fair_queue turns;
+    struct list slot_waiters; /* Turns that wait for the memory slot. */
+    bool slot_is_taken;
     struct list waiting_jobs;
     bool has_job_on_worker;
     UT_hash_handle hh;

@@ -223,6 +223,11 @@ size_t image_topic_count(const struct image *image)
     return image->topics.count;
 }
 
+size_t image_configs_count(const struct image *image)
+{
+    return image->configs.count;
+}
+
 size_t image_broker_count(const struct image *image)
 {
     return image->brokers.count;

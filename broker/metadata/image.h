@@ -177,6 +177,7 @@ bool image_in_transaction(const struct image *image);
 
 size_t image_topic_count(const struct image *image);
 size_t image_partition_count(const struct image *image);
+size_t image_configs_count(const struct image *image); /* The resources that have configs. */
 size_t image_broker_count(const struct image *image);
 
 /* In all iterators, `each` returns false to stop. It must not modify or free the image. */

@@ -81,11 +81,6 @@ void authorizer_apply(struct authorizer *authorizer, const struct image_delta *d
     }
 }
 
-const struct acl_index *authorizer_acls(const struct authorizer *authorizer)
-{
-    return authorizer->acls;
-}
-
 uint64_t authorizer_version(const struct authorizer *authorizer)
 {
     return authorizer != NULL ? authorizer->version : 0;

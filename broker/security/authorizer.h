@@ -16,7 +16,6 @@ struct authorizer *authorizer_new(const struct broker_settings *settings);
 void authorizer_free(struct authorizer *authorizer);
 /* Applies the ACL changes in a delta. The authorizer must see every delta since the empty image. */
 void authorizer_apply(struct authorizer *authorizer, const struct image_delta *delta);
-const struct acl_index *authorizer_acls(const struct authorizer *authorizer);
 /* Returns a number that changes whenever the ACLs do, or 0 if `authorizer` is NULL. */
 uint64_t authorizer_version(const struct authorizer *authorizer);
 

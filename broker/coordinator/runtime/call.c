@@ -42,7 +42,7 @@ void coordinator_call_yield(struct coordinator_call *call, struct env *env,
     call->resume = resume;
     call->turn.run = resume_call;
     call->turn.activity = wire_api_of(call->api_key)->name;
-    scheduler_request_turn(env, call->client, &call->turn);
+    scheduler_request_slice(env, call->client, &call->turn, call->arena->used_bytes);
 }
 
 void coordinator_call_submit_job(struct coordinator_call *call, struct env *env,
