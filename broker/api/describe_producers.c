@@ -1,30 +1,40 @@
 /* DescribeProducers (KIP-664) returns the producer state of a local replica, leader or follower. */
 #include "broker/api/handlers.h"
+#include "broker/log/producer_list.h"
 
-static void list_producers(struct request *request, const struct log *log,
-                           struct describe_producers_response_partition *out)
-{
-    size_t count = log_producers(log, NULL);
-    struct log_producer *known = arena_array(&request->arena, count, sizeof *known);
-    (void)log_producers(log, known);
-    API_ARRAY(request, out->active_producers, count);
-    for (size_t i = 0; i < count; i++) {
-        __typeof__(&out->active_producers.items[0]) producer = &out->active_producers.items[i];
-        producer->producer_id = known[i].id;
-        producer->producer_epoch = known[i].epoch;
-        producer->last_sequence = known[i].last_sequence;
-        producer->last_timestamp = known[i].last_timestamp;
-        producer->coordinator_epoch = known[i].coordinator_epoch;
-        producer->current_txn_start_offset = known[i].txn_first_offset;
-    }
-}
+enum { PRODUCERS_PER_STEP = 128 };
 
 struct description {
     struct describe_producers_response *response;
     int32_t topic;
     int32_t partition;
     struct api_seen *seen;
+    /* The producers that have yet to be added to the partition `out`, or NULL. */
+    struct producer_list *producers;
+    size_t producer_count;
+    struct describe_producers_response_partition *out;
 };
+
+static void add_producers(struct description *state)
+{
+    struct describe_producers_response_partition *out = state->out;
+    for (int i = 0; i < PRODUCERS_PER_STEP && state->producer_count > 0; i++) {
+        struct log_producer known = producer_list_next(state->producers);
+        __typeof__(&out->active_producers.items[0]) producer =
+            &out->active_producers
+                 .items[(size_t)out->active_producers.count - state->producer_count--];
+        producer->producer_id = known.id;
+        producer->producer_epoch = known.epoch;
+        producer->last_sequence = known.last_sequence;
+        producer->last_timestamp = known.last_timestamp;
+        producer->coordinator_epoch = known.coordinator_epoch;
+        producer->current_txn_start_offset = known.txn_first_offset;
+    }
+    if (state->producer_count == 0) {
+        producer_list_free(state->producers);
+        state->producers = NULL;
+    }
+}
 
 static void describe_partition(struct request *request, struct wire_str name,
                                struct describe_producers_response_partition *out)
@@ -44,19 +54,28 @@ static void describe_partition(struct request *request, struct wire_str name,
      * request could cause a huge response. */
     if (out->error_code == KAFKA_NONE &&
         !api_seen(request, &state->seen, topic->partitions[out->partition_index])) {
-        list_producers(request, replica_log(replica), out);
+        state->producers = producer_list_new(replica_log(replica), &state->producer_count);
+        state->out = out;
+        API_ARRAY(request, out->active_producers, state->producer_count);
     }
 }
 
 static void free_state(struct request *request)
 {
-    api_seen_free(&((struct description *)request->state)->seen);
+    struct description *state = request->state;
+    api_seen_free(&state->seen);
+    producer_list_free(state->producers);
+    state->producers = NULL;
 }
 
 static bool step(struct request *request)
 {
     const struct describe_producers_request *body = request->body;
     struct description *state = request->state;
+    if (state->producers != NULL) {
+        add_producers(state);
+        return true;
+    }
     if (state->topic == state->response->topics.count) {
         free_state(request);
         request_respond(request, state->response);

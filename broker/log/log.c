@@ -1,5 +1,6 @@
 /* Queries and simple updates of a log's in-memory state. Nothing here starts a disk job. */
 #include "broker/log/log_internal.h"
+#include "broker/log/producer_list.h"
 #include "common/base/assert.h"
 
 struct log_config log_config_default(void)
@@ -207,6 +208,34 @@ size_t log_producers(const struct log *log, struct log_producer *out)
         out[i] = describe_producer(producer_table_next(table, &iterator));
     }
     return table->count;
+}
+
+struct producer_list {
+    struct producer_table table;
+    struct producer_iterator iterator;
+};
+
+struct producer_list *producer_list_new(const struct log *log, size_t *count)
+{
+    struct producer_list *list = mem_zalloc(sizeof *list);
+    list->table = producer_table_share(&log->producers.table);
+    *count = list->table.count;
+    return list;
+}
+
+struct log_producer producer_list_next(struct producer_list *list)
+{
+    const struct producer *producer = producer_table_next(&list->table, &list->iterator);
+    ASSERT(producer != NULL);
+    return describe_producer(producer);
+}
+
+void producer_list_free(struct producer_list *list)
+{
+    if (list != NULL) {
+        producer_table_free(&list->table);
+        mem_free(list);
+    }
 }
 
 int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)

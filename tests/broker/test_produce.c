@@ -427,6 +427,7 @@ static void test_producers_are_described(void **state)
     struct one_broker *b = one_broker_new(7, NULL);
     struct raw_conn *c = raw_conn_new(b);
     struct arena arena = {0};
+    enum { PRODUCERS = 300 }; /* They take several steps. */
     int32_t partitions[] = {0, 0, 5};
     /* This batch has no producer id, so it must not add an entry to DescribeProducers. */
     assert_int_equal(produce(c, (struct batch_spec){0}), 0);
@@ -434,7 +435,9 @@ static void test_producers_are_described(void **state)
         produce(c, (struct batch_spec){.producer_id = 8, .records = 3, .timestamp = 2000}), 0);
     assert_int_equal(produce(c, (struct batch_spec){.producer_id = 8, .sequence = 3, .records = 2}),
                      0);
-    assert_int_equal(produce(c, (struct batch_spec){.producer_id = 9}), 0);
+    for (int64_t id = 9; id < 8 + PRODUCERS; id++) {
+        assert_int_equal(produce(c, (struct batch_spec){.producer_id = id}), 0);
+    }
     struct describe_producers_request *r = request_new(WIRE_DESCRIBE_PRODUCERS, &arena);
     r->topics.items = arena_array(&arena, 2, sizeof *r->topics.items);
     r->topics.count = 2;
@@ -447,14 +450,14 @@ static void test_producers_are_described(void **state)
         raw_conn_call(c, WIRE_DESCRIBE_PRODUCERS, 0, r, &arena);
     const struct describe_producers_response_partition *p = out->topics.items[0].partitions.items;
     assert_int_equal(p[0].error_code, KAFKA_NONE);
-    assert_int_equal(p[0].active_producers.count, 2);
+    assert_int_equal(p[0].active_producers.count, PRODUCERS);
     assert_int_equal(p[0].active_producers.items[0].producer_id, 8);
     assert_int_equal(p[0].active_producers.items[0].producer_epoch, 0);
     assert_int_equal(p[0].active_producers.items[0].last_sequence, 4);
     assert_int_equal(p[0].active_producers.items[0].last_timestamp, 1000);
     assert_int_equal(p[0].active_producers.items[0].coordinator_epoch, -1);
     assert_int_equal(p[0].active_producers.items[0].current_txn_start_offset, -1);
-    assert_int_equal(p[0].active_producers.items[1].producer_id, 9);
+    assert_int_equal(p[0].active_producers.items[PRODUCERS - 1].producer_id, 7 + PRODUCERS);
     /* A duplicate partition is described only once. */
     assert_int_equal(p[1].active_producers.count, 0);
     assert_int_equal(p[2].error_code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);

@@ -526,6 +526,21 @@ static void a_lower_limit_applies_to_the_next_frame(struct env_fixture *w)
     pair_free(pair);
 }
 
+static void a_higher_limit_survives_the_move_to_a_thread(struct env_fixture *w)
+{
+    struct pair *pair = pair_listen(w, MAX_FRAME);
+    struct side *client = &pair->client;
+    SUITE_CALL(client->conn =
+                   env_connect(w->env, w->host, pair->listener.bound_port, 4, &events, client));
+    suite_wait_for(w, pair_open, pair);
+    SUITE_CALL(env_conn_set_max_frame(w->env, client->conn, MAX_FRAME); offload(client));
+    suite_run_for(w, 10);
+    client->frames_wanted = 1;
+    SUITE_CALL(send_frame(w, pair->server.conn, "first", 5));
+    suite_wait(w, &client->have_wanted);
+    pair_free(pair);
+}
+
 static void close_notifies_only_the_peer(struct env_fixture *w)
 {
     struct pair *pair = pair_new(w, MAX_FRAME);
@@ -649,6 +664,7 @@ const struct suite_test suite_net_tests[] = {
     TEST(a_large_frame_can_be_delayed),
     TEST(slow_progress_is_reported),
     TEST(a_lower_limit_applies_to_the_next_frame),
+    TEST(a_higher_limit_survives_the_move_to_a_thread),
     TEST(close_notifies_only_the_peer),
     TEST(a_flush_sends_what_is_queued_then_closes),
     TEST(close_in_frame_callback_stops_delivery),
