@@ -4,11 +4,15 @@
 
 #include <stdlib.h>
 
+#include "broker/api/fetch.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 
 /* An early measurement requires growth by this part of a share, which bounds its cost. */
 enum { MEASURE_INTERVAL_MS = 1000, GROWTH_DIVISOR = 16 };
+/* While requests are postponed, measurements are as frequent as their cost allows. */
+enum { POSTPONE_MIN_MS = 5, CONNS_PER_POSTPONE_MS = 200 };
+enum { LARGE_FETCH_BYTES = 64 << 10, POSTPONE_MAX_MS = 2000 };
 
 static bool has_room(const struct conn *conn)
 {
@@ -20,21 +24,27 @@ static int64_t share_bytes(const struct broker *broker)
     return memory_budget_usage(broker->env, MEMORY_RESPONSES).share_bytes;
 }
 
+static void measure_within(struct broker *broker, int64_t delay_ms)
+{
+    struct backlogs *all = &broker->backlogs;
+    int64_t due_ms = env_now_ms(broker->env) + delay_ms;
+    if (!env_timer_armed(&all->measure) || due_ms < all->measure_due_ms) {
+        all->measure_due_ms = due_ms;
+        env_timer_set(broker->env, &all->measure, due_ms);
+    }
+}
+
 void client_backlog_on_growth(struct conn *conn, int64_t bytes)
 {
     struct broker *broker = conn->broker;
     struct backlogs *all = &broker->backlogs;
     if (list_empty(&conn->backlog.node)) {
         list_push(&all->conns, &conn->backlog.node);
-        if (!env_timer_armed(&all->measure)) {
-            env_timer_after(broker->env, &all->measure, MEASURE_INTERVAL_MS);
-        }
+        measure_within(broker, MEASURE_INTERVAL_MS);
     }
     all->growth_bytes += bytes;
-    if (bytes > 0 && !all->is_urgent && !has_room(conn) &&
-        all->growth_bytes >= share_bytes(broker) / GROWTH_DIVISOR) {
-        all->is_urgent = true;
-        env_timer_after(broker->env, &all->measure, 0);
+    if (bytes > 0 && !has_room(conn) && all->growth_bytes >= share_bytes(broker) / GROWTH_DIVISOR) {
+        measure_within(broker, 0);
     }
 }
 
@@ -103,6 +113,39 @@ static int64_t account_bytes(const struct conn *conn)
 {
     return memory_account_bytes(conn->account, MEMORY_DELAYED_REQUESTS) +
            memory_account_bytes(conn->account, MEMORY_RESPONSES);
+}
+
+static bool is_large_fetch(const struct request *request)
+{
+    return request->header.api_key == WIRE_FETCH &&
+           fetch_set_bytes_for(request->body, request->header.api_version >= 13) >=
+               LARGE_FETCH_BYTES;
+}
+
+bool client_backlog_admit(struct conn *conn, const struct request *request)
+{
+    struct broker *broker = conn->broker;
+    int64_t *until_ms = &conn->backlog.postponed_until_ms;
+    if (account_bytes(conn) <= share_bytes(broker) / 2 ||
+        scheduler_client_has_priority(conn->client)) {
+        *until_ms = 0;
+        return true;
+    }
+    bool has_unread = env_conn_queued(broker->env, conn->id) > 0;
+    if (*until_ms == 0) {
+        *until_ms = env_now_ms(broker->env) + POSTPONE_MAX_MS;
+    }
+    /* The wait is limited, because clients may hold the memory for any time. One that has stopped
+     * reading does not wait again. */
+    if ((!has_unread && !is_large_fetch(request)) || env_now_ms(broker->env) >= *until_ms) {
+        *until_ms = has_unread ? *until_ms : 0;
+        return true;
+    }
+    conn->backlog.is_postponed = true;
+    client_backlog_on_growth(conn, 0);
+    measure_within(broker,
+                   POSTPONE_MIN_MS + broker->backlogs.measured_count / CONNS_PER_POSTPONE_MS);
+    return false;
 }
 
 struct candidate {
@@ -194,20 +237,25 @@ static void on_measure(struct env_timer *timer)
     struct broker *broker = CONTAINER_OF(timer, struct broker, backlogs.measure);
     struct backlogs *all = &broker->backlogs;
     all->growth_bytes = 0;
-    all->is_urgent = false;
+    all->measured_count = 0;
     LIST_FOREACH(node, &all->conns) {
         struct conn *conn = CONTAINER_OF(node, struct conn, backlog.node);
         struct conn_backlog *backlog = &conn->backlog;
         update_responses(conn);
         backlog->measured_bytes =
             request_memory_measure_backlog(conn) + backlog->input.bytes + backlog->responses.bytes;
+        all->measured_count++;
+        if (backlog->is_postponed) {
+            backlog->is_postponed = false;
+            node_conn_update_pause(conn);
+        }
         if (backlog->measured_bytes == 0 && list_empty(&conn->requests)) {
             list_remove(node);
         }
     }
     close_largest(broker);
-    if (!list_empty(&all->conns) && !env_timer_armed(timer)) {
-        env_timer_after(broker->env, timer, MEASURE_INTERVAL_MS);
+    if (!list_empty(&all->conns)) {
+        measure_within(broker, MEASURE_INTERVAL_MS);
     }
 }
 

@@ -4,7 +4,10 @@
  * other requests must not queue for this memory. If an account has no room for its backlog, its
  * connections with the largest ones are closed instead. One backlog alone may exceed the limits
  * while that affects nobody else, and other nodes are exempt. Records that are sent from files do
- * not count. */
+ * not count.
+ *
+ * Before that point, an account that uses half of its share is slowed down, so that a busy client
+ * which does read its responses keeps its connections. */
 #ifndef BROKER_SERVER_CLIENT_BACKLOG_H
 #define BROKER_SERVER_CLIENT_BACKLOG_H
 
@@ -18,7 +21,8 @@ struct backlogs {
     struct list conns;    /* The connections that may have a backlog. */
     int64_t growth_bytes; /* Since the last measurement. */
     struct env_timer measure;
-    bool is_urgent; /* The timer is due at once. */
+    int64_t measure_due_ms;
+    int measured_count; /* The number of connections at the last measurement. */
 };
 
 /* The part of a connection that this module owns. */
@@ -30,6 +34,8 @@ struct conn_backlog {
     size_t output_bytes; /* An upper bound of the memory of the responses in the send queue. */
     size_t largest_output_bytes; /* The largest response since that queue was last empty. */
     int64_t measured_bytes;      /* The whole backlog at the last measurement. */
+    bool is_postponed;           /* The next request waits for the next measurement. */
+    int64_t postponed_until_ms;  /* When requests stop waiting for room, or 0. */
 };
 
 void client_backlog_init(struct broker *broker);
@@ -40,6 +46,8 @@ void client_backlog_detach(struct conn *conn);
 /* Notes that the connection has a pending request, and that `bytes` more have been charged as its
  * backlog. Connections are closed only in a later callback. */
 void client_backlog_on_growth(struct conn *conn, int64_t bytes);
+/* Returns true if a decoded request may start. Otherwise sets `is_postponed`. */
+bool client_backlog_admit(struct conn *conn, const struct request *request);
 void client_backlog_set_input(struct conn *conn, int64_t bytes);
 /* Call these when `request` has its response, and just before that enters the send queue. */
 void client_backlog_on_response(struct conn *conn, const struct request *request);

@@ -130,7 +130,7 @@ static const char *api_name_of(const struct request *request)
 
 static void update_pause(struct conn *conn)
 {
-    if (conn->deferred != NULL && may_start(conn, conn->deferred) &&
+    if (conn->deferred != NULL && may_start(conn, conn->deferred) && !conn->backlog.is_postponed &&
         !env_timer_armed(&conn->throttle)) {
         conn->start_deferred.activity = api_name_of(conn->deferred);
         scheduler_request_turn(conn->broker->env, conn->client, &conn->start_deferred);
@@ -388,11 +388,11 @@ static bool prepare_request(struct conn *conn, struct request *request)
 
 static void decode_and_dispatch(struct conn *conn, struct request *request)
 {
-    /* A request that has waited for its quota is already decoded. */
+    /* A request that has waited for memory or for its quota is already decoded. */
     if (request->body == NULL && !prepare_request(conn, request)) {
         return;
     }
-    if (!throttling_admit(request)) {
+    if (!client_backlog_admit(conn, request) || !throttling_admit(request)) {
         conn->deferred = request;
         return;
     }

@@ -167,7 +167,11 @@ static void only_the_principal_beyond_its_backlog_share_is_disconnected(void **s
     for (int i = 0; i < 10; i++) {
         alice[i] = send_long_poll(b, "alice", 6000, &arena);
     }
-    one_broker_run(b, 1500);
+    /* Beyond half of the share, the requests first wait for the earlier ones to end. */
+    for (int i = 0; i < 10; i++) {
+        assert_false(alice[i]->closed);
+    }
+    one_broker_run(b, 20000);
     assert_false(bob->closed);
     raw_conn_free(bob);
     assert_in_range(used_bytes(b, MEMORY_DELAYED_REQUESTS), 10 << 20, 16 << 20);
