@@ -19,6 +19,7 @@ struct check {
     const struct broker_registration_request *request;
     int16_t error;
     struct err_text text;
+    struct name_set directories; /* The ids of the log directories in the request. */
 };
 
 static void fail(struct check *check, int16_t error, const char *reason)
@@ -58,8 +59,7 @@ static bool check_owner(void *ctx, const struct image_broker *broker)
         return true;
     }
     for (int32_t i = 0; i < broker->log_dir_count && check->error == 0; i++) {
-        if (uuids_contain(check->request->log_dirs.items, check->request->log_dirs.count,
-                          &broker->log_dirs[i])) {
+        if (name_set_has(&check->directories, &broker->log_dirs[i], sizeof(struct uuid))) {
             check->error = KAFKA_INVALID_REGISTRATION;
             err_set(&check->text,
                     "broker %" PRId32 " has already registered one of the same log directory ids",
@@ -98,7 +98,7 @@ static void check_directories(struct check *check)
                  "the registration lists a reserved log directory id");
             return;
         }
-        if (uuids_contain(request->log_dirs.items, i, &request->log_dirs.items[i])) {
+        if (!name_set_add(&check->directories, &request->log_dirs.items[i], sizeof(struct uuid))) {
             fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists a log directory twice");
             return;
         }
@@ -172,6 +172,7 @@ static void check_registration(struct check *check, const struct image_broker *e
     }
     if (check->error == 0) {
         check_directories(check);
+        name_set_free(&check->directories);
     }
     if (check->error == 0) {
         image_each_feature(check->controller->image, check_feature, check);
@@ -231,7 +232,7 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     const struct broker_registration_request *request = call->request;
     struct broker_registration_response *response = call->response;
     const struct image_broker *existing = image_broker(controller->image, request->broker_id);
-    struct check check = {controller, request, 0, {{0}}};
+    struct check check = {.controller = controller, .request = request};
     check_registration(&check, existing);
     if (check.error != 0) {
         response->error_code = check.error;
