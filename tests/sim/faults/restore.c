@@ -28,6 +28,7 @@ struct restores {
     size_t count;
     size_t capacity;
     int attempts_left;
+    uint64_t wipes_at_copy;
 };
 
 static const char *const log_dirs[] = {SERVER_METADATA_DIR, "/data/b"};
@@ -89,6 +90,11 @@ static void restore(struct simulation *run)
 {
     struct restores *self = run->restores;
     enum { ALONE, ALL_BROKERS, ALL_SERVERS } down = (unsigned)random_below(run, 3);
+    /* A copy from before a wipe has other directory ids, so it counts as a new disk. If all brokers
+     * crashed too, that disk could belong to the last ISR member, which needs an operator. */
+    if (run->stats->faults[FAULT_WIPE] != self->wipes_at_copy) {
+        down = ALONE;
+    }
     sim_note(run->sim, "restoring server %d from a copy", self->server->id);
     run->stats->restores++;
     /* The restarted broker must register, which commits at least one more record. */
@@ -145,6 +151,7 @@ static void take_copy(void *ctx)
         after(run, POLL_MS, take_copy);
         return;
     }
+    self->wipes_at_copy = run->stats->faults[FAULT_WIPE];
     sim_note(run->sim, "copying the disks of server %d", self->server->id);
     for (size_t i = 0; i < sizeof log_dirs / sizeof log_dirs[0]; i++) {
         sim_disk_walk(self->server->node, log_dirs[i], copy_file, self);
