@@ -23,9 +23,9 @@ struct usage {
 
 struct client_quotas {
     double window_ms[QUOTA_KINDS];
-    /* For each kind, a bit for each rank that has a quota as of `image_offset`. */
+    /* For each kind, a bit for each rank that has a quota. */
     uint32_t ranks[QUOTA_KINDS];
-    int64_t image_offset;
+    bool has_current_ranks;
     struct usage *by_key;
     struct list by_age;
     size_t size_bytes;
@@ -62,7 +62,6 @@ struct client_quotas *client_quotas_new(const struct settings *settings)
     quotas->window_ms[QUOTA_MUTATIONS] =
         1000.0 * settings_int(settings, "controller.quota.window.num") *
         settings_int(settings, "controller.quota.window.size.seconds");
-    quotas->image_offset = -1;
     list_init(&quotas->by_age);
     return quotas;
 }
@@ -91,6 +90,15 @@ void client_quotas_free(struct client_quotas *quotas)
     }
 }
 
+void client_quotas_apply(struct client_quotas *quotas, const struct image_delta *delta)
+{
+    for (size_t i = 0; quotas != NULL && i < delta->entry_count; i++) {
+        if (delta->entries[i].kind == IMAGE_QUOTA) {
+            quotas->has_current_ranks = false;
+        }
+    }
+}
+
 static bool add_rank(void *ctx, const struct image_entry *entry)
 {
     struct client_quotas *quotas = ctx;
@@ -112,8 +120,8 @@ static const struct image_quota *find_quota(struct client_quotas *quotas, const 
                                             enum quota_kind kind,
                                             const char *const names[IMAGE_QUOTA_TYPES])
 {
-    if (quotas->image_offset != image_offset(image)) {
-        quotas->image_offset = image_offset(image);
+    if (!quotas->has_current_ranks) {
+        quotas->has_current_ranks = true;
         memset(quotas->ranks, 0, sizeof quotas->ranks);
         image_each_entry(image, IMAGE_QUOTA, add_rank, quotas);
     }

@@ -32,6 +32,8 @@ struct client_quotas;
 /* `settings` supplies the quota windows and must outlive the result. */
 struct client_quotas *client_quotas_new(const struct settings *settings);
 void client_quotas_free(struct client_quotas *quotas); /* Accepts NULL. */
+/* Must be called for every change of the image that is passed to the lookups. Accepts NULL. */
+void client_quotas_apply(struct client_quotas *quotas, const struct image_delta *delta);
 
 /* Returns the refilled bucket of the most specific quota that applies to a client, or NULL if none
  * does. `names` holds the client's user and client id or, for QUOTA_CONNECTIONS, its IP address. A
