@@ -33,7 +33,8 @@ static void publish(struct broker *broker, const struct image_delta *delta)
 {
     transactions_set_image(
         broker->transactions, broker->image,
-        settings_bool(broker->settings->values, "transaction.partition.verification.enable"));
+        settings_bool(broker->settings->values, "transaction.partition.verification.enable"),
+        settings_int(broker->settings->values, "producer.id.expiration.ms"));
     counters_remove_deleted(broker->env->counters, delta);
     internal_topics_check_replication(broker, delta);
     publish_to_groups(broker, delta);

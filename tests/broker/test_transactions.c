@@ -257,6 +257,7 @@ static void test_memory_share(void **state)
     struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
     struct env *env = sim_node_env(f->cluster->servers[0].node);
     struct memory_limits limits = {.budget_bytes = 4000000, .share_bytes = 40000};
+    assert_int_equal(produce(f, 12, 0, 0), KAFKA_NONE);
     assert_int_equal(commit_offset(f, 5, 0, -1, 6), KAFKA_NONE);
     assert_int_equal(end_txn(f, 5, 0, COMMIT), KAFKA_NONE);
     int64_t before = memory_budget_usage(env, MEMORY_TRANSACTIONAL_IDS).bytes;

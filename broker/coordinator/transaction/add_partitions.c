@@ -21,8 +21,6 @@ static int16_t check_producer(const struct transaction *txn, int64_t producer_id
     return txn->state.producer_epoch == producer_epoch ? KAFKA_NONE : KAFKA_PRODUCER_FENCED;
 }
 
-/* Adds partitions, and begins the transaction if necessary. `account` is NULL if the request comes
- * from a partition's leader, so that the owner of the transactional ID pays. */
 static bool has_all_partitions(const struct transaction *txn,
                                const struct add_partitions_to_txn_request_topic *topics,
                                int32_t topic_count)
@@ -38,6 +36,8 @@ static bool has_all_partitions(const struct transaction *txn,
     return true;
 }
 
+/* Adds partitions, and begins the transaction if necessary. `account` is NULL if the request comes
+ * from a partition's leader, so that the owner of the transactional ID pays. */
 static int16_t add_topics(struct transaction *txn, struct memory_account *account,
                           const struct add_partitions_to_txn_request_topic *topics,
                           int32_t topic_count, int16_t version)
@@ -70,10 +70,16 @@ static int16_t add_topics(struct transaction *txn, struct memory_account *accoun
     state.client_transaction_version = version;
     int16_t error = KAFKA_NONE;
     if (begins || all.count > txn->partitions.count) {
-        int64_t bytes = txn_bytes(0, all) - txn_bytes(0, txn->partitions);
+        struct marker_targets added = marker_memory_prepare(txn, all);
+        int64_t bytes =
+            txn_bytes(0, all) - txn_bytes(0, txn->partitions) + marker_memory_bytes(&added);
         error = coordinator_admit(&txn->charge, &txn->shard->base, account, bytes, ADMIT_GROWTH)
                     ? txn_write(txn->shard, wire_str(txn->id), state, all)
                     : KAFKA_COORDINATOR_NOT_AVAILABLE;
+        if (error == KAFKA_NONE) {
+            marker_memory_add(txn, &added);
+        }
+        mem_free(added.items);
     }
     mem_free(items);
     return error;

@@ -46,10 +46,11 @@ void transactions_stop(struct transactions *service);
 void transactions_free(struct transactions *service);
 /* Returns the runtime, which the caller notifies of leadership changes. */
 struct coordinator *transactions_coordinator(struct transactions *service);
-/* Sets the metadata image, which must stay valid until the next call, and the current value of
- * transaction.partition.verification.enable. Call this before submitting any request. */
+/* Sets the metadata image, which must stay valid until the next call, and the current values of
+ * transaction.partition.verification.enable and producer.id.expiration.ms. Call this before
+ * submitting any request. */
 void transactions_set_image(struct transactions *service, const struct image *image,
-                            bool verify_partitions);
+                            bool verify_partitions, int64_t producer_expiration_ms);
 
 /* Handles InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, WriteTxnMarkers,
  * DescribeTransactions or ListTransactions. The response must hold its schema's defaults. `done`

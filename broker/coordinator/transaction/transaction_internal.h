@@ -38,6 +38,7 @@ struct transactions {
     const struct image *image;
     int16_t transaction_version;
     bool verify_partitions;
+    int64_t producer_expiration_ms; /* producer.id.expiration.ms */
     struct broker_channels channels;
     struct env_post producer_ids_ready;
     struct logger_limit warning;
@@ -77,6 +78,12 @@ struct txn_partitions {
     int32_t count;
 };
 
+/* The partitions that may have producer state because of one transactional ID's markers. */
+struct marker_targets {
+    struct marker_target *items;
+    size_t count;
+};
+
 /* The state of one transactional ID. */
 struct transaction {
     struct txn_shard *shard;
@@ -85,8 +92,9 @@ struct transaction {
     int64_t log_offset; /* The offset of the latest record. */
     /* The epoch before the last bump, with which the producer may retry InitProducerId, or -1. */
     int16_t previous_epoch;
-    int64_t deadline_ms;               /* When an ongoing transaction times out (monotonic). */
-    struct txn_completion *completion; /* Not NULL while markers are being sent. */
+    int64_t deadline_ms;                  /* When an ongoing transaction times out (monotonic). */
+    struct txn_completion *completion;    /* Not NULL while markers are being sent. */
+    struct marker_targets marker_targets; /* Not stored in the log. */
     struct coordinator_charge charge;
     UT_hash_handle hh;
     char id[];
@@ -160,6 +168,19 @@ struct env_post *txn_retry_later(struct transactions *service, struct coordinato
                                  void (*handle)(struct transactions *, struct coordinator_call *));
 /* Replaces PRODUCER_FENCED for request versions below `since`, which predate it (KIP-588). */
 int16_t txn_client_error(const struct coordinator_call *call, int16_t since, int16_t error);
+
+/* marker_memory.c */
+
+/* `partitions` is sorted, and includes those of the transaction. Returns the others that are not
+ * charged yet, and renews the charge of the rest. The caller frees the result's `items`. */
+struct marker_targets marker_memory_prepare(struct transaction *txn,
+                                            struct txn_partitions partitions);
+int64_t marker_memory_bytes(const struct marker_targets *targets);
+/* Charges for the result of marker_memory_prepare, which it sorts. */
+void marker_memory_add(struct transaction *txn, struct marker_targets *added);
+/* Releases the charges for producer state that the partitions' leaders may have expired. */
+void marker_memory_expire(struct transaction *txn);
+void marker_memory_free(struct transaction *txn);
 
 /* marker_sender.c */
 

@@ -73,6 +73,9 @@ static void expire_ids(struct coordinator_turn *turn)
     struct transaction *txn;
     do {
         txn = next_in_slice(shard, &shard->expiry_sweep);
+        if (txn != NULL) {
+            marker_memory_expire(txn);
+        }
         if (txn != NULL && txn->state.transaction_status != TXN_ONGOING && !txn_is_prepared(txn) &&
             txn->state.transaction_last_update_timestamp_ms <= cutoff_ms) {
             txn_add_tombstone(&batch, txn);
@@ -206,11 +209,12 @@ struct coordinator *transactions_coordinator(struct transactions *service)
 }
 
 void transactions_set_image(struct transactions *service, const struct image *image,
-                            bool verify_partitions)
+                            bool verify_partitions, int64_t producer_expiration_ms)
 {
     const struct image_topic *topic = image_topic_by_name(image, machine.topic);
     service->image = image;
     service->verify_partitions = verify_partitions;
+    service->producer_expiration_ms = producer_expiration_ms;
     service->transaction_version = image_feature_level(image, "transaction.version");
     service->coordinator.partition_count = topic != NULL ? topic->partition_count : 0;
 }

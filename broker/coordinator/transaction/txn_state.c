@@ -127,6 +127,7 @@ void txn_free(struct transaction *txn)
 {
     ASSERT(txn->completion == NULL);
     shard_scans_skip(&txn->shard->base, txn);
+    marker_memory_free(txn);
     coordinator_charge_add(&txn->charge, -txn_bytes(txn->hh.keylen, txn->partitions));
     coordinator_charge_end(&txn->charge);
     HASH_DEL(txn->shard->txns, txn);
@@ -184,7 +185,8 @@ bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record
     }
     mem_free(txn->partitions.items);
     txn->partitions = copy_partitions(&value);
-    coordinator_charge_resize(&txn->charge, txn_bytes((size_t)id.size, txn->partitions));
+    coordinator_charge_resize(&txn->charge, txn_bytes((size_t)id.size, txn->partitions) +
+                                                marker_memory_bytes(&txn->marker_targets));
     txn->log_offset = record->log_offset;
     txn->state = value;
     txn->state.transaction_partitions.items = NULL;
