@@ -304,14 +304,14 @@ static void await_results(struct coordinator_call *call)
     }
 }
 
-/* Each part of a large group is audited, because the client may disconnect before the last one. */
+/* Each part of a large group is audited, because the coordinator may fail before the last one. */
 static int16_t remove_and_audit(struct coordinator_call *call, struct group *group,
                                 struct wire_str id, bool *finished)
 {
     struct group_deletion *deletion = call->state;
     struct coordinator_shard *shard = &group->shard->base;
     int64_t start_offset = coordinator_end_offset(shard);
-    int16_t error = group_remove(group, finished);
+    int16_t error = group_removal_step(group, call, finished);
     if (coordinator_end_offset(shard) == start_offset) {
         return error;
     }
@@ -343,8 +343,16 @@ static bool delete_entry(struct coordinator_call *call)
     __typeof__(response->results.items) out = &response->results.items[response->results.count];
     out->group_id = id;
     out->error_message = WIRE_STR_NULL;
-    struct group_shard *shard = groups_find_shard(service, id, &out->error_code);
-    struct group *group = group_find(shard, id);
+    struct group_shard *shard;
+    struct group *group;
+    if (deletion->in_progress) {
+        group = group_removal_find(service, call, id);
+        shard = group != NULL ? group->shard : NULL;
+        out->error_code = KAFKA_NOT_COORDINATOR;
+    } else {
+        shard = groups_find_shard(service, id, &out->error_code);
+        group = group_find(shard, id);
+    }
     bool finished = true;
     if (group != NULL && !group->type->summarize(group).empty) {
         out->error_code = KAFKA_NON_EMPTY_GROUP;
@@ -362,6 +370,20 @@ static bool delete_entry(struct coordinator_call *call)
     return finished;
 }
 
+static void end_deletion(struct coordinator_call *call)
+{
+    const struct delete_groups_request *request = call->request;
+    struct group_deletion *deletion = call->state;
+    if (deletion->in_progress) {
+        struct group *group = group_removal_find(deletion->loop.service, call,
+                                                 request->groups_names.items[deletion->loop.index]);
+        if (group != NULL) {
+            group_removal_detach(group);
+        }
+    }
+    string_set_free(&deletion->loop.seen);
+}
+
 void group_delete(struct groups *service, struct coordinator_call *call)
 {
     const struct delete_groups_request *request = call->request;
@@ -373,5 +395,6 @@ void group_delete(struct groups *service, struct coordinator_call *call)
         group_loop_new(service, call, sizeof *deletion, request->groups_names.count, delete_entry);
     deletion->requester = coordinator_requester(call);
     deletion->loop.end_slice = await_results;
+    call->cancel = end_deletion;
     group_loop_run(call);
 }

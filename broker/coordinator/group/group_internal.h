@@ -73,6 +73,7 @@ struct group_shard {
     struct groups *service;
     struct group *groups;     /* Keyed by group ID. */
     struct group *last_found; /* Saves hashing the ID for each record of a commit. May be NULL. */
+    int32_t removal_count;    /* The groups that have a `removal`. */
     struct pending_offsets pending_offsets;
     struct coordinator_timer expiry;
     struct group_sweep expiry_sweep;
@@ -89,7 +90,8 @@ struct group {
     char *id;
     struct group_shard *shard;
     const struct group_type *type;
-    void *membership; /* The type's own state. */
+    void *membership;              /* The type's own state. */
+    struct group_removal *removal; /* Not NULL while DeleteGroups has deleted only a part. */
     struct group_offsets offsets;
     struct coordinator_charge charge;            /* For this struct and the ID. */
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
@@ -156,7 +158,8 @@ static inline bool mark_visited(uint64_t *visited_by, uint64_t serial)
 }
 
 /* Returns the shard that owns `group_id`, with its offsets brought up to the high watermark.
- * Otherwise returns NULL and sets *error to INVALID_GROUP_ID or as coordinator_shard_for does. */
+ * Otherwise returns NULL and sets *error to INVALID_GROUP_ID or as coordinator_shard_for does. A
+ * group that is partly deleted gives COORDINATOR_LOAD_IN_PROGRESS, which clients retry. */
 struct group_shard *groups_find_shard(struct groups *service, struct wire_str group_id,
                                       int16_t *error);
 /* Like groups_find_shard, but an empty id gives INVALID_GROUP_ID. Kafka accepts the empty id only
@@ -190,6 +193,17 @@ void offset_record_add(struct coordinator_batch *batch, const struct offset_comm
  * batches, so the deletion is not atomic. If the group has many offsets and the turn is over, it
  * clears *finished and must be called again. Returns the error of coordinator_append. */
 int16_t group_remove(struct group *group, bool *finished);
+/* Like group_remove, but hides an unfinished group from other requests. The call must then find it
+ * with group_removal_find in its next turn, or detach from it when it is cancelled. */
+int16_t group_removal_step(struct group *group, const struct coordinator_call *call,
+                           bool *finished);
+/* Returns the group that the call is removing, or NULL if the removal has been interrupted. */
+struct group *group_removal_find(struct groups *service, const struct coordinator_call *call,
+                                 struct wire_str id);
+/* Leaves the rest of the removal to the shard. */
+void group_removal_detach(struct group *group);
+/* Does nothing unless the group is being removed. */
+void group_removal_end(struct group *group);
 /* Starts the timers of a loaded shard's groups, and deletes their offsets of deleted or recreated
  * topics. Such offsets remain if no coordinator could write their tombstones at the time. */
 void group_shard_start_cleanup(struct group_shard *shard);

@@ -36,6 +36,11 @@ struct group_shard *groups_find_shard(struct groups *service, struct wire_str gr
         return NULL;
     }
     struct group_shard *shard = group_shard_of(base);
+    const struct group *group = shard->removal_count > 0 ? group_find(shard, group_id) : NULL;
+    if (group != NULL && group->removal != NULL) {
+        *error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        return NULL;
+    }
     pending_offsets_advance(&shard->pending_offsets, replica_high_watermark(base->replica));
     return shard;
 }
@@ -128,6 +133,7 @@ void group_free(struct group *group, int16_t error)
     if (group->type->free != NULL) {
         group->type->free(group, error);
     }
+    group_removal_end(group);
     offsets_free(&group->offsets);
     coordinator_charge_end(&group->membership_charge);
     coordinator_charge_add(&group->charge, -group_bytes(group->hh.keylen));

@@ -226,7 +226,7 @@ static void expire_group(struct group *group, struct offset_position *position)
 {
     struct groups *service = group->shard->service;
     struct group_summary summary = group->type->summarize(group);
-    if (summary.retention_start_ms == INT64_MAX) {
+    if (summary.retention_start_ms == INT64_MAX || group->removal != NULL) {
         position->is_set = false;
         return;
     }

@@ -388,9 +388,50 @@ static void test_deletion_in_slices(void **state)
     (void)state;
     struct fixture *f = fixture_with_wide_group(NULL);
     struct test_call *a = delete_group(f, "g");
-    assert_int_equal(stored_topic_count(f), 2);
+    assert_false(a->done);
+    /* No other request sees or changes the group while only a part of it is deleted. */
+    struct test_call *classic = join(f, (struct member_spec){.group = "g", .version = 3});
+    struct test_call *committer = commit(f, "g", "", -1, "t", 6);
+    struct test_call *fetcher = fetch_all(f);
+    struct test_call *second = delete_group(f, "g");
+    assert_int_equal(await_join(classic)->error_code, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_int_equal(await_commit(committer), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_int_equal(((struct offset_fetch_response *)fetcher->call.response)->error_code,
+                     KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_int_equal(await_group_delete(second), KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    call_free(classic);
+    call_free(fetcher);
     assert_int_equal(await_group_delete(a), KAFKA_NONE);
+    assert_int_equal(stored_topic_count(f), -1);
     reload_coordinator(f);
+    assert_int_equal(stored_topic_count(f), -1);
+    fixture_free(f);
+}
+
+static void test_deletion_outlives_its_request(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_wide_group(NULL);
+    struct test_call *a = delete_group(f, "g");
+    assert_false(a->done);
+    call_free(a);
+    fixture_run(f, 1000);
+    assert_int_equal(stored_topic_count(f), -1);
+    reload_coordinator(f);
+    assert_int_equal(stored_topic_count(f), -1);
+    fixture_free(f);
+}
+
+static void test_shard_unloads_during_deletion(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_wide_group(NULL);
+    struct test_call *a = delete_group(f, "g");
+    struct coordinator *coordinator = groups_coordinator(f->groups);
+    coordinator_lead(coordinator, coordinator->shards->replica);
+    assert_int_equal(await_group_delete(a), KAFKA_NOT_COORDINATOR);
+    fixture_run(f, 1000);
+    assert_int_equal(await_group_delete(delete_group(f, "g")), KAFKA_NONE);
     assert_int_equal(stored_topic_count(f), -1);
     fixture_free(f);
 }
@@ -430,6 +471,8 @@ int main(void)
         cmocka_unit_test(test_topic_is_recreated_during_sweep),
         cmocka_unit_test(test_fetch_in_slices),
         cmocka_unit_test(test_deletion_in_slices),
+        cmocka_unit_test(test_deletion_outlives_its_request),
+        cmocka_unit_test(test_shard_unloads_during_deletion),
         cmocka_unit_test(test_sweeps_in_slices),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
