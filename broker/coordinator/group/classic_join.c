@@ -596,6 +596,7 @@ static int16_t create_group(struct group_shard *shard, const struct coordinator_
 {
     const struct join_group_request *request = call->request;
     const struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    struct group *pinned = group_pin(group_find(shard, request->group_id));
     int16_t error;
     if (consumers != NULL) { /* An empty group changes its type under any migration policy. */
         struct coordinator_batch batch = coordinator_batch_of(&shard->base);
@@ -609,6 +610,7 @@ static int16_t create_group(struct group_shard *shard, const struct coordinator_
         coordinator_charge_adopt(&(*group)->base->charge, &shard->base, call->account);
         coordinator_charge_adopt(&(*group)->base->membership_charge, &shard->base, call->account);
     }
+    group_unpin(pinned);
     return error;
 }
 

@@ -92,6 +92,8 @@ struct group {
     const struct group_type *type;
     void *membership;              /* The type's own state. */
     struct group_removal *removal; /* Not NULL while DeleteGroups has deleted only a part. */
+    int32_t pin_count;             /* See group_pin. */
+    bool was_dropped; /* group_drop_membership has kept the group only because it was pinned. */
     struct group_offsets offsets;
     struct coordinator_charge charge;            /* For this struct and the ID. */
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
@@ -178,8 +180,12 @@ bool group_admit(struct group_shard *shard, struct wire_str id, struct memory_ac
                  enum memory_use use, int64_t bytes, enum admission admission);
 /* Replaces the membership. Requests that the old one has delayed get REBALANCE_IN_PROGRESS. */
 void group_set_membership(struct group *group, const struct group_type *type, void *membership);
-/* Frees the membership, and the group too unless it has offsets. */
+/* Frees the membership, and the group too unless it has offsets or is pinned. */
 void group_drop_membership(struct group *group);
+/* Keeps a group in its table while it changes its type, because a listing in progress would omit a
+ * group that is freed and created again. Unpin it within the same turn. `group` may be NULL. */
+struct group *group_pin(struct group *group);
+void group_unpin(struct group *group);
 void group_free(struct group *group, int16_t error);
 /* Adds the tombstone of a classic or simple group. */
 void group_add_metadata_tombstone(const struct group *group, struct coordinator_batch *batch);

@@ -118,13 +118,30 @@ void group_set_membership(struct group *group, const struct group_type *type, vo
     ASSERT(type != &simple_group_type || membership == NULL);
     group->type = type;
     group->membership = membership;
+    group->was_dropped = false;
 }
 
 void group_drop_membership(struct group *group)
 {
     group_set_membership(group, &simple_group_type, NULL);
-    if (group->offsets.count == 0) {
+    group->was_dropped = group->offsets.count == 0;
+    if (group->was_dropped && group->pin_count == 0) {
         group_free(group, KAFKA_NONE);
+    }
+}
+
+struct group *group_pin(struct group *group)
+{
+    if (group != NULL) {
+        group->pin_count++;
+    }
+    return group;
+}
+
+void group_unpin(struct group *group)
+{
+    if (group != NULL && --group->pin_count == 0 && group->was_dropped) {
+        group_drop_membership(group);
     }
 }
 
@@ -133,6 +150,7 @@ void group_free(struct group *group, int16_t error)
     if (group->type->free != NULL) {
         group->type->free(group, error);
     }
+    ASSERT(group->pin_count == 0);
     group_removal_end(group);
     offsets_free(&group->offsets);
     coordinator_charge_end(&group->membership_charge);

@@ -267,6 +267,29 @@ static void test_listing_while_groups_change(void **state)
     fixture_free(f);
 }
 
+/* Group "g" has no offsets, and is the last that the listing reaches. */
+static void test_listing_while_protocol_changes(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_groups();
+    struct record_list list = {0};
+    put_feature(&list, "group.version", 1);
+    fixture_apply(f, &list);
+    const char *member = join_as_only_member(f, (struct member_spec){.group = "g"});
+    assert_int_equal(leave(f, "g", member), KAFKA_NONE);
+    struct test_call *listing = list_groups(f, 0);
+    assert_int_equal(await_heartbeat(SEND(f, "a")), KAFKA_NONE);
+    expect_listing(listing, KAFKA_NONE, GROUPS + 1);
+
+    assert_int_equal(await_heartbeat(SEND(f, "a", .epoch = -1)), KAFKA_NONE);
+    listing = list_groups(f, 0);
+    struct test_call *classic = join(f, (struct member_spec){.group = "g", .version = 3});
+    expect_listing(listing, KAFKA_NONE, GROUPS + 1);
+    assert_int_equal(await_join(classic)->error_code, KAFKA_NONE);
+    call_free(classic);
+    fixture_free(f);
+}
+
 static void test_repeated_group_in_concurrent_requests(void **state)
 {
     (void)state;
@@ -467,6 +490,7 @@ int main(void)
         cmocka_unit_test(test_group_resolves_a_pattern_once),
         cmocka_unit_test(test_slow_pattern_is_remembered),
         cmocka_unit_test(test_listing_while_groups_change),
+        cmocka_unit_test(test_listing_while_protocol_changes),
         cmocka_unit_test(test_repeated_group_in_concurrent_requests),
         cmocka_unit_test(test_topic_is_recreated_during_sweep),
         cmocka_unit_test(test_fetch_in_slices),

@@ -267,6 +267,7 @@ static int16_t execute(struct heartbeat *h)
     if (h->waits) {
         return KAFKA_NONE;
     }
+    struct group *pinned = group == NULL ? group_pin(group_find(h->shard, r->group_id)) : NULL;
     if (error == KAFKA_NONE && group == NULL) {
         error = consumer_group_upgrade(h->shard, r->group_id, h->call->account, &h->message);
         if (error == KAFKA_NONE) {
@@ -276,6 +277,7 @@ static int16_t execute(struct heartbeat *h)
     if (error == KAFKA_NONE) {
         error = store_member(h);
     }
+    group_unpin(pinned);
     if (error == KAFKA_GROUP_MAX_SIZE_REACHED && h->message == NULL) {
         h->message =
             "the broker has no memory left for this client's groups; delete unused groups, "

@@ -291,7 +291,9 @@ bool consumer_group_try_downgrade(struct consumer_group *group,
         }
         consumer_write_group_tombstones(group->base, &batch.records);
         classic_record_add(&batch.records, id, &value);
+        struct group *pinned = group_pin(group->base);
         converted = consumer_append(&batch) == KAFKA_NONE;
+        group_unpin(pinned);
         struct classic_group *classic = classic_group_find(shard, id);
         if (classic != NULL) {
             start_classic_group(classic, departed_id);
