@@ -2,6 +2,7 @@
  * follow KIP-890 and the TransactionCoordinator of Apache Kafka 4.3.1. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/coordinator/transaction/verification.h"
+#include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/transaction_fixture.h"
 
@@ -169,6 +170,44 @@ static void test_epoch_overflow(void **state)
     txn_fixture_free(f);
 }
 
+/* Kafka has no such limit. */
+static void test_markers_without_records_need_memory(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    struct txn_shard *shard = stored_txn(f)->shard;
+    struct env *env = shard->service->env;
+    int64_t idle_bytes = memory_budget_usage(env, MEMORY_TRANSACTIONAL_IDS).bytes;
+    memory_budget_configure(env,
+                            (struct memory_limits){.budget_bytes = 4000000, .share_bytes = 40000});
+    int16_t error = KAFKA_NONE;
+    for (int i = 0; i < 100 && error == KAFKA_NONE; i++) {
+        /* A partition that is already charged can be added again. */
+        for (int commit = 0; commit < 2 && error == KAFKA_NONE; commit++) {
+            error = add_partition(f, 0);
+            if (error == KAFKA_NONE) {
+                assert_int_equal(end_txn(f, 3, 0, commit), KAFKA_NONE);
+                brokers_run(f->cluster, 100);
+                assert_int_equal(stored_txn(f)->marker_targets.count, i + 1);
+            }
+        }
+        brokers_delete_topic(f->cluster, "t");
+        brokers_create_topic(f->cluster, "t");
+    }
+    assert_int_equal(error, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    coordinator_timer_after(&shard->base, &shard->expiry_check, 0);
+    brokers_run(f->cluster, 100);
+    assert_int_equal(add_partition(f, 0), KAFKA_COORDINATOR_NOT_AVAILABLE);
+
+    shard->service->producer_expiration_ms = 10;
+    shard->service->config.max_timeout_ms = 10;
+    coordinator_timer_after(&shard->base, &shard->expiry_check, 0);
+    brokers_run(f->cluster, 100);
+    assert_int_equal(memory_budget_usage(env, MEMORY_TRANSACTIONAL_IDS).bytes, idle_bytes);
+    assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+    txn_fixture_free(f);
+}
+
 static void test_only_idle_ids_expire(void **state)
 {
     (void)state;
@@ -281,6 +320,7 @@ int main(void)
         cmocka_unit_test(test_verification_race),
         cmocka_unit_test(test_deleted_topic_needs_no_marker),
         cmocka_unit_test(test_epoch_overflow),
+        cmocka_unit_test(test_markers_without_records_need_memory),
         cmocka_unit_test(test_only_idle_ids_expire),
         cmocka_unit_test(test_upgrade_during_transaction),
         cmocka_unit_test(test_marker_ignores_size_limit),
