@@ -2,6 +2,7 @@
 
 #include <stdalign.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -35,9 +36,12 @@ void *arena_alloc(struct arena *a, size_t size_bytes)
     ASSERT(size_bytes <= SIZE_MAX / 2);
     size_t size = (size_bytes + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
     struct arena_block *b = a->blocks;
-    if (b == NULL || b->capacity - b->used < size) {
+    /* A very large allocation fills a block of its own. calloc does not touch fresh pages, so a
+     * caller that fills them in slices also pays for them in slices. */
+    bool is_large = size > ARENA_LARGE_BLOCK_BYTES;
+    if (b == NULL || is_large || b->capacity - b->used < size) {
         size_t capacity = size > block_bytes(a) ? size : block_bytes(a);
-        b = mem_alloc(sizeof *b + capacity);
+        b = is_large ? mem_zalloc(sizeof *b + capacity) : mem_alloc(sizeof *b + capacity);
         b->used = 0;
         b->capacity = capacity;
         b->next = a->blocks;
@@ -46,7 +50,9 @@ void *arena_alloc(struct arena *a, size_t size_bytes)
     void *p = b->data + b->used;
     b->used += size;
     a->used_bytes += size_bytes;
-    memset(p, 0, size);
+    if (!is_large) {
+        memset(p, 0, size);
+    }
     return p;
 }
 

@@ -28,7 +28,7 @@ static void arena_gives_zeroed_aligned_memory(void **state)
     rng_seed(&r, 1);
     size_t requested_bytes = 0;
     for (int i = 0; i < 500; i++) {
-        size_t size = (size_t)rng_below(&r, i % 50 == 0 ? 20000 : 100);
+        size_t size = i % 200 == 7 ? 1 << 20 : (size_t)rng_below(&r, i % 50 == 0 ? 20000 : 100);
         unsigned char *p = arena_alloc(&a, size);
         assert_int_equal((uintptr_t)p % alignof(max_align_t), 0);
         for (size_t j = 0; j < size; j++) {
