@@ -578,8 +578,8 @@ static void continue_pass(struct fetch *fetch)
             request_turn(fetch);
             return;
         }
-        struct list *node = list_pop(&fetch->todo);
-        fetch->current = CONTAINER_OF(node, struct fetch_part, due);
+        fetch->current = CONTAINER_OF(fetch->todo.next, struct fetch_part, due);
+        list_remove(&fetch->current->due);
         struct log *log = check_partition(fetch, fetch->current);
         int64_t left = remaining_bytes(fetch);
         if (log != NULL && fetch->quota_bytes > 0 && (left > 0 || fetch->bytes == 0)) {
