@@ -16,6 +16,8 @@ enum {
     ENTRIES_MAX = 1 << 20,
     /* A reassignment lists each partition with its replicas, and a Fetch may list it twice. */
     ENTRIES_PER_PARTITION = 8,
+    /* MirrorMaker 2 sets or deletes every config of every topic in one request. */
+    CONFIGS_PER_TOPIC = 48,
     OTHER_ENTRIES_FACTOR = 5,
     LONG_NAME_BYTES = 256,
     FRAME_BYTES_PER_ENTRY = 1024,
@@ -79,6 +81,10 @@ static int64_t entry_limit(const struct request *request)
     case WIRE_DESCRIBE_PRODUCERS:
     case WIRE_DESCRIBE_TOPIC_PARTITIONS:
     case WIRE_CONSUMER_GROUP_HEARTBEAT:
+        break;
+    case WIRE_INCREMENTAL_ALTER_CONFIGS:
+        limit = limit * OTHER_ENTRIES_FACTOR +
+                CONFIGS_PER_TOPIC * (int64_t)image_topic_count(request->api->image);
         break;
     default:
         limit *= OTHER_ENTRIES_FACTOR;

@@ -83,7 +83,8 @@ const struct setting_def table_server[] = {
     NUMBER("max.request.entries", INT, "20000", 1, INT32_MAX, "", IMPLEMENTED, OURS | UNLISTED,
            "The number of array entries that a request may have in addition to eight for each "
            "partition in the cluster. A request about groups, transactions, configs or ACLs may "
-           "have five times this number. No request may have more than about a million."),
+           "have five times this number, and IncrementalAlterConfigs a further 48 for each topic. "
+           "No request may have more than about a million."),
     NUMBER("max.request.partition.size.limit", INT, "2000", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The maximum number of partitions that the broker returns in one "
            "DescribeTopicPartitions response."),

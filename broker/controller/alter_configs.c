@@ -9,7 +9,7 @@
 #include "common/wire/string_codec.h"
 
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
-enum { REQUEST_CONFIG_BYTES_MAX = 2 << 20 };
+enum { REQUEST_CONFIG_BYTES_MAX = 2 << 20, ORDINARY_KEY_BYTES_MAX = 64 };
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
@@ -388,7 +388,8 @@ struct resource {
 };
 
 /* Returns the size of the configs that handling a resource reads: the request's and the stored
- * ones, which are all validated again. */
+ * ones, which are all validated again. Ordinary deletions are cheap and do not count, because
+ * MirrorMaker 2 deletes every config that has its default value, for all topics at once. */
 static size_t config_bytes(const struct image *image, const struct resource *resource,
                            struct arena *arena)
 {
@@ -401,7 +402,10 @@ static size_t config_bytes(const struct image *image, const struct resource *res
     }
     for (int32_t i = 0; i < resource->entry_count; i++) {
         const struct entry *entry = &resource->entries[i];
-        size += (size_t)entry->key.size + (entry->value.size > 0 ? (size_t)entry->value.size : 0);
+        if (entry->operation != DELETE || entry->key.size > ORDINARY_KEY_BYTES_MAX) {
+            size +=
+                (size_t)entry->key.size + (entry->value.size > 0 ? (size_t)entry->value.size : 0);
+        }
     }
     return size;
 }

@@ -132,6 +132,37 @@ static void other_listings_are_complete(void **state)
     assert_int_equal(resources->config_resources.count, FIXTURE_TOPICS + TOPICS);
 }
 
+/* As MirrorSourceConnector.incrementalAlterConfigs does in Kafka 4. A deletion carries the source's
+ * value, which is long here so that a few topics exceed 2 MiB. */
+static void every_config_of_every_topic_may_be_deleted_at_once(void **state)
+{
+    (void)state;
+    const struct describe_configs_response *described =
+        raw_conn_call(client, WIRE_DESCRIBE_CONFIGS, 4, configs_of_all_topics(), &arena);
+    struct wire_str value = wire_str(arena_printf(&arena, "%0300d", 0));
+    struct incremental_alter_configs_request request = {0};
+    ALLOC_ITEMS(&arena, request.resources, TOPICS);
+    for (int i = 0; i < TOPICS; i++) {
+        const struct describe_configs_response_result *topic = &described->results.items[i];
+        struct incremental_alter_configs_request_resource *resource = &request.resources.items[i];
+        resource->resource_type = IMAGE_RESOURCE_TOPIC;
+        resource->resource_name = topic->resource_name;
+        ALLOC_ITEMS(&arena, resource->configs, topic->configs.count);
+        for (int32_t k = 0; k < topic->configs.count; k++) {
+            resource->configs.items[k].name = topic->configs.items[k].name;
+            resource->configs.items[k].config_operation = 1; /* DELETE */
+            resource->configs.items[k].value = value;
+        }
+    }
+    assert_true(TOPICS * request.resources.items[0].configs.count * value.size > 2 << 20);
+    const struct incremental_alter_configs_response *response =
+        raw_conn_call(client, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, &request, &arena);
+    assert_int_equal(response->responses.count, TOPICS);
+    for (int i = 0; i < TOPICS; i++) {
+        assert_int_equal(response->responses.items[i].error_code, KAFKA_NONE);
+    }
+}
+
 /* The sanitizers find what is left behind. */
 static void a_broker_may_stop_during_a_listing(void **state)
 {
@@ -181,6 +212,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_listing_lets_others_run_and_sees_one_image),
         TEST(other_listings_are_complete),
+        TEST(every_config_of_every_topic_may_be_deleted_at_once),
         TEST(a_broker_may_stop_during_a_listing),
         TEST(denied_entries_are_limited),
     };
