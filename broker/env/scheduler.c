@@ -117,13 +117,16 @@ void scheduler_client_set_quota(struct scheduler_client *client, const char *use
 
 bool scheduler_client_has_quota(const struct scheduler_client *client)
 {
-    return client->quota_user != NULL;
+    return client != NULL && client->quota_user != NULL;
 }
 
 void scheduler_charge_quota(const struct scheduler_client *client, int64_t cpu_us)
 {
+    if (!scheduler_client_has_quota(client)) {
+        return;
+    }
     const struct scheduler *scheduler = client->tenant->scheduler;
-    if (client->quota_user != NULL && scheduler->charge_quota != NULL) {
+    if (scheduler->charge_quota != NULL) {
         scheduler->charge_quota(scheduler->quota_ctx, client->quota_user, client->quota_client_id,
                                 cpu_us);
     }
