@@ -130,10 +130,9 @@ class MetricsEndpoint(unittest.TestCase):
     def test_slow_clients(self):
         self.start()
         self.create('t', 300)
-        # The long group id makes the response larger than the sockets' buffers.
-        wait_for('the commit', lambda: commit(self.conn, 'g' * 20000, 't', dict.fromkeys(range(20), 0)))
-        for first in range(20, 300, 20):
-            self.assertTrue(commit(self.conn, 'g' * 20000, 't', dict.fromkeys(range(first, first + 20), 0)))
+        # The long group ids make the response larger than the sockets' buffers.
+        for group in range(50):
+            wait_for('the commit', lambda: commit(self.conn, str(group).rjust(250, 'g'), 't', dict.fromkeys(range(300), 0)))
         readers = []
         for _ in range(8):
             readers.append(self.connect(b'GET /metrics HTTP/1.0\r\n\r\n'))
