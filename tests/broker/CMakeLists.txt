@@ -47,3 +47,5 @@ if(NOT BARNABAS_SANITIZE)
   unit_test(test_request_work SOURCES test_request_work.c ${generated_requests} USES server simenv)
   set_property(TEST test_request_work APPEND PROPERTY LABELS slow)
 endif()
+# This test simulates ten hours, which takes minutes under sanitizers, so it starts first.
+set_tests_properties(test_metadata_disk_full PROPERTIES TIMEOUT 900 COST 100)
