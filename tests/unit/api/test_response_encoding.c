@@ -41,6 +41,7 @@ static struct fake_server respond_with_ranges(int ranges)
     struct fetch_response_response topic = {.topic = wire_str("t")};
     bytes->size = RANGE_BYTES;
     request->api = &api;
+    list_init(&request->jobs);
     request->row = api_row_of(WIRE_FETCH);
     request->header = (struct wire_request_header){.api_key = WIRE_FETCH, .api_version = 12};
     request->encode_version = 12;
