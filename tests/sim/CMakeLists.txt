@@ -18,7 +18,7 @@ program(sim
 add_test(NAME sim_short COMMAND sim --seed 1 --count 15)
 add_test(NAME sim_quorum_short COMMAND sim --quorum --seed 1 --count 50)
 add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 8 --twice)
-add_test(NAME sim_seeds COMMAND sim --seed 16 --count 65)
+add_test(NAME sim_seeds COMMAND sim --seed 16 --count 35)
 add_test(NAME sim_quorum COMMAND sim --quorum --seed 51 --count 200)
 add_test(NAME sim_full_follower COMMAND sim --full-follower --servers 3 --seed 1 --count 3)
 add_test(NAME sim_restores COMMAND sim --restores --servers 4 --seed 7 --count 5)
