@@ -37,7 +37,7 @@ public class SettingsTable {
         intend("default", "queued.max.request.bytes");
         intend("extra", "socket.request.receive.timeout.ms");
         // Kafka is limited only by the size of its heap.
-        intend("extra", "client.memory.max.bytes", "client.memory.max.bytes.per.principal");
+        intend("extra", "client.memory.max.bytes", "client.memory.max.bytes.per.principal", "max.request.entries");
         // Kafka does not choose the assignor's thread by the size of the group.
         intend("extra", "group.consumer.assignor.inline.max.cost");
         // Kafka's leaders do not compare their logs with the other replicas.
