@@ -264,19 +264,20 @@ static bool try_end(struct segment_checker *c, int64_t position)
 {
     struct scanned_batch found;
     struct batch previous = c->previous;
-    int64_t checkpointed_offset = c->context.checkpointed_offset;
+    struct segment_context context = c->context;
     int64_t next_offset = c->next_offset;
     bool ends = position == c->scan.size;
     c->damage.next_offset = c->context.end_offset;
     if (!ends && position >= c->suspect_end) {
         c->scan.at = position;
         c->context.checkpointed_offset = 0;
+        c->context.lacks_gaps = false;         /* The damaged bytes explain a gap of any size. */
         c->next_offset = lowest_offset(c) + 1; /* The damaged bytes held at least one offset. */
         ends = segment_checker_next_intact(c, &found, NULL) == ERR_NONE;
         c->damage.next_offset = ends ? found.batch.base_offset : c->damage.next_offset;
     }
     c->previous = previous;
-    c->context.checkpointed_offset = checkpointed_offset;
+    c->context = context;
     c->next_offset = next_offset;
     c->damage.size = position - c->damage.position;
     return ends;

@@ -415,6 +415,34 @@ static void test_header_flip_in_last_batches(void **state)
     }
 }
 
+/* A last batch above the checkpoints is kept after a damaged one, whatever their offsets are. */
+static void test_last_batch_after_damage(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 16; i++) {
+        int damaged_records = 1 + i / 2 % 4;
+        struct log_fixture *fx = open_filled_log(20);
+        fx->config.segment_bytes = 1 << 20;
+        log_configure(fx->log, &fx->config);
+        assert_int_equal(fixture_append(fx, 1 + i % 2, 20, 0), KAFKA_NONE);
+        int64_t position = log_bytes(fx->log) - (BATCHES - PER_SEGMENT) * batch_bytes(fx);
+        assert_int_equal(fixture_append(fx, damaged_records, 20, 0), KAFKA_NONE);
+        assert_true(fixture_wait_durable(fx));
+        log_set_high_watermark(fx->log, log_end(fx->log));
+        assert_true(fixture_run(fx, CHECKPOINTS_MS));
+        assert_int_equal(fixture_append(fx, 1, 20, 0), KAFKA_NONE);
+        assert_true(fixture_wait_durable(fx));
+        int64_t end = log_end(fx->log);
+        stop(fx, CRASH);
+        flip(fx, BATCHES - PER_SEGMENT, position + (i < 8 ? 0 : IN_RECORDS), 3);
+        start(fx, CRASH);
+        assert_int_equal(log_end(fx->log), end);
+        assert_int_equal(log_damage_at(fx->log, 0)->first_offset, end - 1 - damaged_records);
+        assert_int_equal(log_damage_at(fx->log, 0)->next_offset, end - 1);
+        fixture_free(fx);
+    }
+}
+
 /* The gap that a lost segment leaves in a compacted log looks like any other, except for its index.
  */
 static void test_missing_segment_of_compacted_log(void **state)
@@ -590,6 +618,7 @@ int main(void)
         cmocka_unit_test(test_flip_above_checkpoints),
         cmocka_unit_test(test_flip_before_incomplete_write),
         cmocka_unit_test(test_header_flip_in_last_batches),
+        cmocka_unit_test(test_last_batch_after_damage),
         cmocka_unit_test(test_missing_segment_of_compacted_log),
         cmocka_unit_test(test_skip_keeps_abort_marker),
         cmocka_unit_test(test_epoch_flip_above_checkpoints),
