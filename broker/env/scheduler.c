@@ -339,6 +339,15 @@ static void run_round(struct env_post *post)
     }
 }
 
+/* Gives the turn a reference to its client, and returns that client. */
+static struct scheduler_client *assign_client(const struct scheduler *scheduler,
+                                              struct scheduler_client *client, struct turn *turn)
+{
+    turn->client = client != NULL ? client : scheduler->background;
+    turn->client->refs++;
+    return turn->client;
+}
+
 void scheduler_request_turn(struct env *env, struct scheduler_client *client, struct turn *turn)
 {
     struct scheduler *scheduler = env->scheduler;
@@ -346,8 +355,7 @@ void scheduler_request_turn(struct env *env, struct scheduler_client *client, st
     if (turn->client != NULL) {
         return;
     }
-    client = client != NULL ? client : scheduler->background;
-    turn->client = scheduler_client_ref(client);
+    client = assign_client(scheduler, client, turn);
     if (client->has_priority) {
         env_post_init(&turn->post, run_priority_turn);
         env_post(env, &turn->post);
@@ -385,8 +393,7 @@ void scheduler_request_slice(struct env *env, struct scheduler_client *client, s
         scheduler_request_turn(env, client, turn);
         return;
     }
-    client = client != NULL ? client : env->scheduler->background;
-    turn->client = scheduler_client_ref(client);
+    client = assign_client(env->scheduler, client, turn);
     list_push(&client->tenant->slot_waiters, &turn->slot_node);
     pass_on_slot(client->tenant);
 }

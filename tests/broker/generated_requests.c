@@ -370,7 +370,7 @@ static void fill_array(struct generator *g, struct place place, int32_t count,
 
 static bool set_boundary_number(const struct wire_field *field, void *at, size_t number)
 {
-    static const double reals[] = {0, -1, 0.5, INFINITY, NAN};
+    static const double reals[] = {0, -1, 0.5, (double)INFINITY, (double)NAN};
     int64_t max = INT64_MAX >> (64 - 8 * wire_element_size(field));
     /* An int8 is usually an enumeration, and so gets more of the small values. */
     int64_t values[] = {0, 1, -1, 2, -2, max, -max - 1, 3, 4, 5, 8, 16, 32};
