@@ -29,8 +29,9 @@ class Reader:
 class Conn:
     """A blocking connection with one request in flight. Raises OSError if the broker is unreachable."""
 
-    def __init__(self, address, seconds=60, tls=None, source=None):
+    def __init__(self, address, seconds=60, tls=None, source=None, client_id='tests'):
         """`tls` is an ssl.SSLContext, and `source` the local address to connect from."""
+        self.client_id = client_id
         host, port = address.rsplit(':', 1)
         self.sock = socket.create_connection((host, int(port)), seconds, source and (source, 0))
         if tls:
@@ -52,8 +53,14 @@ class Conn:
         return bytes(data)
 
     def request(self, key, version, body):
-        frame = struct.pack('>hhi', key, version, 1) + text('tests') + body
+        self.send(key, version, body)
+        return self.response()
+
+    def send(self, key, version, body):
+        frame = struct.pack('>hhi', key, version, 1) + text(self.client_id) + body
         self.sock.sendall(struct.pack('>i', len(frame)) + frame)
+
+    def response(self):
         reader = Reader(self.receive(struct.unpack('>i', self.receive(4))[0]))
         assert reader.take('i') == 1
         return reader

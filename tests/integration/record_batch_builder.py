@@ -31,11 +31,12 @@ def varint(value):
     return bytes(out) + bytes([value])
 
 
-def batch_of(values, transactional_producer=None, idempotent_producer=None):
+def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None):
     """Returns a batch with one record for each byte string in `values`. A producer is (id, epoch)."""
     records = bytearray()
     for i, value in enumerate(values):
-        record = b'\0\0' + varint(i) + b'\1' + varint(len(value)) + value + b'\0'
+        key = varint(len(keys[i])) + keys[i] if keys else b'\1'
+        record = b'\0\0' + varint(i) + key + varint(len(value)) + value + b'\0'
         records += varint(len(record)) + record
     now = int(time.time() * 1000)
     count = len(values)
