@@ -1,0 +1,115 @@
+# A private API: the receiving broker's statistics, and the partitions and groups that changed since
+# the caller's cursor. Counters are cumulative. broker/docs/statistics-api.md has the rules.
+#
+# Sections, as bits: 1 broker, 2 partitions, 4 groups.
+# A pass is a series of calls that ends with has_more = false. It reports, once each, all objects that
+# changed before it began. An object that it omits still has its last reported values.
+request describe_statistics_request versions 0 flexible 0- key 20001
+  sections int32 0-
+  cursor bytes 0-  # Opaque: the last cursor that this broker returned, or empty.
+  max_entries int32 0-  # Partitions, groups and offsets in one response. 0 selects the broker's limit.
+response describe_statistics_response versions 0 flexible 0- key 20001
+  struct histogram  # Cumulative. Subtract an earlier state to get recent percentiles.
+    count int64 0-
+    sum_us int64 0-
+    buckets []int64 0-  # One more than bucket_bounds_us, but trailing zeroes are omitted.
+  throttle_time_ms int32 0-
+  error_code int16 0-
+  error_message string 0- null 0- default null
+  cursor bytes 0-
+  has_more bool 0-
+  # The sections that this response starts to list in full. When the pass ends, the objects that it
+  # has not listed are gone from this broker, or may no longer be described.
+  reset_sections int32 0-
+  denied_sections int32 0-
+  incarnation int64 0-  # Differs after a restart, when all counters start at zero.
+  now_ms int64 0-  # Unix time on the broker.
+  uptime_ms int64 0-  # Monotonic. Use it for rates; now_ms - uptime_ms is the start time.
+  # Each of these changes when this broker's answer to the named requests may have changed.
+  topics_version int64 0-  # Metadata, ListPartitionReassignments
+  brokers_version int64 0-  # DescribeCluster, and the brokers in Metadata
+  configs_version int64 0-  # DescribeConfigs
+  security_version int64 0-  # DescribeAcls, DescribeClientQuotas, DescribeUserScramCredentials
+
+  # Section 1. Null unless it is requested and the caller has DESCRIBE on the cluster.
+  broker broker 0- null 0- default null
+    version string 0-
+    commit string 0-  # Empty if the build does not know it.
+    # Changed in the configuration file as of the last reload. Null without DESCRIBE_CONFIGS.
+    restart_settings []string 0- null 0-
+    bytes_in int64 0-  # From producers.
+    records_in int64 0-
+    bytes_out int64 0-  # To consumers.
+    records_out int64 0-
+    replication_bytes_in int64 0-
+    replication_bytes_out int64 0-
+    requests int64 0-
+    bucket_bounds_us []int32 0-  # Inclusive upper bounds.
+    produce_latency histogram 0-  # Includes the wait for the sync and for the followers.
+    request_latency histogram 0-  # Requests that wait for nothing, such as Metadata and Heartbeat.
+    loop_latency histogram 0-  # How late the event loop ran its timers.
+    loop_stalled_ms int64 0-  # The total length of the loop's pauses of 100 ms or more.
+    log_dirs []log_dir 0-
+      path string 0-
+      error_code int16 0-  # KAFKA_STORAGE_ERROR if the directory is offline.
+      total_bytes int64 0-  # -1 if unknown.
+      usable_bytes int64 0-
+      is_full bool 0-  # Writes are rejected or wait for space.
+      is_cordoned bool 0-
+      sync_latency histogram 0-
+      pending_io_ms int64 0-  # The age of the oldest unfinished write or sync, or 0.
+      damage_events int64 0-  # Damaged ranges found, repaired or skipped. See DescribeLogDirs.
+
+  # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
+  # several times. Removed replicas are not reported; topics_version changes instead.
+  topics []topic 0-
+    name string 0-
+    topic_id uuid 0-
+    partitions []partition 0-
+      partition int32 0-
+      error_code int16 0-  # Not 0 while the log is opening or offline; the offsets are then -1.
+      is_leader bool 0-
+      leader_epoch int32 0-
+      log_start_offset int64 0-
+      high_watermark int64 0-
+      last_stable_offset int64 0-  # -1 if unknown.
+      log_end_offset int64 0-
+      size_bytes int64 0-  # -1 without DESCRIBE on the cluster.
+      log_dir int16 0-  # An index into broker.log_dirs. -1 if none, or without that permission.
+      has_damage bool 0-  # DescribeLogDirs lists a damaged range or a conflict for this replica.
+      # Client traffic at this replica since it was created or the broker started.
+      bytes_in int64 0-
+      records_in int64 0-
+      bytes_out int64 0-
+      records_out int64 0-  # An estimate where the broker sends batches without reading them.
+      followers []follower 0-  # Empty unless is_leader.
+        broker_id int32 0-
+        is_in_sync bool 0-
+        log_end_offset int64 0-  # -1 until the follower has fetched in this leader epoch.
+        lag int64 0-  # In offsets. If log_end_offset is -1, those appended in this leader epoch.
+        # The uptime_ms since which the follower has lagged, or -1. The time lag is the latest
+        # uptime_ms minus this, so it keeps growing while the partition is not reported again.
+        behind_since_ms int64 0-
+
+  # Section 4: the groups of the __consumer_offsets partitions that this broker has loaded. The
+  # section is reset when that list changes, so a group that moves is not reported as deleted.
+  loaded_offsets_partitions []int32 0-
+  groups []group 0-
+    group_id string 0-
+    # GROUP_ID_NOT_FOUND: deleted. GROUP_AUTHORIZATION_FAILED: the caller may only list the group, by
+    # DESCRIBE on the cluster, and gets no member count, membership version or offsets.
+    error_code int16 0-
+    offsets_partition int32 0-
+    group_type string 0-  # These three are as in ListGroups.
+    protocol_type string 0-
+    state string 0-
+    member_count int32 0-
+    membership_version int64 0-  # Changes with DescribeGroups and ConsumerGroupDescribe.
+    has_all_offsets bool 0-  # Otherwise the offsets that are not listed are unchanged.
+    topics []group_topic 0-  # Sorted by name; only those that the caller may DESCRIBE.
+      name string 0-
+      offsets []offset 0-  # Sorted by partition.
+        partition int32 0-
+        committed_offset int64 0-
+        commit_time_ms int64 0-  # Unix time.
+        commit_interval_ms int32 0-  # Since the partition's commit before that one, or -1.
