@@ -1,14 +1,24 @@
 # A private API: the receiving broker's statistics, and the partitions and groups that changed since
 # the caller's cursor. Counters are cumulative. broker/docs/statistics-api.md has the rules.
 #
-# Sections, as bits: 1 broker, 2 partitions, 4 groups.
+# Sections, as bits: 1 broker, 2 partitions, 4 groups, 8 clients.
 # A pass is a series of calls that ends with has_more = false. It reports, once each, all objects that
 # changed before it began. An object that it omits still has its last reported values.
 request describe_statistics_request versions 0 flexible 0- key 20001
   sections int32 0-
   cursor bytes 0-  # Opaque: the last cursor that this broker returned, or empty.
   max_entries int32 0-  # Partitions, groups and offsets in one response. 0 selects the broker's limit.
+  clients_since_ms int64 0-  # The uptime_ms of the last response with section 8, or 0 for all clients.
 response describe_statistics_response versions 0 flexible 0- key 20001
+  struct client_counters  # The bytes are those of whole requests and responses.
+    requests int64 0-
+    bytes_in int64 0-
+    bytes_out int64 0-
+    records_in int64 0-
+    records_out int64 0-
+    errors int64 0-  # Responses with at least one error code.
+    throttle_ms int64 0-
+    connections_opened int64 0-
   struct histogram  # Cumulative. Subtract an earlier state to get recent percentiles.
     count int64 0-
     sum_us int64 0-
@@ -113,3 +123,38 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         committed_offset int64 0-
         commit_time_ms int64 0-  # Unix time.
         commit_interval_ms int32 0-  # Since the partition's commit before that one, or -1.
+
+  # Section 8. Null unless it is requested and the caller has DESCRIBE on the cluster. It comes from
+  # two bounded tables, so it is not paged and ignores the cursor. An entry replaces any earlier one
+  # with the same slot, and its counters start at zero at created_ms. Times are values of uptime_ms.
+  clients client_section 0- null 0- default null
+    total client_counters 0-  # All traffic, including that of clients without an entry.
+    clients []client 0-  # Those that changed at or after clients_since_ms.
+      slot int32 0-
+      entry_id int64 0-  # Unique in this incarnation.
+      created_ms int64 0-
+      active_ms int64 0-
+      user string 0-
+      host string 0-
+      client_id string 0- null 0-  # Null: the clients of this user and host that have no entry.
+      is_truncated bool 0-  # The user or the client id is incomplete.
+      is_node bool 0-  # Another broker or controller, as proven by CLUSTER_ACTION.
+      software_name string 0-  # As the client has stated in ApiVersions, or empty.
+      software_version string 0-
+      connections int32 0-
+      counters client_counters 0-
+      last_error int16 0-  # 0 if there was none.
+      last_error_api_key int16 0-
+      last_error_ms int64 0-
+    partitions []client_partition 0-  # Likewise; only of topics that the caller may DESCRIBE.
+      slot int32 0-
+      entry_id int64 0-
+      created_ms int64 0-
+      client_slot int32 0-
+      client_entry_id int64 0-
+      topic string 0-
+      partition int32 0-
+      bytes_in int64 0-  # Of record batches.
+      bytes_out int64 0-
+      records_in int64 0-
+      records_out int64 0-
