@@ -143,7 +143,7 @@ static void on_timeout(uv_timer_t *timer)
 /* Returns true if more samples would give the group a status or, with `rates`, a consume rate. */
 static bool needs_samples(const struct model *m, const struct model_group *g, bool rates)
 {
-    for (int i = 0; !model_is_stale(m, g->offsets_read_ms) && i < g->offset_count; i++) {
+    for (int i = 0; !model_sample_is_stale(m, g->offsets_read_ms) && i < g->offset_count; i++) {
         const struct model_offset *o = &g->offsets[i];
         if (model_known(o->lag) && (o->progress == MODEL_PROGRESS_UNKNOWN ||
                                     (rates && o->member >= 0 && !model_known(o->rate_milli)))) {

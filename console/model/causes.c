@@ -218,7 +218,7 @@ static void add_group_causes(struct diagnosis *d, const struct model_reason *r)
         struct model_cause *c = &d->causes[d->count];
         if (model_reason_of_group(r->id, g) && model_group_cause(g, c)) {
             c->since_ms = r->count == 1 ? r->since_ms : 0;
-            if (model_is_stale(d->m, g->offsets_read_ms)) {
+            if (model_sample_is_stale(d->m, g->offsets_read_ms)) {
                 text_add(c->symptoms, " (%s ago)",
                          text_age(model_age_ms(d->m, g->offsets_read_ms), age));
             }

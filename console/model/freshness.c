@@ -16,8 +16,46 @@ bool model_is_stale(const struct model *m, int64_t read_ms)
     return model_age_ms(m, read_ms) > MODEL_UNRESPONSIVE_MS;
 }
 
-/* Returns true if the cluster has objects for which the category must be read. Offsets and full
- * configs are read only for selected rows, and each of those values has its own time. */
+bool model_sample_is_stale(const struct model *m, int64_t read_ms)
+{
+    return model_age_ms(m, read_ms) > MODEL_UNRESPONSIVE_MS + m->sweep_ms;
+}
+
+static int64_t earlier(int64_t a_ms, int64_t b_ms)
+{
+    return b_ms < a_ms ? b_ms : a_ms;
+}
+
+int64_t model_oldest_lag_age_ms(const struct model *m)
+{
+    int64_t oldest_ms = model_now_ms(m);
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            const struct model_partition *p = &m->topics[i].partitions[j];
+            for (int k = 0; p->leader != MODEL_NO_BROKER && k < p->replica_count; k++) {
+                const struct model_broker *b = model_find_broker(m, p->replicas[k].broker);
+                if (b != NULL && b->alive) {
+                    oldest_ms = earlier(oldest_ms, p->replicas[k].sampled_ms);
+                }
+            }
+        }
+    }
+    for (int n = 0; n < m->group_count; n++) {
+        const struct model_group *g = &m->groups[n];
+        if (g->offsets_state != MODEL_UNAUTHORIZED) {
+            oldest_ms = earlier(oldest_ms, g->offsets_read_ms);
+        }
+        for (int i = 0; i < g->offset_count; i++) {
+            if (model_known(g->offsets[i].end_offset)) {
+                oldest_ms = earlier(oldest_ms, g->offsets[i].ends_read_ms);
+            }
+        }
+    }
+    return model_age_ms(m, oldest_ms);
+}
+
+/* Returns true if the cluster has objects for which the category must be read. Each offset and each
+ * full list of configs has its own time. */
 static bool is_expected(const struct model *m, enum model_part_id part)
 {
     return part == MODEL_CONFIGS   ? m->topic_count > 0
@@ -72,7 +110,7 @@ bool model_leader_is_unresponsive(const struct model *m, const struct model_part
 
 enum model_progress model_current_progress(const struct model *m, const struct model_group *g)
 {
-    return model_is_stale(m, g->offsets_read_ms) ? MODEL_PROGRESS_UNKNOWN : g->progress;
+    return model_sample_is_stale(m, g->offsets_read_ms) ? MODEL_PROGRESS_UNKNOWN : g->progress;
 }
 
 bool model_group_lag_is_complete(const struct model_group *g)

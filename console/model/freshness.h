@@ -10,6 +10,12 @@
 int64_t model_age_ms(const struct model *m, int64_t read_ms);
 /* Returns true if a value read at `read_ms` is old enough that it must be shown with its age. */
 bool model_is_stale(const struct model *m, int64_t read_ms);
+/* The same for a partition's or group's sample. In a large cluster they take turns, so a sample is
+ * current until its next turn is overdue. */
+bool model_sample_is_stale(const struct model *m, int64_t read_ms);
+/* Returns the age of the oldest follower or group lag, or MODEL_UNKNOWN if one was never read.
+ * Offline partitions, followers on stopped brokers and unauthorized groups do not count. */
+int64_t model_oldest_lag_age_ms(const struct model *m);
 
 struct model_freshness {
     int64_t

@@ -89,6 +89,9 @@ struct model_partition *model_set_partitions(struct model *draft, struct model_t
         t->partitions[i].high_watermark = MODEL_UNKNOWN;
         t->partitions[i].stable_offset = MODEL_UNKNOWN;
         t->partitions[i].rate_milli = MODEL_UNKNOWN;
+        t->partitions[i].bytes_in_per_s = t->partitions[i].bytes_out_per_s = MODEL_UNKNOWN;
+        t->partitions[i].bytes_in = t->partitions[i].bytes_out = MODEL_UNKNOWN;
+        t->partitions[i].reporter = MODEL_NO_BROKER;
     }
     return t->partitions;
 }
@@ -111,7 +114,8 @@ static const struct model_replica_progress no_pace = {.lag_ms = MODEL_UNKNOWN,
 
 const struct model_replica_progress *model_replica_progress_of(const struct model_replica *r)
 {
-    return r->progress == NULL ? &no_pace : r->progress;
+    static const struct model_replica_progress no_lag = {.size_rate = MODEL_UNKNOWN};
+    return r->progress != NULL ? r->progress : r->caught_up ? &no_lag : &no_pace;
 }
 
 struct model_replica_progress *model_set_replica_progress(struct model *draft,
@@ -143,6 +147,7 @@ struct model_offset model_offset_of(const char *topic, int32_t partition)
     return (struct model_offset){.topic = topic,
                                  .partition = partition,
                                  .committed = MODEL_UNKNOWN,
+                                 .commit_ms = MODEL_UNKNOWN,
                                  .end_offset = MODEL_UNKNOWN,
                                  .lag = MODEL_UNKNOWN,
                                  .member = -1,
@@ -325,6 +330,7 @@ struct model *model_copy(const struct model *from)
     to->quorum.nodes =
         copy_array(a, from->quorum.nodes, from->quorum.node_count, sizeof *to->quorum.nodes);
     to->rate_milli = from->rate_milli;
+    to->sweep_ms = from->sweep_ms;
     to->request_rate_milli = from->request_rate_milli;
     memcpy(to->spark, from->spark, sizeof to->spark);
     memcpy(to->spark_bytes, from->spark_bytes, sizeof to->spark_bytes);

@@ -164,6 +164,8 @@ struct model_broker {
     const char *rack; /* NULL if broker.rack is not set. */
     bool alive;       /* Listed in the metadata and not fenced. */
     bool fenced;      /* Listed as fenced (DescribeCluster v2, KIP-1073). */
+    /* The broker responds to DescribeStatistics, so values that Kafka lacks can be known. */
+    bool reports_statistics;
     /* When the broker stopped responding to the console, or 0. This is separate from `alive`
      * because a cluster without a quorum keeps listing dead brokers. */
     int64_t unresponsive_since_ms;
@@ -204,6 +206,8 @@ enum { MODEL_UNRESPONSIVE_MS = 4000 };
 struct model_replica_progress {
     /* Time lag: how long ago the leader's log ended where this replica's log ends now. */
     int64_t lag_ms;
+    /* When the leader last saw the replica caught up, or 0 if the leader does not report it. */
+    int64_t caught_up_ms;
     enum model_trend lag_trend;
     /* When the replica's size was last fetched. It is 0 unless a reassignment is adding the
      * replica. */
@@ -225,6 +229,7 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     /* True if end_offset is only a lower bound. It was inferred from the high watermark, which
      * every ISR member must have reached. */
     bool end_is_lower_bound;
+    bool caught_up;     /* The follower has no lag, so it needs no `progress`. */
     int64_t end_offset; /* Log end offset (ListOffsets with replica id -2). */
     int64_t sampled_ms; /* When end_offset was sampled, or 0. */
     int64_t size_bytes;
@@ -246,7 +251,15 @@ struct model_partition {
     int64_t high_watermark;
     int64_t stable_offset; /* The last stable offset (LSO). */
     int64_t sampled_ms;
-    int64_t rate_milli;   /* The produce rate. */
+    int64_t rate_milli; /* The produce rate. */
+    /* Bytes per second from producers and to consumers, if the leader reports them. */
+    int64_t bytes_in_per_s;
+    int64_t bytes_out_per_s;
+    /* The counters behind those rates, and the leader that reported them and the offsets with
+     * DescribeStatistics, or MODEL_NO_BROKER. They are not recorded. */
+    int64_t bytes_in;
+    int64_t bytes_out;
+    int32_t reporter;
     int64_t found_for_ms; /* The timestamp that was last looked up with ListOffsets, or 0. */
     /* The offset that ListOffsets returned for the timestamp found_for_ms, or MODEL_NONE. */
     int64_t found_offset;
@@ -303,6 +316,7 @@ struct model_offset {
     const char *topic;
     int32_t partition;
     int64_t committed; /* MODEL_NONE if the group has no committed offset. */
+    int64_t commit_ms; /* When it was committed, or MODEL_UNKNOWN, as on Apache Kafka. */
     /* The high watermark, log start offset and last stable offset at the time `committed` was read.
      * Records written later do not count as lag. */
     int64_t end_offset;
@@ -472,6 +486,8 @@ struct model {
     /* The allocated length of `settings`, or 0 if it has no spare capacity. */
     int settings_capacity;
     int64_t rate_milli; /* Cluster-wide produce rate, in thousandths of a record per second. */
+    /* How long the poller takes to sample every partition and group, or 0 if each poll does. */
+    int64_t sweep_ms;
     /* The rate at which the console sends requests, in requests per second times 1000. */
     int64_t request_rate_milli;
     /* Recent rate_milli values for the sparkline, oldest first. */

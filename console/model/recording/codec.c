@@ -8,7 +8,19 @@
 #include "console/model/damage.h"
 #include "console/model/transactions.h"
 
+/* The versions of a snapshot's encoding. The encoder always writes the latest. */
+enum format {
+    FORMAT_ORIGINAL,
+    FORMAT_STATISTICS, /* Adds the values of DescribeStatistics, and shortens sample times. */
+    FORMAT_COUNT
+};
+
+enum { TIME_SLOTS = 256 };
+
 struct codec {
+    enum format version;
+    /* The last sample time of each broker as a leader [0] and as a follower [1]. */
+    int64_t sample_ms[2][TIME_SLOTS];
     struct bytes *out; /* NULL when decoding. */
     const uint8_t *at;
     const uint8_t *end;
@@ -149,6 +161,27 @@ static int visit_enum(struct codec *c, int value, int limit)
     return c->failed ? 0 : (int)got;
 }
 
+/* Encodes or decodes a sample time that usually equals `parent_ms` or *previous_ms, and stores it
+ * in the latter. An idle partition thus has the same bytes in every snapshot. */
+static void visit_sample_time(struct codec *c, int64_t *at_ms, int64_t parent_ms,
+                              int64_t *previous_ms)
+{
+    enum { AS_PARENT, AS_PREVIOUS, EXPLICIT, KINDS };
+    int kind = *at_ms == parent_ms ? AS_PARENT : *at_ms == *previous_ms ? AS_PREVIOUS : EXPLICIT;
+    kind = c->version >= FORMAT_STATISTICS ? visit_enum(c, kind, KINDS) : EXPLICIT;
+    if (kind == EXPLICIT) {
+        visit_time(c, at_ms);
+        *previous_ms = *at_ms;
+    } else if (is_decoding(c)) {
+        *at_ms = kind == AS_PARENT ? parent_ms : *previous_ms;
+    }
+}
+
+static int64_t *time_slot(struct codec *c, int32_t broker, bool is_follower)
+{
+    return &c->sample_ms[is_follower][(uint32_t)broker % TIME_SLOTS];
+}
+
 /* Encodes or decodes an array length. `item_bytes` is the minimum encoded size of an element. */
 static int visit_count(struct codec *c, int count, uint64_t item_bytes)
 {
@@ -211,6 +244,9 @@ static void visit_broker(struct codec *c, struct model_broker *b)
     visit_string(c, &b->rack);
     visit_bool(c, &b->alive);
     visit_bool(c, &b->fenced);
+    if (c->version >= FORMAT_STATISTICS) {
+        visit_bool(c, &b->reports_statistics);
+    }
     visit_time(c, &b->unresponsive_since_ms);
     visit_int64(c, &b->size_bytes);
     visit_int64(c, &b->total_bytes);
@@ -241,10 +277,13 @@ static void visit_progress(struct codec *c, struct model_replica *r)
         p->lag_trend = (enum model_trend)visit_enum(c, (int)p->lag_trend, MODEL_SHRINKING + 1);
         visit_time(c, &p->size_ms);
         visit_int64(c, &p->size_rate);
+        if (c->version >= FORMAT_STATISTICS) {
+            visit_time(c, &p->caught_up_ms);
+        }
     }
 }
 
-static void visit_replica(struct codec *c, struct model_replica *r)
+static void visit_replica(struct codec *c, const struct model_partition *p, struct model_replica *r)
 {
     visit_int32(c, &r->broker);
     visit_bool(c, &r->in_sync);
@@ -255,7 +294,10 @@ static void visit_replica(struct codec *c, struct model_replica *r)
     visit_bool(c, &r->eligible);
     visit_bool(c, &r->end_is_lower_bound);
     visit_int64(c, &r->end_offset);
-    visit_time(c, &r->sampled_ms);
+    visit_sample_time(c, &r->sampled_ms, p->sampled_ms, time_slot(c, r->broker, true));
+    if (c->version >= FORMAT_STATISTICS) {
+        visit_bool(c, &r->caught_up);
+    }
     visit_int64(c, &r->size_bytes);
     visit_progress(c, r);
 }
@@ -268,13 +310,17 @@ static void visit_partition(struct codec *c, struct model_partition *p)
     visit_int64(c, &p->log_start_offset);
     visit_int64(c, &p->high_watermark);
     visit_int64(c, &p->stable_offset);
-    visit_time(c, &p->sampled_ms);
+    visit_sample_time(c, &p->sampled_ms, 0, time_slot(c, p->leader, false));
     visit_int64(c, &p->rate_milli);
+    if (c->version >= FORMAT_STATISTICS) {
+        visit_int64(c, &p->bytes_in_per_s);
+        visit_int64(c, &p->bytes_out_per_s);
+    }
     p->record_bytes = visit_enum(c, p->record_bytes, INT32_MAX);
     p->replica_count = visit_count(c, p->replica_count, 11);
     p->replicas = visit_array(c, p->replicas, p->replica_count, sizeof *p->replicas);
     for (int i = 0; i < p->replica_count && !c->failed; i++) {
-        visit_replica(c, &p->replicas[i]);
+        visit_replica(c, p, &p->replicas[i]);
     }
 }
 
@@ -290,9 +336,10 @@ static void visit_topic(struct codec *c, struct model_topic *t)
     visit_int64(c, &t->min_insync);
     visit_bool(c, &t->throttled);
     t->partition_count = visit_count(c, t->partition_count, 9);
-    t->partitions = visit_array(c, t->partitions, t->partition_count, sizeof *t->partitions);
+    if (is_decoding(c)) {
+        model_set_partitions(c->m, t, t->partition_count);
+    }
     for (int i = 0; i < t->partition_count && !c->failed; i++) {
-        t->partitions[i].topic = t;
         visit_partition(c, &t->partitions[i]);
     }
 }
@@ -314,13 +361,22 @@ static void visit_member(struct codec *c, struct model_member *mb)
 
 static void visit_offset(struct codec *c, struct model_offset *o, int members)
 {
+    if (is_decoding(c)) {
+        *o = model_offset_of("", 0);
+    }
     visit_name(c, &o->topic);
     visit_int32(c, &o->partition);
     visit_int64(c, &o->committed);
     visit_int64(c, &o->end_offset);
     visit_int64(c, &o->log_start_offset);
     visit_int64(c, &o->stable_offset);
-    visit_time(c, &o->ends_read_ms);
+    const struct model_partition *p = model_find_partition(c->m, o->topic, o->partition);
+    visit_sample_time(c, &o->ends_read_ms, p == NULL ? 0 : p->sampled_ms,
+                      time_slot(c, p == NULL ? MODEL_NO_BROKER : p->leader, false));
+    if (c->version >= FORMAT_STATISTICS) {
+        visit_int64(c, &o->commit_ms);
+        c->failed = c->failed || (model_known(o->commit_ms) && (uint64_t)o->commit_ms > MAX_MS);
+    }
     o->member = visit_enum(c, o->member + 1, members + 1) - 1;
     visit_int64(c, &o->rate_milli);
     visit_int64(c, &o->lag_ms);
@@ -437,6 +493,9 @@ static bool is_integrity_reason(int id)
 static void visit_trends(struct codec *c, struct model *m)
 {
     visit_int64(c, &m->rate_milli);
+    if (c->version >= FORMAT_STATISTICS) {
+        m->sweep_ms = visit_enum(c, (int)m->sweep_ms, INT32_MAX);
+    }
     m->spark_count = visit_enum(c, m->spark_count, MODEL_SPARK_POINTS + 1);
     for (int i = 0; i < m->spark_count; i++) {
         visit_int64(c, &m->spark[i]);
@@ -576,9 +635,19 @@ static void visit_optional_sections(struct codec *c, struct model *m)
     }
 }
 
+/* FORMAT_ORIGINAL starts with the snapshot's time, whose first byte is never 0. */
+static void visit_version(struct codec *c)
+{
+    if (!is_decoding(c) || (c->at < c->end && *c->at == 0)) {
+        visit_enum(c, 0, 1);
+        c->version = (enum format)visit_enum(c, FORMAT_COUNT - 1, FORMAT_COUNT);
+    }
+}
+
 static void visit_model(struct codec *c)
 {
     struct model *m = c->m;
+    visit_version(c);
     visit_int64(c, &m->taken_ms);
     c->failed = c->failed || m->taken_ms < 0 || m->taken_ms > MAX_MS;
     visit_string(c, &m->cluster_id);

@@ -135,7 +135,7 @@ static void load(struct view *v)
         const struct model_offset *o = &g->offsets[i];
         struct line *l = &lines[count++];
         l->offset = o;
-        l->stale = model_is_stale(v->model, g->offsets_read_ms);
+        l->stale = model_sample_is_stale(v->model, g->offsets_read_ms);
         l->member = o->member < 0 ? NULL : &g->members[o->member];
         table_add(&v->table, (struct row){{o->topic, o->partition}, l, g});
     }
@@ -199,7 +199,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 {
     const struct model_group *g = model_find_group(v->model, v->scope.group);
     char number[TEXT_MAX];
-    if (index == 1 && g != NULL && model_is_stale(v->model, g->offsets_read_ms)) {
+    if (index == 1 && g != NULL && model_sample_is_stale(v->model, g->offsets_read_ms)) {
         text_add(line->text, "data is %s old: waiting for the group coordinator",
                  text_age(model_age_ms(v->model, g->offsets_read_ms), number));
         line->style = STYLE_WARNING;

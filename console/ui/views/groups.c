@@ -60,7 +60,7 @@ static void lag_value(const struct row *row, struct cell *c)
 static int64_t if_current(const struct row *row, int64_t value)
 {
     const struct model_group *g = row->item;
-    return model_is_stale(row->owner, g->offsets_read_ms) ? MODEL_UNKNOWN : value;
+    return model_sample_is_stale(row->owner, g->offsets_read_ms) ? MODEL_UNKNOWN : value;
 }
 
 static void rate_value(const struct row *row, struct cell *c)
@@ -92,7 +92,7 @@ static void progress_value(const struct row *row, struct cell *c)
     c->style = view_progress_style(progress);
     /* A rebalance explains why partitions are stalled or have no member. */
     char awaited[TEXT_MAX] = "waits for ";
-    if (progress <= MODEL_STALLED && !model_is_stale(row->owner, g->members_read_ms) &&
+    if (progress <= MODEL_STALLED && !model_sample_is_stale(row->owner, g->members_read_ms) &&
         group_name_awaited(g, awaited) != NULL) {
         cell_text(c, awaited);
         c->style = progress == MODEL_STALLED ? STYLE_CRITICAL : STYLE_WARNING;

@@ -179,9 +179,9 @@ static void group_meter(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
     cell_meter(c, model_group_lag(g), row->id.number);
-    c->style = model_is_stale(row->owner, g->offsets_read_ms) ? STYLE_DIM
-               : g->progress > MODEL_KEEPS_UP                 ? view_progress_style(g->progress)
-                                                              : STYLE_NORMAL;
+    c->style = model_sample_is_stale(row->owner, g->offsets_read_ms) ? STYLE_DIM
+               : g->progress > MODEL_KEEPS_UP ? view_progress_style(g->progress)
+                                              : STYLE_NORMAL;
 }
 
 void overview_draw_groups(const struct view *v, struct screen *s, struct area area, bool boxed)

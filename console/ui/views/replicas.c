@@ -153,7 +153,7 @@ static bool is_current(const struct row *row)
 {
     const struct subject *of = row->owner;
     const struct model_replica *r = row->item;
-    return failure_of(of->m, r) == NULL && !model_is_stale(of->m, r->sampled_ms);
+    return failure_of(of->m, r) == NULL && !model_sample_is_stale(of->m, r->sampled_ms);
 }
 
 static void end_value(const struct row *row, struct cell *c)
