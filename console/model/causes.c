@@ -4,10 +4,9 @@
 #include "console/model/causes.h"
 
 #include "common/base/assert.h"
-#include "console/model/damage.h"
 #include "console/model/freshness.h"
+#include "console/model/health_conditions.h"
 #include "console/model/security.h"
-#include "console/model/transactions.h"
 
 /* Broker faults, the most basic first. */
 enum fault { DOWN, UNRESPONSIVE, DIR_FAILED, DISK_FULL, LAGGING, EVACUATED, EMPTY, NO_FAULT };
@@ -209,56 +208,6 @@ static void add_quorum_cause(struct diagnosis *d)
     text_add(c->symptoms, "the metadata quorum is lost");
 }
 
-static void add_group_causes(struct diagnosis *d, const struct model_reason *r)
-{
-    char age[TEXT_MAX];
-    int listed = 0;
-    for (int i = 0; i < d->m->group_count && listed < MODEL_MAX_GROUP_CAUSES; i++) {
-        const struct model_group *g = &d->m->groups[i];
-        struct model_cause *c = &d->causes[d->count];
-        if (model_reason_of_group(r->id, g) && model_group_cause(g, c)) {
-            c->since_ms = r->count == 1 ? r->since_ms : 0;
-            if (model_sample_is_stale(d->m, g->offsets_read_ms)) {
-                text_add(c->symptoms, " (%s ago)",
-                         text_age(model_age_ms(d->m, g->offsets_read_ms), age));
-            }
-            d->count++;
-            listed++;
-        }
-    }
-    if (r->count > listed) {
-        text_add(add_cause(d, r->id, r->severity, r->advice)->what,
-                 "other groups with problems: %lld", (long long)(r->count - listed));
-    }
-}
-
-static void add_certificate_cause(struct diagnosis *d, const struct model_reason *r)
-{
-    const struct model_certificate *first = security_first_expiry(d->m);
-    struct model_cause *c = add_cause(d, r->id, r->severity, r->advice);
-    security_describe_expiry(d->m, first, c->what);
-    text_add(c->symptoms, "issued to %s", first->subject);
-    if (r->count > 1) {
-        text_add(c->symptoms, ", %lld more expiring", (long long)(r->count - 1));
-    }
-}
-
-static void add_few_replicas_cause(struct diagnosis *d, const struct model_reason *r)
-{
-    struct model_cause *c = add_cause(d, r->id, r->severity, "run: ");
-    for (int i = 0; i < d->m->topic_count; i++) {
-        const struct model_topic *t = &d->m->topics[i];
-        if (model_reason_of_topic(r->id, t)) {
-            const char *joint = c->what[0] == '\0' ? "" : " and ";
-            text_add(c->what, "%s%s", joint, t->name);
-            text_add(c->remedy, "%sbarnabas topic replicas %s %d", joint, t->name,
-                     t->advised_replicas);
-        }
-    }
-    text_add(c->what, " %s too few replicas", r->count == 1 ? "has" : "have");
-    text_add(c->symptoms, "%s", r->cause);
-}
-
 /* Returns true if the condition is a request that failed for lack of rights. */
 static bool is_hidden(const struct model *m, const struct model_reason *r)
 {
@@ -287,11 +236,8 @@ static bool is_symptom(const struct model *m, const struct model_reason *r)
     case MODEL_REASON_UNREAD:
         return model_quorum_is_lost(m) || (m->counted[MODEL_REASON_UNRESPONSIVE] > 0 &&
                                            model_evaluate_health(m) != MODEL_HEALTH_UNKNOWN);
-    case MODEL_REASON_DIR_FULL:
-    case MODEL_REASON_IDLE:
-        return true;
     default:
-        return r->id >= MODEL_REASON_OFFLINE && r->id <= MODEL_REASON_OUT_OF_SYNC;
+        return health_condition_of(r->id)->is_symptom;
     }
 }
 
@@ -317,18 +263,11 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
     }
     for (int i = 0; i < count; i++) {
         const struct model_reason *r = &reasons[i];
-        if (r->id == MODEL_REASON_GROUP_BEHIND) {
-            add_group_causes(&d, r);
-        } else if (r->id == MODEL_REASON_HANGING) {
-            transactions_describe_hanging(m, add_cause(&d, r->id, r->severity, r->advice));
-        } else if (r->id == MODEL_REASON_CONFLICT) {
-            damage_describe_conflicts(m, add_cause(&d, r->id, r->severity, r->advice));
-        } else if (r->id == MODEL_REASON_UNREPAIRABLE || r->id == MODEL_REASON_REPAIRING) {
-            d.count += damage_causes(m, r, &out[d.count]);
-        } else if (r->id == MODEL_REASON_CERTIFICATE) {
-            add_certificate_cause(&d, r);
-        } else if (r->id == MODEL_REASON_FEW_REPLICAS) {
-            add_few_replicas_cause(&d, r);
+        const struct health_condition *condition = health_condition_of(r->id);
+        if (condition->describe_each != NULL) {
+            d.count += condition->describe_each(m, r, &out[d.count]);
+        } else if (condition->describe != NULL) {
+            condition->describe(m, add_cause(&d, r->id, r->severity, r->advice));
         } else if (is_hidden(m, r)) {
             any_hidden = true;
         } else if (!is_symptom(m, r)) {

@@ -31,6 +31,10 @@ char *model_cause_text(const struct model_cause *c, char out[TEXT_MAX]);
 
 /* Describes the group's worst partition. Returns false if the group has no known problem. */
 bool model_group_cause(const struct model_group *g, struct model_cause *out);
+/* Describes up to MODEL_MAX_GROUP_CAUSES groups that have the condition `r`, and counts the others
+ * in one more cause. Returns the number of causes. */
+int model_group_causes(const struct model *m, const struct model_reason *r,
+                       struct model_cause *out);
 /* Format a status for a table cell, such as "ok", "stalled" or "blocked by txn payments-1". They
  * return `out`, or NULL if the status is unknown or stale. */
 const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX]);

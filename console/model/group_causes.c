@@ -109,6 +109,33 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     return true;
 }
 
+int model_group_causes(const struct model *m, const struct model_reason *r, struct model_cause *out)
+{
+    char age[TEXT_MAX];
+    int count = 0;
+    for (int i = 0; i < m->group_count && count < MODEL_MAX_GROUP_CAUSES; i++) {
+        const struct model_group *g = &m->groups[i];
+        struct model_cause *c = &out[count];
+        if (model_reason_of_group(r->id, g) && model_group_cause(g, c)) {
+            c->since_ms = r->count == 1 ? r->since_ms : 0;
+            if (model_sample_is_stale(m, g->offsets_read_ms)) {
+                text_add(c->symptoms, " (%s ago)",
+                         text_age(model_age_ms(m, g->offsets_read_ms), age));
+            }
+            count++;
+        }
+    }
+    if (r->count > count) {
+        struct model_cause *c = &out[count];
+        *c =
+            (struct model_cause){.reason = r->id, .severity = r->severity, .since_ms = r->since_ms};
+        text_add(c->what, "other groups with problems: %lld", (long long)(r->count - count));
+        text_add(c->remedy, "%s", r->advice);
+        count++;
+    }
+    return count;
+}
+
 const struct model_offset *model_blocked_offset(const struct model *m,
                                                 const struct model_partition *p)
 {

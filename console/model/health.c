@@ -1,182 +1,62 @@
 /* Evaluates the health of a cluster and lists its problems ("reasons" in the code), such as offline
  * partitions or fenced brokers.
  *
- * Each problem is a predicate on a partition, topic, broker, log directory, group or voter. The
- * same predicate produces the count on the overview screen and filters the detail screen, so the
- * two agree. */
+ * Each problem is a predicate on a partition, topic, broker, log directory, group or voter (see
+ * health_conditions.h). The same predicate produces the count on the overview screen and filters
+ * the detail screen, so the two agree. */
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "console/model/damage.h"
-#include "console/model/model.h"
 #include "console/model/freshness.h"
-#include "console/model/transactions.h"
+#include "console/model/health_conditions.h"
 
 enum {
     /* A voter that has not fetched for this long is considered unresponsive. */
     VOTER_TIMEOUT_MS = 10000,
-    FETCH_TIMEOUT_MS = 2000, /* The default of controller.quorum.fetch.timeout.ms. */
-    FULL_PERCENT = 90
-};
-
-static const struct {
-    const char *name;
-    enum model_health severity;
-    const char *what;
-    const char *cause;
-    const char *advice;
-} table[MODEL_REASON_COUNT] = {
-    [MODEL_REASON_NONE] = {"", MODEL_HEALTH_OK, "", "", ""},
-    [MODEL_REASON_UNREACHABLE] = {"", MODEL_HEALTH_CRITICAL, "no broker is responding", "",
-                                  "check brokers and network"},
-    [MODEL_REASON_OFFLINE] = {"offline", MODEL_HEALTH_CRITICAL, "partitions offline",
-                              "all in-sync replicas are down", "start a broker from the ISR"},
-    [MODEL_REASON_UNDER_MIN_ISR] = {"under min ISR", MODEL_HEALTH_CRITICAL,
-                                    "partitions under min ISR",
-                                    "followers are down or slow; acks=all writes fail",
-                                    "restore the missing followers"},
-    [MODEL_REASON_NO_QUORUM] = {"", MODEL_HEALTH_CRITICAL, "no quorum leader",
-                                "too few controllers are running; metadata cannot change",
-                                "start controllers"},
-    [MODEL_REASON_CONFLICT] =
-        {"in conflict", MODEL_HEALTH_CRITICAL, "replicas in conflict with their leader",
-         "the leader lacks committed records, as after a restore from an old copy",
-         "see Backup and restore in the operations guide"},
-    [MODEL_REASON_UNREPAIRABLE] = {"unrepairable", MODEL_HEALTH_CRITICAL,
-                                   "ranges damaged beyond repair",
-                                   "no reachable replica has an intact copy; reads there fail",
-                                   "see: barnabas partition list-damage"},
-    [MODEL_REASON_DIR_FAILED] = {"failed", MODEL_HEALTH_WARNING, "log dirs failed",
-                                 "a disk has failed or is full", "check the broker's log"},
-    [MODEL_REASON_MISSING] = {"missing", MODEL_HEALTH_WARNING, "brokers missing",
-                              "replicas are assigned to a broker that is not in the cluster",
-                              "start the missing brokers"},
-    [MODEL_REASON_FENCED] = {"fenced", MODEL_HEALTH_WARNING, "brokers fenced",
-                             "the controller gets no heartbeats from these brokers",
-                             "start brokers or check logs"},
-    [MODEL_REASON_UNRESPONSIVE] = {"unresponsive", MODEL_HEALTH_WARNING, "brokers unresponsive",
-                                   "a registered broker is not responding to this console",
-                                   "check brokers and network"},
-    [MODEL_REASON_AT_MIN_ISR] = {"at min ISR", MODEL_HEALTH_WARNING, "partitions at min ISR",
-                                 "acks=all writes will fail if one more replica is lost",
-                                 "do not stop any broker"},
-    [MODEL_REASON_OUT_OF_SYNC] = {"out of sync", MODEL_HEALTH_WARNING, "partitions out of sync",
-                                  "a follower is down or cannot keep up with its leader",
-                                  "check the follower lag"},
-    [MODEL_REASON_REPAIRING] = {"repairing", MODEL_HEALTH_WARNING, "ranges being repaired",
-                                "stored records failed their checksum",
-                                "check the disk for errors"},
-    [MODEL_REASON_VOTER_UNRESPONSIVE] = {"unresponsive", MODEL_HEALTH_WARNING,
-                                         "voters unresponsive",
-                                         "a controller is down or stuck; the quorum is at risk",
-                                         "start these controllers"},
-    [MODEL_REASON_VOTER_BEHIND] = {"lagging", MODEL_HEALTH_WARNING, "quorum voters lagging",
-                                   "a controller's disk or network may be slow",
-                                   "check the controllers' disks"},
-    [MODEL_REASON_CERTIFICATE] = {"", MODEL_HEALTH_WARNING, "certificates expiring",
-                                  "new connections fail once a certificate has expired",
-                                  "renew the certificate and reload the keystore"},
-    [MODEL_REASON_DIR_FULL] = {"nearly full", MODEL_HEALTH_WARNING, "disks nearly full",
-                               "a volume is over 90% full; writes fail when it fills up",
-                               "free space or move replicas"},
-    [MODEL_REASON_HANGING] = {"hanging", MODEL_HEALTH_WARNING, "transactions hanging",
-                              "no coordinator will end them; read_committed consumers are blocked",
-                              "end it with: barnabas transaction abort"},
-    [MODEL_REASON_FEW_REPLICAS] = {"too few replicas", MODEL_HEALTH_WARNING,
-                                   "internal topics with too few replicas",
-                                   "a broker failure can lose offsets or transaction state",
-                                   "add replicas with: barnabas topic replicas"},
-    [MODEL_REASON_GROUP_BEHIND] = {"falling behind", MODEL_HEALTH_OK, "groups falling behind",
-                                   "consumers are stuck or slower than producers",
-                                   "check the lag per partition"},
-    [MODEL_REASON_IDLE] = {"idle", MODEL_HEALTH_OK, "brokers idle",
-                           "a broker is new, drained or evacuated",
-                           "run `spread` or `balance leaders`"},
-    [MODEL_REASON_NOT_PREFERRED] = {"moved", MODEL_HEALTH_OK, "leaders not preferred",
-                                    "leadership moved while a broker was down",
-                                    "elect preferred leaders (e)"},
-    [MODEL_REASON_THROTTLED] = {"throttled", MODEL_HEALTH_OK, "topics throttled",
-                                "a replication throttle is set and slows follower recovery",
-                                "remove it with: barnabas throttle off"},
-    [MODEL_REASON_REASSIGNING] = {"moving", MODEL_HEALTH_OK, "partitions moving",
-                                  "a partition reassignment is in progress",
-                                  "see the reassignments view"},
-    [MODEL_REASON_UNREAD] = {"", MODEL_HEALTH_UNKNOWN, "", "", ""},
+    FETCH_TIMEOUT_MS = 2000 /* The default of controller.quorum.fetch.timeout.ms. */
 };
 
 const char *model_reason_name(enum model_reason_id id)
 {
-    ASSERT((int)id >= 0 && id < MODEL_REASON_COUNT);
-    return table[id].name;
-}
-
-static bool is_at_min_isr(const struct model_partition *p)
-{
-    int64_t min_isr = p->topic->min_insync;
-    return model_under_replicated(p) && p->leader != MODEL_NO_BROKER && model_known(min_isr) &&
-           model_in_sync_count(p) == min_isr;
+    return health_condition_of(id)->name;
 }
 
 bool model_reason_of_partition(enum model_reason_id id, const struct model_partition *p)
 {
-    switch ((int)id) {
-    case MODEL_REASON_OFFLINE:
-        return model_partition_fault(p) == MODEL_OFFLINE;
-    case MODEL_REASON_UNDER_MIN_ISR:
-        return model_partition_fault(p) == MODEL_UNDER_MIN_ISR;
-    case MODEL_REASON_AT_MIN_ISR:
-        return is_at_min_isr(p);
-    case MODEL_REASON_OUT_OF_SYNC:
-        return model_under_replicated(p);
-    case MODEL_REASON_NOT_PREFERRED:
-        /* Report a non-preferred leader only if the preferred replica is in sync and could be
-         * elected. */
-        return p->leader != MODEL_NO_BROKER && !model_leader_is_preferred(p) &&
-               p->replica_count > 0 && p->replicas[0].in_sync;
-    case MODEL_REASON_REASSIGNING:
-        return model_is_reassigning(p);
-    default:
-        return id == MODEL_REASON_NONE;
-    }
+    const struct health_condition *c = health_condition_of(id);
+    return id == MODEL_REASON_NONE || (c->of_partition != NULL && c->of_partition(p));
 }
 
 bool model_reason_of_topic(enum model_reason_id id, const struct model_topic *t)
 {
-    return id == MODEL_REASON_NONE || (id == MODEL_REASON_THROTTLED && t->throttled) ||
-           (id == MODEL_REASON_FEW_REPLICAS && t->advised_replicas > 0);
+    const struct health_condition *c = health_condition_of(id);
+    return id == MODEL_REASON_NONE || (c->of_topic != NULL && c->of_topic(t));
 }
 
 bool model_reason_of_broker(enum model_reason_id id, const struct model_broker *b)
 {
-    return id == MODEL_REASON_NONE || (id == MODEL_REASON_FENCED && b->fenced) ||
-           (id == MODEL_REASON_IDLE && b->idle) ||
-           (id == MODEL_REASON_MISSING && !b->alive && !b->fenced) ||
-           (id == MODEL_REASON_UNRESPONSIVE && b->alive && b->unresponsive_since_ms != 0);
+    const struct health_condition *c = health_condition_of(id);
+    return id == MODEL_REASON_NONE || (c->of_broker != NULL && c->of_broker(b));
 }
 
 bool model_reason_of_dir(enum model_reason_id id, const struct model_dir *d)
 {
-    switch ((int)id) {
-    case MODEL_REASON_DIR_FAILED:
-        return d->error != NULL;
-    case MODEL_REASON_DIR_FULL:
-        return model_dir_used_percent(d) > FULL_PERCENT;
-    default:
-        return id == MODEL_REASON_NONE;
-    }
+    const struct health_condition *c = health_condition_of(id);
+    return id == MODEL_REASON_NONE || (c->of_dir != NULL && c->of_dir(d));
 }
 
-/* Returns true if consumer group `g` has the health problem `id`. A group without consumers is
- * reported only while its lag grows. */
 bool model_reason_of_group(enum model_reason_id id, const struct model_group *g)
 {
-    if (id == MODEL_REASON_GROUP_BEHIND && g->progress == MODEL_STOPPED) {
-        return g->lag_trend == MODEL_GROWING;
-    }
-    return id == MODEL_REASON_NONE ||
-           (id == MODEL_REASON_GROUP_BEHIND && g->progress > MODEL_STOPPED &&
-            (g->progress != MODEL_BELOW_START || g->member_count > 0));
+    const struct health_condition *c = health_condition_of(id);
+    return id == MODEL_REASON_NONE || (c->of_group != NULL && c->of_group(g));
+}
+
+bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
+                           const struct model_voter *v)
+{
+    const struct health_condition *c = health_condition_of(id);
+    return id == MODEL_REASON_NONE || (c->of_voter != NULL && c->of_voter(m, v));
 }
 
 /* Returns the current time by the quorum leader's clock, which may differ from the local clock. The
@@ -232,18 +112,21 @@ bool model_quorum_is_lost(const struct model *m)
            (m->parts[MODEL_QUORUM].read_ms != 0 && m->quorum.leader == MODEL_NO_BROKER);
 }
 
-bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
-                           const struct model_voter *v)
+static bool is_following_voter(const struct model *m, const struct model_voter *v)
 {
-    bool follows = v->voter && m->quorum.leader != MODEL_NO_BROKER && v->node != m->quorum.leader;
-    bool unresponsive = follows && !model_voter_is_active(m, v);
-    if (id == MODEL_REASON_VOTER_UNRESPONSIVE) {
-        return unresponsive;
-    }
-    return id == MODEL_REASON_NONE ||
-           (id == MODEL_REASON_VOTER_BEHIND && follows && !unresponsive &&
-            model_known(v->last_caught_ms) && v->last_caught_ms > 0 &&
-            quorum_now_ms(m) - v->last_caught_ms > VOTER_TIMEOUT_MS);
+    return v->voter && m->quorum.leader != MODEL_NO_BROKER && v->node != m->quorum.leader;
+}
+
+bool model_voter_is_unresponsive(const struct model *m, const struct model_voter *v)
+{
+    return is_following_voter(m, v) && !model_voter_is_active(m, v);
+}
+
+bool model_voter_is_behind(const struct model *m, const struct model_voter *v)
+{
+    return is_following_voter(m, v) && model_voter_is_active(m, v) &&
+           model_known(v->last_caught_ms) && v->last_caught_ms > 0 &&
+           quorum_now_ms(m) - v->last_caught_ms > VOTER_TIMEOUT_MS;
 }
 
 static bool was_read(const struct model *m, enum model_part_id part)
@@ -267,8 +150,6 @@ static bool is_healthy(const struct model_partition *p)
 static void count_partitions(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
 {
     for (int i = 0; i < m->topic_count; i++) {
-        counts[MODEL_REASON_THROTTLED] += m->topics[i].throttled;
-        counts[MODEL_REASON_FEW_REPLICAS] += m->topics[i].advised_replicas > 0;
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             const struct model_partition *p = &m->topics[i].partitions[j];
             if (is_healthy(p)) {
@@ -286,25 +167,21 @@ static void count_all(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
     if (was_read(m, MODEL_CLUSTER)) {
         count_partitions(m, counts);
     }
-    counts[MODEL_REASON_HANGING] = transactions_count(m, TRANSACTION_HANGING);
-    counts[MODEL_REASON_CONFLICT] = damage_count_conflicts(m);
-    struct damage_cursor at = {0};
-    for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
-        counts[damage_reason(r)]++;
-    }
-    for (int i = 0; i < m->security.certificate_count; i++) {
-        counts[MODEL_REASON_CERTIFICATE] += m->security.certificates[i].expiring;
-    }
     for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
         enum model_reason_id reason = (enum model_reason_id)id;
+        const struct health_condition *c = health_condition_of(reason);
+        counts[id] += c->count != NULL ? c->count(m) : 0;
+        for (int i = 0; c->of_topic != NULL && i < m->topic_count; i++) {
+            counts[id] += c->of_topic(&m->topics[i]);
+        }
         for (int i = 0; i < m->broker_count; i++) {
             counts[id] += model_reason_of_broker(reason, &m->brokers[i]);
             for (int j = 0; j < m->brokers[i].dir_count; j++) {
                 counts[id] += model_reason_of_dir(reason, &m->brokers[i].dirs[j]);
             }
         }
-        for (int i = 0; i < m->group_count; i++) {
-            counts[id] += model_reason_of_group(reason, &m->groups[i]);
+        for (int i = 0; c->of_group != NULL && i < m->group_count; i++) {
+            counts[id] += c->of_group(&m->groups[i]);
         }
         for (int i = 0; i < m->quorum.node_count; i++) {
             counts[id] += model_reason_of_voter(reason, m, &m->quorum.nodes[i]);
@@ -397,24 +274,26 @@ int model_reasons(const struct model *m, struct model_reason out[MODEL_MAX_REASO
         count_all(m, counts);
     }
     if (m->unreachable_ms != 0) {
+        const struct health_condition *c = health_condition_of(MODEL_REASON_UNREACHABLE);
         out[count++] =
             (struct model_reason){.id = MODEL_REASON_UNREACHABLE,
-                                  .severity = table[MODEL_REASON_UNREACHABLE].severity,
+                                  .severity = c->severity,
                                   .since_ms = m->taken_ms,
-                                  .what = table[MODEL_REASON_UNREACHABLE].what,
+                                  .what = c->what,
                                   .cause = m->unreachable_error == NULL ? "" : m->unreachable_error,
-                                  .advice = table[MODEL_REASON_UNREACHABLE].advice};
+                                  .advice = c->advice};
     }
     bool no_quorum = model_quorum_is_lost(m);
     for (int id = MODEL_REASON_OFFLINE; id < MODEL_REASON_UNREAD; id++) {
         if (counts[id] > 0 || (id == MODEL_REASON_NO_QUORUM && no_quorum)) {
+            const struct health_condition *c = health_condition_of((enum model_reason_id)id);
             out[count] = (struct model_reason){.id = (enum model_reason_id)id,
-                                               .severity = table[id].severity,
+                                               .severity = c->severity,
                                                .count = counts[id],
                                                .since_ms = m->since_ms[id],
-                                               .what = table[id].what,
-                                               .cause = table[id].cause,
-                                               .advice = table[id].advice};
+                                               .what = c->what,
+                                               .cause = c->cause,
+                                               .advice = c->advice};
             name_brokers(m, &out[count++]);
         }
     }

@@ -695,6 +695,10 @@ bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
                            const struct model_voter *v);
 /* Returns true if the voter is the quorum leader or has recently fetched from it. */
 bool model_voter_is_active(const struct model *m, const struct model_voter *v);
+/* These test a voter other than the leader: whether it has stopped fetching, and whether it fetches
+ * but does not catch up. */
+bool model_voter_is_unresponsive(const struct model *m, const struct model_voter *v);
+bool model_voter_is_behind(const struct model *m, const struct model_voter *v);
 /* A stricter test for deciding whether another voter may stop: a node that has just died still
  * counts as active for some seconds. Returns false for an observer. */
 bool model_voter_is_dependable(const struct model *m, const struct model_voter *v);

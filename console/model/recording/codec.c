@@ -483,12 +483,18 @@ static void visit_quorum(struct codec *c, struct model_quorum *q)
     }
 }
 
-/* The start times of these conditions are in the optional section of visit_integrity(). */
-static bool is_integrity_reason(int id)
-{
-    return id == MODEL_REASON_CONFLICT || id == MODEL_REASON_UNREPAIRABLE ||
-           id == MODEL_REASON_REPAIRING;
-}
+/* The conditions whose start times have a fixed place in the file format. */
+static const enum model_reason_id base_reasons[] = {
+    MODEL_REASON_NONE,          MODEL_REASON_UNREACHABLE,  MODEL_REASON_OFFLINE,
+    MODEL_REASON_UNDER_MIN_ISR, MODEL_REASON_NO_QUORUM,    MODEL_REASON_DIR_FAILED,
+    MODEL_REASON_MISSING,       MODEL_REASON_FENCED,       MODEL_REASON_UNRESPONSIVE,
+    MODEL_REASON_AT_MIN_ISR,    MODEL_REASON_OUT_OF_SYNC,  MODEL_REASON_VOTER_UNRESPONSIVE,
+    MODEL_REASON_VOTER_BEHIND,  MODEL_REASON_CERTIFICATE,  MODEL_REASON_DIR_FULL,
+    MODEL_REASON_HANGING,       MODEL_REASON_GROUP_BEHIND, MODEL_REASON_IDLE,
+    MODEL_REASON_NOT_PREFERRED, MODEL_REASON_THROTTLED,    MODEL_REASON_REASSIGNING,
+    MODEL_REASON_UNREAD};
+static const enum model_reason_id integrity_reasons[] = {
+    MODEL_REASON_CONFLICT, MODEL_REASON_UNREPAIRABLE, MODEL_REASON_REPAIRING};
 
 static void visit_trends(struct codec *c, struct model *m)
 {
@@ -502,11 +508,8 @@ static void visit_trends(struct codec *c, struct model *m)
         visit_int64(c, &m->spark_bytes[i]);
     }
     visit_time(c, &m->first_ms);
-    for (int i = 0; i < MODEL_REASON_COUNT; i++) {
-        /* The file format has no place for the start of MODEL_REASON_FEW_REPLICAS. */
-        if (!is_integrity_reason(i) && i != MODEL_REASON_FEW_REPLICAS) {
-            visit_time(c, &m->since_ms[i]);
-        }
+    for (size_t i = 0; i < sizeof base_reasons / sizeof *base_reasons; i++) {
+        visit_time(c, &m->since_ms[base_reasons[i]]);
     }
     m->event_count = visit_enum(c, m->event_count, MODEL_MAX_EVENTS + 1);
     m->events = visit_array(c, m->events, m->event_count, sizeof *m->events);
@@ -604,10 +607,8 @@ static void visit_dir_integrity(struct codec *c, struct model_dir *d)
 
 static void visit_integrity(struct codec *c, struct model *m)
 {
-    for (int i = 0; i < MODEL_REASON_COUNT; i++) {
-        if (is_integrity_reason(i)) {
-            visit_time(c, &m->since_ms[i]);
-        }
+    for (size_t i = 0; i < sizeof integrity_reasons / sizeof *integrity_reasons; i++) {
+        visit_time(c, &m->since_ms[integrity_reasons[i]]);
     }
     for (int i = 0; i < m->broker_count; i++) {
         for (int k = 0; k < m->brokers[i].dir_count && !c->failed; k++) {

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/freshness.h"
+#include "console/model/health_conditions.h"
 #include "console/ui/views/overview_internal.h"
 
 static bool has_problem(const struct row *row)
@@ -131,47 +132,11 @@ static void rank_objects(const struct view *v, struct overview *o)
 /* Returns the view that lists the objects affected by a health problem. */
 static enum view_id detail_view(enum model_reason_id id)
 {
-    switch (id) {
-    case MODEL_REASON_NONE:
-    case MODEL_REASON_UNREACHABLE:
-    case MODEL_REASON_UNREAD:
-    case MODEL_REASON_COUNT:
-        return VIEW_OVERVIEW;
-    case MODEL_REASON_OFFLINE:
-    case MODEL_REASON_UNDER_MIN_ISR:
-    case MODEL_REASON_CONFLICT:
-    case MODEL_REASON_AT_MIN_ISR:
-    case MODEL_REASON_OUT_OF_SYNC:
-    case MODEL_REASON_NOT_PREFERRED:
-        return VIEW_PARTITIONS;
-    case MODEL_REASON_NO_QUORUM:
-    case MODEL_REASON_VOTER_UNRESPONSIVE:
-    case MODEL_REASON_VOTER_BEHIND:
-        return VIEW_QUORUM;
-    case MODEL_REASON_DIR_FAILED:
-    case MODEL_REASON_DIR_FULL:
-        return VIEW_LOG_DIRS;
-    case MODEL_REASON_UNREPAIRABLE:
-    case MODEL_REASON_REPAIRING:
-        return VIEW_DAMAGE;
-    case MODEL_REASON_MISSING:
-    case MODEL_REASON_FENCED:
-    case MODEL_REASON_IDLE:
-    case MODEL_REASON_UNRESPONSIVE:
-        return VIEW_BROKERS;
-    case MODEL_REASON_GROUP_BEHIND:
-        return VIEW_GROUPS;
-    case MODEL_REASON_CERTIFICATE:
-        return VIEW_CERTIFICATES;
-    case MODEL_REASON_HANGING:
-        return VIEW_TRANSACTIONS;
-    case MODEL_REASON_THROTTLED:
-    case MODEL_REASON_FEW_REPLICAS:
-        return VIEW_TOPICS;
-    case MODEL_REASON_REASSIGNING:
-        return VIEW_REASSIGNMENTS;
-    }
-    UNREACHABLE("unknown type of health problem");
+    const char *name = health_condition_of(id)->view;
+    enum view_id view = VIEW_OVERVIEW;
+    bool exists = name == NULL || view_by_name(name, &view) || view_extra_by_name(name, &view);
+    ASSERT(exists);
+    return view;
 }
 
 static void load(struct view *v)
@@ -195,8 +160,7 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 {
     (void)v;
     const struct overview_line *l = row->item;
-    bool unfiltered = l->cause.reason == MODEL_REASON_NO_QUORUM || l->opens == VIEW_CERTIFICATES ||
-                      l->cause.group != NULL;
+    bool unfiltered = health_condition_of(l->cause.reason)->unfiltered || l->cause.group != NULL;
     to->id = l->opens;
     to->group = l->cause.group;
     to->reason = unfiltered ? MODEL_REASON_NONE : l->cause.reason;

@@ -1,0 +1,348 @@
+#include "console/model/health_conditions.h"
+
+#include "common/base/assert.h"
+#include "console/model/damage.h"
+#include "console/model/security.h"
+#include "console/model/transactions.h"
+
+enum { NEARLY_FULL_PERCENT = 90 };
+
+static bool is_offline(const struct model_partition *p)
+{
+    return model_partition_fault(p) == MODEL_OFFLINE;
+}
+
+static bool is_under_min_isr(const struct model_partition *p)
+{
+    return model_partition_fault(p) == MODEL_UNDER_MIN_ISR;
+}
+
+static bool is_at_min_isr(const struct model_partition *p)
+{
+    int64_t min_isr = p->topic->min_insync;
+    return model_under_replicated(p) && p->leader != MODEL_NO_BROKER && model_known(min_isr) &&
+           model_in_sync_count(p) == min_isr;
+}
+
+/* A non-preferred leader is reported only if the preferred replica could be elected. */
+static bool has_moved_leader(const struct model_partition *p)
+{
+    return p->leader != MODEL_NO_BROKER && !model_leader_is_preferred(p) && p->replica_count > 0 &&
+           p->replicas[0].in_sync;
+}
+
+static bool is_throttled(const struct model_topic *t)
+{
+    return t->throttled;
+}
+
+static bool has_few_replicas(const struct model_topic *t)
+{
+    return t->advised_replicas > 0;
+}
+
+static bool is_missing(const struct model_broker *b)
+{
+    return !b->alive && !b->fenced;
+}
+
+static bool is_fenced(const struct model_broker *b)
+{
+    return b->fenced;
+}
+
+static bool is_unresponsive(const struct model_broker *b)
+{
+    return b->alive && b->unresponsive_since_ms != 0;
+}
+
+static bool is_idle(const struct model_broker *b)
+{
+    return b->idle;
+}
+
+static bool has_failed(const struct model_dir *d)
+{
+    return d->error != NULL;
+}
+
+static bool is_nearly_full(const struct model_dir *d)
+{
+    return model_dir_used_percent(d) > NEARLY_FULL_PERCENT;
+}
+
+/* A group without consumers is reported only while its lag grows. */
+static bool is_behind(const struct model_group *g)
+{
+    if (g->progress == MODEL_STOPPED) {
+        return g->lag_trend == MODEL_GROWING;
+    }
+    return g->progress > MODEL_STOPPED && (g->progress != MODEL_BELOW_START || g->member_count > 0);
+}
+
+static int64_t count_damage(const struct model *m, enum model_reason_id reason)
+{
+    int64_t count = 0;
+    struct damage_cursor at = {0};
+    for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
+        count += damage_reason(r) == reason;
+    }
+    return count;
+}
+
+static int64_t count_unrepairable(const struct model *m)
+{
+    return count_damage(m, MODEL_REASON_UNREPAIRABLE);
+}
+
+static int64_t count_repairing(const struct model *m)
+{
+    return count_damage(m, MODEL_REASON_REPAIRING);
+}
+
+static int64_t count_hanging(const struct model *m)
+{
+    return transactions_count(m, TRANSACTION_HANGING);
+}
+
+static int64_t count_expiring(const struct model *m)
+{
+    int64_t count = 0;
+    for (int i = 0; i < m->security.certificate_count; i++) {
+        count += m->security.certificates[i].expiring;
+    }
+    return count;
+}
+
+static void describe_certificates(const struct model *m, struct model_cause *out)
+{
+    const struct model_certificate *first = security_first_expiry(m);
+    int64_t others = count_expiring(m) - 1;
+    security_describe_expiry(m, first, out->what);
+    text_add(out->symptoms, "issued to %s", first->subject);
+    if (others > 0) {
+        text_add(out->symptoms, ", %lld more expiring", (long long)others);
+    }
+}
+
+static void describe_few_replicas(const struct model *m, struct model_cause *out)
+{
+    int count = 0;
+    out->remedy[0] = '\0';
+    for (int i = 0; i < m->topic_count; i++) {
+        const struct model_topic *t = &m->topics[i];
+        if (has_few_replicas(t)) {
+            text_add(out->what, "%s%s", count == 0 ? "" : " and ", t->name);
+            text_add(out->remedy, "%sbarnabas topic replicas %s %d", count == 0 ? "run: " : " and ",
+                     t->name, t->advised_replicas);
+            count++;
+        }
+    }
+    text_add(out->what, " %s too few replicas", count == 1 ? "has" : "have");
+    text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
+}
+
+static const struct health_condition table[MODEL_REASON_COUNT] = {
+    [MODEL_REASON_NONE] =
+        {.name = "", .severity = MODEL_HEALTH_OK, .what = "", .cause = "", .advice = ""},
+    [MODEL_REASON_UNREACHABLE] = {.name = "",
+                                  .severity = MODEL_HEALTH_CRITICAL,
+                                  .what = "no broker is responding",
+                                  .cause = "",
+                                  .advice = "check brokers and network"},
+    [MODEL_REASON_OFFLINE] = {.name = "offline",
+                              .severity = MODEL_HEALTH_CRITICAL,
+                              .what = "partitions offline",
+                              .cause = "all in-sync replicas are down",
+                              .advice = "start a broker from the ISR",
+                              .view = "partitions",
+                              .of_partition = is_offline,
+                              .is_symptom = true},
+    [MODEL_REASON_UNDER_MIN_ISR] = {.name = "under min ISR",
+                                    .severity = MODEL_HEALTH_CRITICAL,
+                                    .what = "partitions under min ISR",
+                                    .cause = "followers are down or slow; acks=all writes fail",
+                                    .advice = "restore the missing followers",
+                                    .view = "partitions",
+                                    .of_partition = is_under_min_isr,
+                                    .is_symptom = true},
+    [MODEL_REASON_NO_QUORUM] = {.name = "",
+                                .severity = MODEL_HEALTH_CRITICAL,
+                                .what = "no quorum leader",
+                                .cause = "too few controllers are running; metadata cannot change",
+                                .advice = "start controllers",
+                                .view = "quorum",
+                                .unfiltered = true,
+                                .is_symptom = true},
+    [MODEL_REASON_CONFLICT] =
+        {.name = "in conflict",
+         .severity = MODEL_HEALTH_CRITICAL,
+         .what = "replicas in conflict with their leader",
+         .cause = "the leader lacks committed records, as after a restore from an old copy",
+         .advice = "see Backup and restore in the operations guide",
+         .view = "partitions",
+         .count = damage_count_conflicts,
+         .describe = damage_describe_conflicts},
+    [MODEL_REASON_UNREPAIRABLE] = {.name = "unrepairable",
+                                   .severity = MODEL_HEALTH_CRITICAL,
+                                   .what = "ranges damaged beyond repair",
+                                   .cause =
+                                       "no reachable replica has an intact copy; reads there fail",
+                                   .advice = "see: barnabas partition list-damage",
+                                   .view = "damage",
+                                   .count = count_unrepairable,
+                                   .describe_each = damage_causes},
+    [MODEL_REASON_DIR_FAILED] = {.name = "failed",
+                                 .severity = MODEL_HEALTH_WARNING,
+                                 .what = "log dirs failed",
+                                 .cause = "a disk has failed or is full",
+                                 .advice = "check the broker's log",
+                                 .view = "log-dirs",
+                                 .of_dir = has_failed,
+                                 .is_symptom = true},
+    [MODEL_REASON_MISSING] = {.name = "missing",
+                              .severity = MODEL_HEALTH_WARNING,
+                              .what = "brokers missing",
+                              .cause =
+                                  "replicas are assigned to a broker that is not in the cluster",
+                              .advice = "start the missing brokers",
+                              .view = "brokers",
+                              .of_broker = is_missing,
+                              .is_symptom = true},
+    [MODEL_REASON_FENCED] = {.name = "fenced",
+                             .severity = MODEL_HEALTH_WARNING,
+                             .what = "brokers fenced",
+                             .cause = "the controller gets no heartbeats from these brokers",
+                             .advice = "start brokers or check logs",
+                             .view = "brokers",
+                             .of_broker = is_fenced,
+                             .is_symptom = true},
+    [MODEL_REASON_UNRESPONSIVE] = {.name = "unresponsive",
+                                   .severity = MODEL_HEALTH_WARNING,
+                                   .what = "brokers unresponsive",
+                                   .cause = "a registered broker is not responding to this console",
+                                   .advice = "check brokers and network",
+                                   .view = "brokers",
+                                   .of_broker = is_unresponsive,
+                                   .is_symptom = true},
+    [MODEL_REASON_AT_MIN_ISR] = {.name = "at min ISR",
+                                 .severity = MODEL_HEALTH_WARNING,
+                                 .what = "partitions at min ISR",
+                                 .cause = "acks=all writes will fail if one more replica is lost",
+                                 .advice = "do not stop any broker",
+                                 .view = "partitions",
+                                 .of_partition = is_at_min_isr,
+                                 .is_symptom = true},
+    [MODEL_REASON_OUT_OF_SYNC] = {.name = "out of sync",
+                                  .severity = MODEL_HEALTH_WARNING,
+                                  .what = "partitions out of sync",
+                                  .cause = "a follower is down or cannot keep up with its leader",
+                                  .advice = "check the follower lag",
+                                  .view = "partitions",
+                                  .of_partition = model_under_replicated,
+                                  .is_symptom = true},
+    [MODEL_REASON_REPAIRING] = {.name = "repairing",
+                                .severity = MODEL_HEALTH_WARNING,
+                                .what = "ranges being repaired",
+                                .cause = "stored records failed their checksum",
+                                .advice = "check the disk for errors",
+                                .view = "damage",
+                                .count = count_repairing,
+                                .describe_each = damage_causes},
+    [MODEL_REASON_VOTER_UNRESPONSIVE] = {.name = "unresponsive",
+                                         .severity = MODEL_HEALTH_WARNING,
+                                         .what = "voters unresponsive",
+                                         .cause =
+                                             "a controller is down or stuck; the quorum is at risk",
+                                         .advice = "start these controllers",
+                                         .view = "quorum",
+                                         .of_voter = model_voter_is_unresponsive},
+    [MODEL_REASON_VOTER_BEHIND] = {.name = "lagging",
+                                   .severity = MODEL_HEALTH_WARNING,
+                                   .what = "quorum voters lagging",
+                                   .cause = "a controller's disk or network may be slow",
+                                   .advice = "check the controllers' disks",
+                                   .view = "quorum",
+                                   .of_voter = model_voter_is_behind},
+    [MODEL_REASON_CERTIFICATE] = {.name = "",
+                                  .severity = MODEL_HEALTH_WARNING,
+                                  .what = "certificates expiring",
+                                  .cause = "new connections fail once a certificate has expired",
+                                  .advice = "renew the certificate and reload the keystore",
+                                  .view = "certificates",
+                                  .unfiltered = true,
+                                  .count = count_expiring,
+                                  .describe = describe_certificates},
+    [MODEL_REASON_DIR_FULL] = {.name = "nearly full",
+                               .severity = MODEL_HEALTH_WARNING,
+                               .what = "disks nearly full",
+                               .cause = "a volume is over 90% full; writes fail when it fills up",
+                               .advice = "free space or move replicas",
+                               .view = "log-dirs",
+                               .of_dir = is_nearly_full,
+                               .is_symptom = true},
+    [MODEL_REASON_HANGING] =
+        {.name = "hanging",
+         .severity = MODEL_HEALTH_WARNING,
+         .what = "transactions hanging",
+         .cause = "no coordinator will end them; read_committed consumers are blocked",
+         .advice = "end it with: barnabas transaction abort",
+         .view = "transactions",
+         .count = count_hanging,
+         .describe = transactions_describe_hanging},
+    [MODEL_REASON_FEW_REPLICAS] = {.name = "too few replicas",
+                                   .severity = MODEL_HEALTH_WARNING,
+                                   .what = "internal topics with too few replicas",
+                                   .cause =
+                                       "a broker failure can lose offsets or transaction state",
+                                   .advice = "add replicas with: barnabas topic replicas",
+                                   .view = "topics",
+                                   .of_topic = has_few_replicas,
+                                   .describe = describe_few_replicas},
+    [MODEL_REASON_GROUP_BEHIND] = {.name = "falling behind",
+                                   .severity = MODEL_HEALTH_OK,
+                                   .what = "groups falling behind",
+                                   .cause = "consumers are stuck or slower than producers",
+                                   .advice = "check the lag per partition",
+                                   .view = "groups",
+                                   .of_group = is_behind,
+                                   .describe_each = model_group_causes},
+    [MODEL_REASON_IDLE] = {.name = "idle",
+                           .severity = MODEL_HEALTH_OK,
+                           .what = "brokers idle",
+                           .cause = "a broker is new, drained or evacuated",
+                           .advice = "run `spread` or `balance leaders`",
+                           .view = "brokers",
+                           .of_broker = is_idle,
+                           .is_symptom = true},
+    [MODEL_REASON_NOT_PREFERRED] = {.name = "moved",
+                                    .severity = MODEL_HEALTH_OK,
+                                    .what = "leaders not preferred",
+                                    .cause = "leadership moved while a broker was down",
+                                    .advice = "elect preferred leaders (e)",
+                                    .view = "partitions",
+                                    .of_partition = has_moved_leader},
+    [MODEL_REASON_THROTTLED] = {.name = "throttled",
+                                .severity = MODEL_HEALTH_OK,
+                                .what = "topics throttled",
+                                .cause =
+                                    "a replication throttle is set and slows follower recovery",
+                                .advice = "remove it with: barnabas throttle off",
+                                .view = "topics",
+                                .of_topic = is_throttled},
+    [MODEL_REASON_REASSIGNING] = {.name = "moving",
+                                  .severity = MODEL_HEALTH_OK,
+                                  .what = "partitions moving",
+                                  .cause = "a partition reassignment is in progress",
+                                  .advice = "see the reassignments view",
+                                  .view = "reassignments",
+                                  .of_partition = model_is_reassigning},
+    [MODEL_REASON_UNREAD] =
+        {.name = "", .severity = MODEL_HEALTH_UNKNOWN, .what = "", .cause = "", .advice = ""},
+};
+
+const struct health_condition *health_condition_of(enum model_reason_id id)
+{
+    ASSERT((int)id >= 0 && id < MODEL_REASON_COUNT && table[id].what != NULL);
+    return &table[id];
+}
