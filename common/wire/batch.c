@@ -15,26 +15,25 @@ int32_t batch_last_sequence(const struct batch *b)
 
 enum err batch_parse_header(const void *data, size_t size, struct batch *out, struct err_text *text)
 {
-    struct wire_in in = wire_in_of(data, size);
+    const uint8_t *at = data;
     if (size < BATCH_HEADER_BYTES) {
         err_set(text, "record batch is truncated: %zu bytes, but the header needs %d", size,
                 BATCH_HEADER_BYTES);
         return ERR_TRUNCATED;
     }
-    out->base_offset = wire_get_i64(&in);
-    int32_t length = wire_get_i32(&in);
-    out->partition_leader_epoch = wire_get_i32(&in);
-    out->magic = wire_get_i8(&in);
-    out->crc = wire_get_u32(&in);
-    out->attributes = wire_get_u16(&in);
-    out->last_offset_delta = wire_get_i32(&in);
-    out->base_timestamp = wire_get_i64(&in);
-    out->max_timestamp = wire_get_i64(&in);
-    out->producer_id = wire_get_i64(&in);
-    out->producer_epoch = wire_get_i16(&in);
-    out->base_sequence = wire_get_i32(&in);
-    out->records_count = wire_get_i32(&in);
-    ASSERT(in.error == ERR_NONE);
+    out->base_offset = (int64_t)wire_load_be(at, 8);
+    int32_t length = (int32_t)wire_load_be(at + 8, 4);
+    out->partition_leader_epoch = (int32_t)wire_load_be(at + 12, 4);
+    out->magic = (int8_t)at[16];
+    out->crc = (uint32_t)wire_load_be(at + 17, 4);
+    out->attributes = (uint16_t)wire_load_be(at + 21, 2);
+    out->last_offset_delta = (int32_t)wire_load_be(at + 23, 4);
+    out->base_timestamp = (int64_t)wire_load_be(at + 27, 8);
+    out->max_timestamp = (int64_t)wire_load_be(at + 35, 8);
+    out->producer_id = (int64_t)wire_load_be(at + 43, 8);
+    out->producer_epoch = (int16_t)wire_load_be(at + 51, 2);
+    out->base_sequence = (int32_t)wire_load_be(at + 53, 4);
+    out->records_count = (int32_t)wire_load_be(at + 57, 4);
     if (out->magic != 2) {
         err_set(text, "record batch has unsupported magic %d, expected 2", out->magic);
         return ERR_UNSUPPORTED;

@@ -31,19 +31,10 @@ const uint8_t *wire_get_raw(struct wire_in *in, size_t size)
     return at;
 }
 
-/* Once this is inlined and unrolled, the loop compiles to one load and a byte swap. */
 static inline uint64_t get_be(struct wire_in *in, size_t size)
 {
     const uint8_t *at = wire_get_raw(in, size);
-    if (at == NULL) {
-        return 0;
-    }
-    uint64_t v = 0;
-#pragma GCC unroll 8
-    for (size_t i = 0; i < size; i++) {
-        v = (v << 8) | at[i];
-    }
-    return v;
+    return at != NULL ? wire_load_be(at, size) : 0;
 }
 
 int8_t wire_get_i8(struct wire_in *in)

@@ -10,9 +10,11 @@
 #ifndef COMMON_WIRE_WIRE_H
 #define COMMON_WIRE_WIRE_H
 
+#include <endian.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "common/base/arena.h"
 #include "common/base/buf.h"
@@ -99,12 +101,19 @@ void wire_put_uuid(struct wire_out *out, struct uuid u);
 /* Overwrites the int32 at byte position `at` of the output, for example to fill in a length. */
 void wire_patch_i32(struct wire_out *out, size_t at, int32_t v);
 
-/* Stores the low `size` bytes of `v` at `at`, in big-endian order. */
+/* Stores the low 1 to 8 bytes of `v` at `at`, in big-endian order. */
 static inline void wire_store_be(uint8_t *at, uint64_t v, size_t size)
 {
-    for (size_t i = 0; i < size; i++) {
-        at[i] = (uint8_t)(v >> (8 * (size - 1 - i)));
-    }
+    uint64_t big_endian = htobe64(v << 8 * (sizeof v - size));
+    memcpy(at, &big_endian, size);
+}
+
+/* Returns the big-endian number of 1 to 8 bytes at `at`. */
+static inline uint64_t wire_load_be(const uint8_t *at, size_t size)
+{
+    uint64_t big_endian = 0;
+    memcpy(&big_endian, at, size);
+    return be64toh(big_endian) >> 8 * (sizeof big_endian - size);
 }
 
 struct wire_message; /* the schema of a message, such as wire_fetch_request */
