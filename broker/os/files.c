@@ -28,6 +28,8 @@
 
 enum { IOVS = 256, OPEN_PAUSE_MS = 5, OPEN_TIMEOUT_MS = 10000, LIST_BYTES = 16384 };
 
+enum { JUST_WRITTEN_US = 50000 };
+
 struct os_file {
     /* Must be the first member, so that an env_file pointer can be cast to os_file. */
     struct env_file file;
@@ -35,6 +37,8 @@ struct os_file {
     struct env_job close; /* Closes a deleted file on a worker thread. */
     int fd;
     struct os_page_loads *loads;
+    _Atomic int64_t written_end; /* The end and the monotonic start time of the latest write. */
+    _Atomic int64_t written_us;
     struct os_direct_reader *direct; /* NULL without ENV_OPEN_DIRECT */
     char path[];
 };
@@ -174,6 +178,8 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     atomic_fetch_add(&os->open_files, 1);
     f->fd = fd;
     f->loads = &os->page_loads[st.st_ino % OS_PAGE_LOAD_SLOTS];
+    atomic_init(&f->written_end, 0);
+    atomic_init(&f->written_us, 0);
     f->direct = flags & ENV_OPEN_DIRECT ? os_direct_reader_new(fd) : NULL;
     memcpy(f->path, path, size);
     *out = &f->file;
@@ -246,9 +252,12 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
                          int iov_count, int64_t at, struct err_text *text)
 {
     (void)fs;
-    const struct os_file *f = os_file(file);
-    /* A write that starts inside an evicted page reads the rest of that page from the disk. */
-    struct os_page_loads *loads = at > 0 ? os_page_load_begin(file, at - 1, 1) : NULL;
+    struct os_file *f = os_file(file);
+    /* A write that starts inside an evicted page reads the rest of that page from the disk. The
+     * test costs a system call, so it is left out for a page that has only just been written. */
+    int64_t now_us = os_monotonic_us();
+    bool is_cached = at == 0 || (at == f->written_end && now_us - f->written_us < JUST_WRITTEN_US);
+    struct os_page_loads *loads = is_cached ? NULL : os_page_load_begin(file, at - 1, 1);
     enum err e = ERR_NONE;
     int i = 0;
     while (e == ERR_NONE && i < iov_count) {
@@ -262,6 +271,8 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
         }
         e = write_all(f, chunk, count, &at, text);
     }
+    atomic_store_explicit(&f->written_end, at, memory_order_relaxed);
+    atomic_store_explicit(&f->written_us, now_us, memory_order_relaxed);
     os_page_load_end(loads);
     return e;
 }
