@@ -31,6 +31,7 @@ enum {
 struct os_thread_pool {
     struct os *os;
     char name[16];
+    int niceness;
     int64_t inline_max_us; /* Short jobs run inline while their queue's mean time is below this. */
     pthread_t *threads;    /* Only the event loop uses this array. */
     size_t started;

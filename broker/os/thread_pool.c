@@ -8,6 +8,7 @@
  * is safe because a worker does not touch the queue after adding the job to the done list.
  *
  * Lock order: the pool's lock, then done_lock. */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -46,18 +47,20 @@ static const struct {
     const char *name;
     unsigned size; /* The number of threads, or 0 for one per CPU. */
     int64_t inline_max_us;
+    int niceness; /* Added to the threads' nice value. */
 } pool_specs[OS_POOLS] = {
-    [ENV_WORKER_META] = {"meta", 1, 0},
+    [ENV_WORKER_META] = {"meta", 1, 0, 0},
     /* A write needs the CPU on any thread. A sync mostly waits, so its limit is lower. */
-    [ENV_WORKER_APPEND] = {"append", 2, 2000},
-    [ENV_WORKER_COMMIT] = {"commit", 2, 700},
-    [ENV_WORKER_READ] = {"read", 2, 0},
-    [ENV_WORKER_BULK] = {"bulk", 0, 0},
-    [ENV_WORKER_CPU] = {"cpu", 0, 0},
-    [ENV_WORKER_HTTP] = {"http", 2, 0},
-    [ENV_WORKER_LIFECYCLE] = {"logs", 2, 0},
-    [ENV_WORKER_CLIENT] = {"client", 0, 0},
-    [OS_POOL_TLS] = {"tls", 0, 0},
+    [ENV_WORKER_APPEND] = {"append", 2, 2000, 0},
+    [ENV_WORKER_COMMIT] = {"commit", 2, 700, 0},
+    [ENV_WORKER_READ] = {"read", 2, 0, 0},
+    [ENV_WORKER_BULK] = {"bulk", 0, 0, 0},
+    [ENV_WORKER_CPU] = {"cpu", 0, 0, 0},
+    [ENV_WORKER_HTTP] = {"http", 2, 0, 0},
+    [ENV_WORKER_LIFECYCLE] = {"logs", 2, 0, 0},
+    /* One client can keep these threads busy, so they give way to the event loop and the disks. */
+    [ENV_WORKER_CLIENT] = {"client", 0, 0, 10},
+    [OS_POOL_TLS] = {"tls", 0, 0, 0},
 };
 
 /* Adds a job to the done list. Returns true if the event loop must be woken. */
@@ -127,6 +130,13 @@ static void run_one(struct os_thread_pool *pool)
 static void *worker_main(void *arg)
 {
     struct os_thread_pool *pool = arg;
+    errno = 0;
+    /* On Linux, the nice value belongs to the thread. */
+    if (pool->niceness != 0 && nice(pool->niceness) == -1 && errno != 0) {
+        logger_warn(pool->os->env.logger,
+                    "cannot lower the priority of thread %s: %s; its work can delay other clients",
+                    pool->name, strerror(errno));
+    }
     pthread_mutex_lock(&pool->lock);
     for (;;) {
         while (!can_start_job(pool) && !pool->stopping) {
@@ -265,6 +275,7 @@ static void pools_init(struct os *os, struct os_thread_pool *pools, int count, c
         snprintf(pool->name, sizeof pool->name, "bnb-%.6s%.5s", pool_specs[i].name, suffix);
         pool->size = pool_specs[i].size > 0 ? pool_specs[i].size : default_pool_size();
         pool->inline_max_us = pool_specs[i].inline_max_us;
+        pool->niceness = pool_specs[i].niceness;
         pthread_mutex_init(&pool->lock, NULL);
         pthread_cond_init(&pool->work, NULL);
         list_init(&pool->ready_queues);
