@@ -185,6 +185,7 @@ static void charge_share(struct scheduler_client *client, int64_t duration_us)
     bool is_shared = env_now_ms(scheduler->env) < scheduler->shared_until_ms;
     if (scheduler->round_us >= (is_shared ? SCHEDULER_TURN_US : UNSHARED_ROUND_US)) {
         scheduler->round_is_over = true;
+        scheduler->busy_tenant_id = client->tenant->id;
     }
 }
 
@@ -323,15 +324,18 @@ static void run_round(struct env_post *post)
     struct scheduler *scheduler = CONTAINER_OF(post, struct scheduler, run_round);
     int64_t now_us = read_clock_us(scheduler, 0);
     bool follows_short_turn = false;
+    bool follows_light_tenant = false;
     while (scheduler->tenants.waiting.count > 0 && !scheduler->round_is_over) {
         struct turn *turn = next_turn(scheduler);
         bool is_long = turn->client->last_turn_was_long;
-        if (is_long && follows_short_turn) {
+        bool is_busy = turn->client->tenant->id == scheduler->busy_tenant_id;
+        if ((is_long && follows_short_turn) || (is_busy && follows_light_tenant)) {
             /* The responses and writes of the short turns are sent first. */
             scheduler->round_is_over = true;
             break;
         }
         follows_short_turn = !is_long;
+        follows_light_tenant = !is_busy && turn->client != scheduler->background;
         now_us = run_turn(turn, now_us);
     }
     if (scheduler->tenants.waiting.count > 0) {

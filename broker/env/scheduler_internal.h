@@ -56,6 +56,7 @@ struct scheduler {
     bool round_is_over;
     uint64_t tenants_created;
     uint64_t last_tenant_id;
+    uint64_t busy_tenant_id; /* The tenant that last used up the time of a round. */
     int64_t shared_until_ms; /* Until this time, several tenants count as active. */
     int64_t simulated_us;
     int64_t slow_turn_us;

@@ -132,11 +132,25 @@ static void a_light_client_goes_before_busy_ones(void **state)
     assert_false(scheduler_may_begin_turn(stranger->client));
     start(neighbour);
     start(stranger);
-    /* The loop also polls before the next long turn. */
-    run_rounds(1);
+    /* The loop also polls before the busy tenant's turns, and before the next long turn. */
+    run_rounds(2);
     assert_string_equal(order, "sn");
     run_rounds(1);
     assert_string_equal(order, "snb");
+}
+
+static void the_loop_polls_between_a_light_tenant_and_a_busy_one(void **state)
+{
+    (void)state;
+    struct actor *light = new_actor(0, "light", 'l', 1, 10);
+    start(new_actor(1, "busy", 'b', 1000, SCHEDULER_TURN_US / 5));
+    run_rounds(2);
+    memset(order, 0, sizeof order);
+    start(light);
+    run_rounds(1);
+    assert_string_equal(order, "l");
+    run_rounds(1);
+    assert_string_equal(order, "lbbbbb");
 }
 
 static void a_node_does_not_wait_for_clients(void **state)
@@ -271,6 +285,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(tenants_get_equal_time_whatever_their_connections),
         TEST(a_light_client_goes_before_busy_ones),
+        TEST(the_loop_polls_between_a_light_tenant_and_a_busy_one),
         TEST(a_node_does_not_wait_for_clients),
         TEST(a_turn_ends_by_time),
         TEST(a_tenant_has_one_memory_slot),
