@@ -39,6 +39,12 @@ def format_median(samples):
     return f'{value:,.0f}' if value >= 100 else f'{value:#.3g}'
 
 
+def format_ratios(numerators, denominators):
+    """Returns the median of the paired ratios, and their quartiles, which show how much of a difference is noise."""
+    ratios = sorted(paired_ratios(numerators, denominators))
+    return '%.2f (%.2f to %.2f)' % (statistics.median(ratios), ratios[len(ratios) // 4], ratios[-1 - len(ratios) // 4])
+
+
 def markdown(header, rows):
     return ''.join('| %s |\n' % ' | '.join(cells) for cells in [header, ['---'] * len(header), *rows])
 
@@ -48,6 +54,8 @@ def comparison_cells(row):
     cells = {'Workload': row['title'], 'Unit': row['unit'], **{name: format_median(values) for name, values in samples.items()}}
     floor_ratio = statistics.median(paired_ratios(samples['Barnabas'], samples['Floor']))
     cells['Barnabas / floor'] = '%.2f' % floor_ratio
+    if 'Baseline' in samples:
+        cells['Barnabas / baseline'] = format_ratios(samples['Barnabas'], samples['Baseline'])
     if 'Kafka' in samples:
         ratios = paired_ratios(samples['Kafka'], samples['Barnabas'])
         ratio = statistics.median(ratios)
