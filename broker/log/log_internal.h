@@ -104,6 +104,8 @@ struct log_commit {
     int64_t end_offset;           /* the log end offset when the running sync started */
     int64_t unsynced_since_ms;    /* time of the oldest unsynced write, or -1 */
     struct env_timer flush_timer; /* enforces flush.ms */
+    /* The memory account of the latest append, or 0 for coordinators and replication. */
+    uint64_t writer_id;
 };
 
 /* The state of the leader-epoch-checkpoint file. */

@@ -556,6 +556,7 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
     dir->checkpoints.recovery_interval_ms = RECOVERY_CHECKPOINT_MS;
     dir->checkpoint_queue = env_disk_queue_open(env, ENV_WORKER_COMMIT, dir->path);
     dir->bulk_queue = env_disk_queue_open(env, ENV_WORKER_BULK, dir->path);
+    sync_group_init(&dir->minority.committer, dir, &group_commit_ops, ENV_WORKER_COMMIT);
     for (int i = 0; i < ENV_WORKERS; i++) {
         sync_group_init(&dir->committers[i], dir, &group_commit_ops, (enum env_worker)i);
         sync_group_init(&dir->writers[i], dir, &group_write_ops,

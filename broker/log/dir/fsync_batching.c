@@ -97,6 +97,9 @@ static void start_round(struct env_post *post)
     round->lock =
         dir_prefers_sync_all(dir, round->file_count + path_count) ? env_file_ref(dir->lock) : NULL;
     group->running = true;
+    if (ops->on_start != NULL) {
+        ops->on_start(round);
+    }
     if (ops->is_short != NULL && ops->is_short(dir)) {
         env_job_submit_short(dir->env, group->queue, &round->task.base.job);
     } else {

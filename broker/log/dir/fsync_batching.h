@@ -64,6 +64,8 @@ struct sync_group_ops {
     /* Fills `item` with the files to write or sync for `log`. Returns false if the log has nothing
      * to do. */
     bool (*prepare)(struct log *log, struct sync_item *item);
+    /* Called when all items of a job are prepared. May be NULL. */
+    void (*on_start)(const struct sync_round *round);
     /* Writes and syncs the files of all logs in the job. Runs on a worker thread. */
     enum err (*run)(struct sync_round *round, struct env_fs *fs, struct err_text *text);
     /* Called on the event loop for each log when the job has finished. It may queue the log

@@ -8,6 +8,9 @@
  * Under light load the same job first writes the queued batches (group_write.c), so an append
  * needs one job and one completion.
  *
+ * While one principal has most of the logs in rounds that use syncfs, the few logs of other writers
+ * have rounds of their own. They would otherwise wait for up to two of those wide rounds.
+ *
  * Failure modes: a failed sync cannot be retried safely, so the directory goes offline. If a log is
  * truncated during the job, its recorded offset is discarded and its files are marked dirty
  * again. */
@@ -18,7 +21,8 @@ enum {
     /* With more unwritten bytes in a directory, writing them takes about as long as a sync. They
      * then get their own round, which overlaps with the sync of earlier writes. */
     COMBINED_WRITE_MAX_BYTES = 256 << 10,
-    UNSYNCED_ACTIVITY_MS = 1000
+    UNSYNCED_ACTIVITY_MS = 1000,
+    MINORITY_PERIOD_MS = 1000
 };
 
 static void check_commit(const struct log *log)
@@ -134,10 +138,58 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     group_commit_schedule(log);
 }
 
+static uint64_t writer_of(const struct sync_item *item)
+{
+    return item->member->log->activity->commit.writer_id;
+}
+
+/* Returns true if one writer has most of the round's logs (Boyer and Moore, 1981). */
+static bool find_majority(const struct sync_round *round, uint64_t *writer_id)
+{
+    size_t votes = 0;
+    for (size_t i = 0; i < round->item_count; i++) {
+        *writer_id = votes == 0 ? writer_of(&round->items[i]) : *writer_id;
+        votes = writer_of(&round->items[i]) == *writer_id ? votes + 1 : votes - 1;
+    }
+    votes = 0;
+    for (size_t i = 0; i < round->item_count; i++) {
+        votes += writer_of(&round->items[i]) == *writer_id;
+    }
+    return votes > round->item_count / 2;
+}
+
+static void on_round_start(const struct sync_round *round)
+{
+    struct log_dir *dir = round->group->dir;
+    struct minority_commit *minority = &dir->minority;
+    int64_t now_ms = env_now_ms(dir->env);
+    if (round->item_count < SYNCFS_MIN_FILES) {
+        return;
+    }
+    if (round->group == &minority->committer) {
+        /* Two wide rounds at a time only double the work of the disk. */
+        minority->until_ms = 0;
+        minority->resume_ms = now_ms + MINORITY_PERIOD_MS;
+    } else if (round->group == &dir->committers[ENV_WORKER_COMMIT] &&
+               now_ms >= minority->resume_ms) {
+        bool found = find_majority(round, &minority->majority_writer_id);
+        minority->until_ms = found ? now_ms + MINORITY_PERIOD_MS : 0;
+    }
+}
+
+static struct sync_group *committer_of(const struct log *log)
+{
+    struct minority_commit *minority = &log->dir->minority;
+    bool is_minority = log->commit_worker == ENV_WORKER_COMMIT &&
+                       env_now_ms(log->env) < minority->until_ms &&
+                       log->activity->commit.writer_id != minority->majority_writer_id;
+    return is_minority ? &minority->committer : &log->dir->committers[log->commit_worker];
+}
+
 static void join_round(struct log *log)
 {
     env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
-    sync_group_join(&log->dir->committers[log->commit_worker], &log_activate(log)->commit.sync);
+    sync_group_join(committer_of(log), &log_activate(log)->commit.sync);
 }
 
 void group_commit_schedule_write(struct log *log)
@@ -147,7 +199,7 @@ void group_commit_schedule_write(struct log *log)
         dir->appends.last_unsynced_ms = env_now_ms(log->env);
     }
     if (can_combine_write(log) && log->activity->commit.sync.state != SYNC_RUNNING &&
-        !dir->committers[log->commit_worker].running) {
+        !committer_of(log)->running) {
         join_round(log);
     } else {
         join_write_round(log);
@@ -247,5 +299,6 @@ const struct sync_group_ops group_commit_ops = {.error_prefix = "group commit",
                                                 .max_items = SIZE_MAX,
                                                 .is_short = is_short,
                                                 .prepare = prepare_item,
+                                                .on_start = on_round_start,
                                                 .run = run_round,
                                                 .finish = finish_item};

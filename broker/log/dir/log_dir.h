@@ -101,6 +101,14 @@ struct dir_appends {
     struct logger_limit small_roll_warning;
 };
 
+/* Separate group commits for the logs that the busiest writer does not use (group_commit.c). */
+struct minority_commit {
+    struct sync_group committer;
+    uint64_t majority_writer_id;
+    int64_t until_ms;  /* They apply until this monotonic time. */
+    int64_t resume_ms; /* They do not begin again before this time. */
+};
+
 struct disk_space {
     int64_t free_bytes; /* last measured free space, minus the bytes appended since */
     int64_t total_bytes;
@@ -216,6 +224,7 @@ struct log_dir {
     /* Both arrays are indexed by the commit worker of a log. */
     struct sync_group writers[ENV_WORKERS];
     struct sync_group committers[ENV_WORKERS];
+    struct minority_commit minority;
     struct sync_group partition_creator;
     struct sync_group epoch_writer;
     struct dir_active_logs active;
