@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/mem.h"
 
 /* Returns NULL if the setting has its default value implicitly. That differs from setting the
  * default explicitly, which takes precedence over synonyms and over unprefixed settings. */
@@ -58,9 +59,12 @@ const char *reload_configuration(struct os *os, const struct options *options,
     list_differences(loaded->values, running->values, true, &names);
     list_differences(running->values, loaded->values, false, &names);
     bool needs_restart = names.size > 0;
+    mem_free(running->restart_settings);
+    running->restart_settings = NULL;
     if (needs_restart) {
+        running->restart_settings = mem_strdup((const char *)names.data + strlen(", "));
         logger_warn(logger, "restart the node to apply these changed settings: %s",
-                    (const char *)names.data + strlen(", "));
+                    running->restart_settings);
     }
     bytes_free(&names);
     broker_settings_free(loaded);

@@ -13,6 +13,7 @@
 
 #include "broker/api/access.h"
 #include "broker/api/fetch_session.h"
+#include "broker/api/statistics/statistics.h"
 #include "broker/env/scheduler.h"
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/transaction/transaction.h"
@@ -75,7 +76,7 @@ struct api_context {
     struct fetch_sessions *fetch_sessions;
     struct client_quotas *quotas;
     uint64_t quota_tickets;    /* The latest request->quota_ticket. */
-    struct counters *counters; /* NULL unless metrics.listener is set. */
+    struct counters *counters; /* The same as env->counters. */
     bool rack_aware;           /* replica.selector.class is RackAwareReplicaSelector */
     /* The committed metadata. Pointers into it are valid only during one event-loop callback. */
     const struct image *image;
@@ -119,6 +120,7 @@ struct api_context {
     struct list validations;
     void (*drained)(void *ctx); /* The callback passed to api_drain(). */
     struct sequence_guard sequence_guard;
+    struct api_statistics statistics;
     /* ListOffsets lookups whose client has disconnected. The server initializes the list. */
     struct list orphans;
     struct list skips; /* The SkipDamage calls that a log has not finished. Initialized likewise. */

@@ -151,6 +151,7 @@ static const struct api_row rows[] = {
      {CLUSTER(ALTER, .audit = true)}},
     {WIRE_SKIP_DAMAGE, API_BROKER, API_SERIAL, api_skip_damage,
      {WHOLE(DELETE, TOPIC, "topic", .audit = true)}},
+    {WIRE_DESCRIBE_STATISTICS, API_BROKER, API_SERIAL, api_describe_statistics, {IN_HANDLER}},
 };
 /* clang-format on */
 

@@ -17,6 +17,7 @@
 #include "broker/log/range_check.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/memory/budget.h"
+#include "broker/replica/statistics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -196,6 +197,17 @@ static void add_leader_hints(struct request *request, struct fetch_response *res
     }
 }
 
+static void count_consumed(const struct request *request, const struct fetch_part *part)
+{
+    struct replica *replica =
+        list_empty(&part->watch.node)
+            ? replicas_find(request->api->replicas, &part->topic_id, part->requested.partition)
+            : part->replica;
+    if (replica != NULL) {
+        replica_count_consumed(replica, part->range.size, part->record_count);
+    }
+}
+
 /* Returns the response entry for one partition. Ownership of the records moves to the response,
  * because `part` may belong to a fetch session and outlive the request. */
 static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
@@ -208,6 +220,8 @@ static struct fetch_response_partition put_part(struct request *request, struct 
     if (part->range.size > 0 && fetch_replica_id(request) >= 0) {
         replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
                              &part->follower);
+    } else if (part->range.size > 0) {
+        count_consumed(request, part);
     }
     if (part->range.size > 0) {
         struct api_range *range = arena_alloc(&request->arena, sizeof *range);
@@ -370,6 +384,7 @@ static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
     /* Subscribe to changes of the replica now, because it can change while other partitions are
      * being read. */
     replica_watch(replica, &part->watch);
+    part->replica = replica;
     bool more = fetch_replica_id(request) >= 0 ? fetch_check_follower(part, replica)
                 : fetch_is_repair(request)     ? fetch_check_repair(part, replica)
                                                : fetch_check_consumer(part, replica);
@@ -421,6 +436,7 @@ static void apply_read_result(struct fetch *fetch)
         ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
         part->range = (struct api_range){read->file, read->bytes, read->at, read->size,
                                          log_read_validation(read, fetch->read_started_ms)};
+        part->record_count = read->next_offset - part->requested.fetch_offset;
         fetch->bytes += read->size;
         fetch->copied += read->bytes != NULL ? read->size : 0;
         bool hit_limit = fetch->bytes > 0 && read->next_offset < read->limit_offset &&

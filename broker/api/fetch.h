@@ -27,13 +27,15 @@ struct fetch_part {
     struct list touched; /* Entry in fetch->touched, the partitions checked for this request. */
     struct fetch_request_partition requested;
     struct replica_watch watch;
-    bool changed;       /* The replica has changed since the last check. */
+    struct replica *replica; /* Valid until `watch` fires or is cancelled. */
+    bool changed;            /* The replica has changed since the last check. */
     bool needs_recheck; /* Check the partition on the next request even if it has not changed. */
     /* State for the current request, initialized when the partition is first checked. */
     struct fetch_response_partition out;
     struct uuid topic_id; /* Zero if the topic is unknown. */
     /* The records to send, owned here until the response is built. Size 0 means no records. */
     struct api_range range;
+    int64_t record_count; /* The offsets that `range` spans, from the fetch offset on. */
     int64_t limit_offset; /* The exclusive upper bound of the offsets that may be read. */
     struct replica_fetch follower;
     /* The high watermark and log start offset that were last sent in this fetch session. Both are

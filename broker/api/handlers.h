@@ -139,6 +139,7 @@ void api_alter_configs(struct request *request);
 bool api_reject_invalid_cordon(struct request *request);
 void api_describe_client_quotas(struct request *request);
 void api_describe_log_dirs(struct request *request);
+void api_describe_statistics(struct request *request);
 void api_skip_damage(struct request *request);
 void api_free_pending_skips(struct api_context *api); /* Part of api_free_orphans(). */
 void api_describe_producers(struct request *request);

@@ -135,7 +135,7 @@ static void submit_response(struct request *request, const void *response,
     job->fill = fill;
     job->response = arena_dup(&request->arena, throttling_finish(request, response),
                               wire_message_size(wire_api_of(request->header.api_key)->response));
-    job->counts_errors = request->api->counters != NULL;
+    job->counts_errors = counters_are_detailed(request->api->counters);
     request->is_borrowed = true;
     request->cancel = NULL; /* The handler has finished. */
     request_submit_job(request, &job->base);

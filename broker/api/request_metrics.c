@@ -21,7 +21,9 @@ static void count_request(const struct request *request, int type, int64_t durat
 
 void request_metrics_complete(const struct request *request)
 {
-    if (request->api->counters == NULL) {
+    struct counters *counters = request->api->counters;
+    counters_add(counters, COUNTER_REQUESTS, 1);
+    if (counters == NULL || (request->row->key == WIRE_FETCH && !counters->is_detailed)) {
         return;
     }
     /* The cached time suffices for a request that was delayed, such as nearly every Produce. */
@@ -41,7 +43,7 @@ void request_metrics_complete(const struct request *request)
 void request_metrics_errors(const struct request *request, const void *response)
 {
     /* request_metrics_produced() counts the errors of Produce, which is cheaper than a search. */
-    if (request->api->counters != NULL && request->row->key != WIRE_PRODUCE) {
+    if (counters_are_detailed(request->api->counters) && request->row->key != WIRE_PRODUCE) {
         int16_t key = request->row->key;
         wire_count_errors(wire_api_of(key)->response, request->encode_version, response,
                           counters_of_request(request->api->counters, type_of(key))->by_error,
@@ -51,7 +53,7 @@ void request_metrics_errors(const struct request *request, const void *response)
 
 void request_metrics_add_errors(const struct request *request, const int64_t *counts)
 {
-    if (request->api->counters != NULL) {
+    if (counters_are_detailed(request->api->counters)) {
         struct request_counters *counters =
             counters_of_request(request->api->counters, type_of(request->row->key));
         for (int i = 0; i < COUNTED_ERRORS; i++) {
@@ -81,7 +83,7 @@ void request_metrics_produced(const struct request *request, const struct uuid *
                               int16_t error)
 {
     struct counters *counters = request->api->counters;
-    if (counters == NULL) {
+    if (!counters_are_detailed(counters)) {
         return;
     }
     int index = error >= 0 && error + 1 < COUNTED_ERRORS ? error + 1 : 0;
@@ -101,6 +103,8 @@ void request_metrics_fetched(const struct request *request, const struct uuid *t
     } else {
         counters_add_topic(counters, topic_id, COUNTER_BYTES_OUT, bytes);
     }
-    counters_add_topic(counters, topic_id, COUNTER_FAILED_FETCH_REQUESTS, is_failure(error));
-    counters_add_topic(counters, topic_id, COUNTER_FETCH_REQUESTS, 1);
+    if (counters_are_detailed(counters)) {
+        counters_add_topic(counters, topic_id, COUNTER_FAILED_FETCH_REQUESTS, is_failure(error));
+        counters_add_topic(counters, topic_id, COUNTER_FETCH_REQUESTS, 1);
+    }
 }

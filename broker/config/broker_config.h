@@ -66,6 +66,8 @@ struct broker_settings {
     /* The index of metadata_dir in log_dirs, or log_dirs.count if it is a separate directory. */
     int metadata_dir_index;
     const char *cluster_id; /* The value of cluster.id, or "" if it is not set. */
+    /* The settings that differed from these at the last reload, separated by ", ", or NULL. */
+    char *restart_settings;
     /* The remaining fields are private to the config module. */
     struct settings_table *broker_table;
     struct settings_table *group_table;

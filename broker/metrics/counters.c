@@ -10,10 +10,11 @@ struct topic_counters {
     UT_hash_handle hh;
 };
 
-struct counters *counters_new(const struct image *image)
+struct counters *counters_new(const struct image *image, bool is_detailed)
 {
     struct counters *counters = mem_zalloc(sizeof *counters);
     counters->image = image;
+    counters->is_detailed = is_detailed;
     return counters;
 }
 
@@ -50,21 +51,14 @@ static struct topic_counters *find_topic(const struct counters *counters, const 
     return topic;
 }
 
-void counters_add(struct counters *counters, enum counter counter, int64_t amount)
-{
-    if (counters != NULL) {
-        counters->totals[counter] += amount;
-    }
-}
-
 void counters_add_topic(struct counters *counters, const struct uuid *topic_id,
                         enum counter counter, int64_t amount)
 {
-    if (counters == NULL || amount == 0) {
+    ASSERT(counter < TOPIC_COUNTERS);
+    counters_add(counters, counter, amount);
+    if (!counters_are_detailed(counters) || amount == 0) {
         return;
     }
-    ASSERT(counter < TOPIC_COUNTERS);
-    counters->totals[counter] += amount;
     struct topic_counters *topic = find_topic(counters, topic_id);
     if (topic == NULL) {
         /* Followers fetch idle topics too, which must not cost memory. */

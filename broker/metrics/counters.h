@@ -1,7 +1,7 @@
 /* The counters that a node updates as it works. Gauges are not stored: a scrape computes them from
  * the modules' state. Event loop only.
  *
- * env.counters is NULL unless metrics.listener is set. The counters_add functions accept NULL. No
+ * env.counters is NULL only in tests of a single module; the counters_add functions accept that. No
  * decision of the broker may depend on a counter. */
 #ifndef BROKER_METRICS_COUNTERS_H
 #define BROKER_METRICS_COUNTERS_H
@@ -22,6 +22,8 @@ enum counter {
 
     COUNTER_REPLICATION_BYTES_IN = TOPIC_COUNTERS,
     COUNTER_REPLICATION_BYTES_OUT,
+    COUNTER_MESSAGES_OUT,
+    COUNTER_REQUESTS,
     COUNTER_ISR_SHRINKS,
     COUNTER_ISR_EXPANDS,
     COUNTER_UNCLEAN_ELECTIONS,
@@ -47,6 +49,9 @@ struct request_counters {
 };
 
 struct counters {
+    /* metrics.listener is set. Otherwise the node omits what only a scrape reports, and what costs
+     * more than an addition: topics, errors and the durations of Fetch requests. */
+    bool is_detailed;
     int64_t totals[COUNTERS];
     int64_t throttled_ms[COUNTED_QUOTAS];             /* Indexed by enum quota_kind. */
     struct request_counters *requests[REQUEST_TYPES]; /* NULL until the type is first used. */
@@ -55,10 +60,21 @@ struct counters {
 };
 
 /* `image` is the node's committed metadata, and must outlive the counters. */
-struct counters *counters_new(const struct image *image);
+struct counters *counters_new(const struct image *image, bool is_detailed);
 void counters_free(struct counters *counters); /* Accepts NULL. */
 
-void counters_add(struct counters *counters, enum counter counter, int64_t amount);
+static inline bool counters_are_detailed(const struct counters *counters)
+{
+    return counters != NULL && counters->is_detailed;
+}
+
+static inline void counters_add(struct counters *counters, enum counter counter, int64_t amount)
+{
+    if (counters != NULL) {
+        counters->totals[counter] += amount;
+    }
+}
+
 /* Adds to the node's total, and to the topic's if that topic exists. */
 void counters_add_topic(struct counters *counters, const struct uuid *topic_id,
                         enum counter counter, int64_t amount);

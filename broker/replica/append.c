@@ -41,16 +41,19 @@ static int16_t init_append(struct replica *replica, struct replica_append *appen
     return replica_check(replica, -1, true);
 }
 
-static void count_append(const struct replica *replica, const struct log_append_result *result,
+static void count_append(struct replica *replica, const struct log_append_result *result,
                          size_t size)
 {
-    struct counters *counters = replica->manager->env->counters;
-    if (counters != NULL && !result->duplicate) {
-        const struct uuid *topic_id = replica_topic_id(replica);
-        counters_add_topic(counters, topic_id, COUNTER_BYTES_IN, (int64_t)size);
-        counters_add_topic(counters, topic_id, COUNTER_MESSAGES_IN,
-                           result->last_offset - result->base_offset + 1);
+    if (result->duplicate) {
+        return;
     }
+    struct counters *counters = replica->manager->env->counters;
+    int64_t records = result->last_offset - result->base_offset + 1;
+    replica->traffic.bytes_in += (int64_t)size;
+    replica->traffic.records_in += records;
+    replica_mark_changed(replica);
+    counters_add_topic(counters, &replica->key.topic_id, COUNTER_BYTES_IN, (int64_t)size);
+    counters_add_topic(counters, &replica->key.topic_id, COUNTER_MESSAGES_IN, records);
 }
 
 bool replica_append(struct replica *replica, struct buf *buf, size_t offset, size_t size,

@@ -293,6 +293,7 @@ static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
 
 void dir_assignment_update(struct replica *replica)
 {
+    replica_mark_changed(replica);
     struct replica_manager *manager = replica->manager;
     struct uuid actual;
     bool misplaced = actual_dir_id(replica, &actual) &&
@@ -411,6 +412,7 @@ static void on_stray_renamed(void *ctx, enum err error, const struct err_text *t
                          error != ERR_NONE ? text->text : "the broker is shutting down");
         replica->state = REPLICA_FAILED;
         replica->failure = error == ERR_NO_SPACE ? FAILURE_NO_RESOURCES : FAILURE_DIRECTORY;
+        replica_mark_changed(replica);
         replicas_opening_ended(manager);
     } else {
         if (replica->stray_reason == outdated_reason) {

@@ -127,6 +127,7 @@ static bool refuse_truncation(struct replica *replica, int64_t offset)
                          (long long)offset, (long long)replica->high_watermark - 1);
     }
     following->conflict_offset = offset;
+    replica_mark_changed(replica);
     back_off(replica, "its log lacks committed records that this replica has");
     return true;
 }
@@ -251,6 +252,7 @@ static void restart_log_at(struct replica *replica, int64_t offset)
         (long long)log_assigned_end(replica->log));
     log_truncate_fully(replica->log, offset);
     replica->high_watermark = offset;
+    replica_mark_changed(replica);
     update_writing(replica);
 }
 

@@ -27,6 +27,7 @@ static struct follower initial_state(const struct replica *replica, int32_t id)
                              .last_fetch_ms = long_ago_ms,
                              .last_fetch_leader_end = -1,
                              .last_caught_up_ms = isr_has(replica, id) ? now : long_ago_ms,
+                             .behind_since_ms = -1,
                              .broker_epoch = EPOCH_UNSEEN};
 }
 
@@ -87,6 +88,9 @@ void followers_on_log_growth(struct replica *replica)
         if (follower->end < log_end(replica->log)) {
             detach_clock(follower);
             full_followers_watch(replica);
+            if (follower->behind_since_ms < 0) {
+                follower->behind_since_ms = env_now_ms(replica->manager->env);
+            }
         }
     }
 }
@@ -253,6 +257,16 @@ static void record_fetch(struct replica *replica, struct follower *follower,
                follower->last_fetch_ms > follower->last_caught_up_ms) {
         follower->last_caught_up_ms = follower->last_fetch_ms;
     }
+    int64_t behind_since_ms = -1;
+    if (fetch->fetch_offset < leader_end) {
+        behind_since_ms = follower->behind_since_ms >= 0
+                              ? later(follower->behind_since_ms, follower->last_caught_up_ms)
+                              : now;
+    }
+    if (follower->end != fetch->fetch_offset || follower->behind_since_ms != behind_since_ms) {
+        replica_mark_changed(replica);
+    }
+    follower->behind_since_ms = behind_since_ms;
     follower->last_fetch_leader_end = leader_end;
     follower->last_fetch_ms = now;
     follower->end = fetch->fetch_offset;

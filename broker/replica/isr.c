@@ -63,6 +63,7 @@ void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
                                       (size_t)count * sizeof *ids);
     drop_change(&replica->isr);
     replica->isr.count = count;
+    replica_mark_changed(replica);
 }
 
 /* Returns true if the follower's log directory is online (KIP-858). Kafka's leader has no such

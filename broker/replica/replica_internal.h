@@ -8,6 +8,7 @@
 #include "broker/replica/compaction.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replication.h"
+#include "broker/replica/statistics.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"
 
@@ -139,6 +140,8 @@ struct replica {
     /* A deferred callback that updates the high watermark and completes waiting requests. */
     struct env_post advance_post;
     bool announce_leader;
+    int32_t change_slot; /* In manager->changes. */
+    struct replica_traffic traffic;
     struct list removed_node; /* Entry in manager->removed during deletion. */
     UT_hash_handle hh;
 };
@@ -160,6 +163,7 @@ struct replica_manager {
     /* The latest metadata image; NULL if replication is disabled (config.transport is NULL). */
     struct image *image;
     struct intern_table shared; /* The topic names, configs, replica lists and ISRs. */
+    struct change_table changes;
     struct list fetchers;
     struct logger_limit fetch_warning; /* Rate limit for per-partition fetch warnings. */
     struct logger_limit compaction_warning;
@@ -187,6 +191,12 @@ struct replica_manager {
     struct env_post opened_post;
     struct env_post closed_post;
 };
+
+/* Records that a value which DescribeStatistics reports may have changed. */
+static inline void replica_mark_changed(const struct replica *replica)
+{
+    change_table_mark(&replica->manager->changes, replica->change_slot);
+}
 
 /* Starts opening the log. The log directory must be chosen and the directory name unused. */
 void replica_open_log(struct replica *replica);

@@ -93,6 +93,7 @@ static void on_log_compacted(void *ctx, struct log *log)
 static void on_log_damaged(void *ctx, struct log *log)
 {
     (void)log;
+    replica_mark_changed(ctx);
     repair_start(ctx);
 }
 
@@ -101,7 +102,11 @@ static void on_log_damaged(void *ctx, struct log *log)
 static void apply_retention(struct replica *replica)
 {
     int64_t start = log_start(replica->log);
+    int64_t bytes = log_bytes(replica->log);
     log_apply_retention(replica->log, replica->high_watermark);
+    if (log_bytes(replica->log) != bytes) {
+        replica_mark_changed(replica);
+    }
     if (log_start(replica->log) == start) {
         return;
     }
@@ -125,6 +130,7 @@ static void schedule_maintenance(struct replica_manager *manager)
 static void retry_open(struct replica *replica)
 {
     replica->state = REPLICA_OPENING;
+    replica_mark_changed(replica);
     replica->manager->opening++;
     if (replica->stray_reason != NULL && !log_dir_failed(replica->dir)) {
         replica_rename_to_stray(replica, replica->stray_reason);
@@ -165,6 +171,7 @@ static struct replica *replica_new(struct replica_manager *manager, const char *
     replica->key = *key;
     replica->topic = intern_string(&manager->shared, topic);
     replica->manager = manager;
+    replica->change_slot = change_table_add(&manager->changes, replica);
     replica->leader_id = -1;
     replica->leader_epoch = -1;
     list_init(&replica->appends);
@@ -193,6 +200,7 @@ static void replica_free(struct replica *replica)
     intern_release(&replica->manager->shared, replica->replica_ids);
     intern_release(&replica->manager->shared, replica->topic);
     intern_release(&replica->manager->shared, replica->settings);
+    change_table_remove(&replica->manager->changes, replica->change_slot);
     mem_free(replica);
 }
 
@@ -499,6 +507,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     manager->config = *config;
     replication_set_defaults(&manager->config.replication);
     throttle_load_rates(manager);
+    change_table_init(&manager->changes);
     list_init(&manager->removed);
     list_init(&manager->fetchers);
     isr_sender_init(manager);
@@ -636,5 +645,6 @@ void replicas_free(struct replica_manager *manager)
     env_post_cancel(manager->env, &manager->opened_post);
     env_post_cancel(manager->env, &manager->misplaced_post);
     env_post_cancel(manager->env, &manager->closed_post);
+    change_table_free(&manager->changes);
     mem_free(manager);
 }

@@ -36,6 +36,9 @@ struct follower {
     int64_t last_fetch_ms;
     int64_t last_fetch_leader_end;
     int64_t last_caught_up_ms;
+    /* For statistics: the later of last_caught_up_ms and the time at which the log grew beyond
+     * `end`. -1 while the follower is at the log end offset. */
+    int64_t behind_since_ms;
     int64_t broker_epoch;
     bool disk_full;        /* A full disk keeps the follower out of the ISR. */
     int64_t disk_full_end; /* The value of `end` when the full disk was detected. */

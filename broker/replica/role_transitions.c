@@ -29,6 +29,7 @@ int32_t replica_min_isr(const struct replica *replica)
 
 void replica_fire_watches(struct replica *replica)
 {
+    replica_mark_changed(replica);
     struct list fired;
     list_init(&fired);
     list_splice(&fired, &replica->watches);
@@ -79,12 +80,14 @@ bool replica_advance_high_watermark(struct replica *replica)
         return false;
     }
     replica->high_watermark = end;
+    replica_mark_changed(replica);
     log_set_high_watermark(replica->log, end);
     return true;
 }
 
 void replica_clamp_high_watermark(struct replica *replica)
 {
+    replica_mark_changed(replica);
     int64_t end = log_end(replica->log);
     if (replica->high_watermark > end) {
         replica->high_watermark = end;

@@ -11,10 +11,51 @@ struct replica_statistics replica_statistics(const struct replica *replica)
                                      .min_isr = replica_min_isr(replica)};
     out.conflict_offset = replica->following != NULL ? replica->following->conflict_offset : -1;
     out.is_recovering = replica->recovery != NULL && !replica->leading;
-    for (int32_t i = 0; out.is_leader && i < replica->followers.count; i++) {
-        int64_t end = replica->followers.items[i].end;
-        int64_t lag = log_end(replica->log) - (end >= 0 ? end : replica->epoch_start);
+    for (int32_t i = 0; i < replica_follower_count(replica); i++) {
+        int64_t lag = replica_follower_statistics(replica, i).lag;
         out.follower_lag = lag > out.follower_lag ? lag : out.follower_lag;
     }
     return out;
+}
+
+int32_t replica_follower_count(const struct replica *replica)
+{
+    return replica->state == REPLICA_ONLINE && replica->leading ? replica->followers.count : 0;
+}
+
+struct follower_statistics replica_follower_statistics(const struct replica *replica, int32_t index)
+{
+    const struct follower *follower = &replica->followers.items[index];
+    int64_t lag =
+        log_end(replica->log) - (follower->end >= 0 ? follower->end : replica->epoch_start);
+    return (struct follower_statistics){.broker_id = follower->id,
+                                        .is_in_sync = isr_has(replica, follower->id),
+                                        .end_offset = follower->end,
+                                        .lag = lag > 0 ? lag : 0,
+                                        .behind_since_ms = follower->behind_since_ms >= 0
+                                                               ? follower->behind_since_ms
+                                                               : env_now_ms(replica->manager->env)};
+}
+
+const struct replica_traffic *replica_traffic(const struct replica *replica)
+{
+    return &replica->traffic;
+}
+
+void replica_count_consumed(struct replica *replica, int64_t bytes, int64_t records)
+{
+    replica->traffic.bytes_out += bytes;
+    replica->traffic.records_out += records;
+    counters_add(replica->manager->env->counters, COUNTER_MESSAGES_OUT, records);
+    replica_mark_changed(replica);
+}
+
+struct change_table *replicas_changes(struct replica_manager *manager)
+{
+    return &manager->changes;
+}
+
+bool replica_is_deleted(const struct replica *replica)
+{
+    return replica->deleting;
 }

@@ -1,7 +1,8 @@
-/* The state of a replica as the metrics endpoint reports it. */
+/* The state of a replica as the metrics endpoint and DescribeStatistics report it. */
 #ifndef BROKER_REPLICA_STATISTICS_H
 #define BROKER_REPLICA_STATISTICS_H
 
+#include "broker/metrics/change_table.h"
 #include "broker/replica/replica.h"
 
 struct replica_statistics {
@@ -17,5 +18,36 @@ struct replica_statistics {
 };
 
 struct replica_statistics replica_statistics(const struct replica *replica);
+
+/* The leader's view of a follower. */
+struct follower_statistics {
+    int32_t broker_id;
+    bool is_in_sync;
+    int64_t end_offset; /* -1 until the follower has fetched in this leader epoch. */
+    int64_t lag;        /* Until then, the offsets that were appended in this epoch. */
+    /* If `lag` is positive, the monotonic time since which the follower has not caught up. */
+    int64_t behind_since_ms;
+};
+
+int32_t replica_follower_count(const struct replica *replica); /* 0 unless it is the leader. */
+struct follower_statistics replica_follower_statistics(const struct replica *replica,
+                                                       int32_t index);
+
+/* What producers have written to a replica, and consumers have read from it, since its creation. */
+struct replica_traffic {
+    int64_t bytes_in;
+    int64_t records_in;
+    int64_t bytes_out;
+    int64_t records_out;
+};
+
+const struct replica_traffic *replica_traffic(const struct replica *replica);
+void replica_count_consumed(struct replica *replica, int64_t bytes, int64_t records);
+
+/* Returns the table of all replicas. A replica is marked, at the latest in the next iteration of
+ * the event loop, when its role, offsets, size, directory, damage, traffic or followers change. */
+struct change_table *replicas_changes(struct replica_manager *manager);
+/* Returns true if the replica remains in that table only until its log is deleted. */
+bool replica_is_deleted(const struct replica *replica);
 
 #endif

@@ -98,9 +98,9 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     broker->registration.incarnation_id = env_random_uuid(env);
     broker->registration.broker_epoch = -1;
     broker->image = image_new();
-    if (settings_string(settings->values, "metrics.listener")[0] != '\0') {
-        env->counters = counters_new(broker->image);
-    }
+    env->counters = counters_new(broker->image,
+                                 settings_string(settings->values, "metrics.listener")[0] != '\0');
+    broker->api.statistics.started_ms = env_now_ms(env);
     node_schedule_step(broker, node_start_dirs);
     return broker;
 }
@@ -156,6 +156,7 @@ void broker_free(struct broker *broker)
     for (int i = 0; i < broker->listener_count; i++) {
         listener_tls_free(&broker->listeners[i]);
     }
+    api_statistics_stop(&broker->api);
     api_free_orphans(&broker->api);
     authorizer_free(broker->api.authorizer);
     env_post_cancel(broker->env, &broker->step);

@@ -92,6 +92,7 @@ static bool require_no_tiered_topics(struct broker *broker, const struct image_d
 void node_image_changed(struct broker *broker, const struct image_delta *delta)
 {
     client_quotas_apply(broker->api.quotas, delta);
+    api_statistics_apply(&broker->api, delta);
     if (broker->api.authorizer != NULL) {
         authorizer_apply(broker->api.authorizer, delta);
         broker->api.acls_loaded |= quorum_caught_up(broker->quorum);

@@ -428,7 +428,11 @@ static void on_misplaced(void *ctx)
 static void init_api(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
+    struct api_statistics statistics = {.started_ms = broker->api.statistics.started_ms};
+    memcpy(&statistics.incarnation, &broker->registration.incarnation_id,
+           sizeof statistics.incarnation);
     broker->api = (struct api_context){
+        .statistics = statistics,
         .env = broker->env,
         .settings = broker->settings,
         .counters = broker->env->counters,

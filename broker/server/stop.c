@@ -18,6 +18,7 @@ static void on_jobs_drained(void *ctx)
 
 static void finish_shutdown(struct broker *broker)
 {
+    api_statistics_stop(&broker->api);
     if (!api_drain(&broker->api, on_jobs_drained) ||
         !scheduler_drain(broker->env, on_jobs_drained, broker)) {
         return;

@@ -79,6 +79,7 @@ static int64_t constant_number(const struct wire_field *field)
         {"max_supported_version", 100},
         {"timeout_ms rebalance_timeout_ms", 500},
         {"session_timeout_ms transaction_timeout_ms", 900000},
+        {"sections", INT32_MAX},
         {"iterations", 4096},
         {"port", 9093},
         {"partition_max_bytes value", 1 << 20},

@@ -81,6 +81,11 @@ class Notifications(unittest.TestCase):
             self.assertIn('MONOTONIC_USEC', self.expect('RELOADING'))
             return self.expect('READY')['STATUS']
 
+        def statistics():
+            """Returns the broker section of DescribeStatistics, without decoding it."""
+            with Conn(broker.address) as conn:
+                return conn.request(20001, 0, struct.pack('>bibib', 0, 1, 1, 0, 0)).data
+
         for invalid in (None, 'logger.level = debug\nnum.partitions = many\n'):
             self.assertIn('the last reload failed', reload(invalid))
         self.assertEqual(log_level(broker), 'INFO')
@@ -88,6 +93,7 @@ class Notifications(unittest.TestCase):
         self.assertIn('need a restart', reload('listener.name.plaintext.ssl.key.password = hunter2\n'))
         for name in ('num.partitions', 'listener.name.plaintext.ssl.key.password'):
             self.assertRegex(broker.log(), 'WARN .*restart.*' + name)
+            self.assertIn(name.encode(), statistics())
         self.assertNotIn('hunter2', broker.log())
         with Conn(broker.address) as conn:
             self.assertEqual(conn.create_topic('t', -1, 1), 0)
@@ -97,6 +103,7 @@ class Notifications(unittest.TestCase):
             self.assertEqual(conn.set_broker_config('', 'log.retention.ms', '86400000'), 0)
         self.assertEqual(reload('num.partitions = 2\nlogger.level = debug\n'), 'serving')
         self.assertEqual(log_level(broker), 'DEBUG')
+        self.assertNotIn(b'num.partitions', statistics())
         self.assertEqual(reload('num.partitions = 2\n'), 'serving')
         self.assertEqual(log_level(broker), 'INFO')
         self.assertNotIn('WATCHDOG', self.seen)

@@ -12,7 +12,7 @@ program(sim
     workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c
     workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c
     workloads/group_member.c workloads/coordinator_lister.c workloads/log_dir_move.c checkers/full_follower.c
-    faults/metadata_damage.c faults/epoch_jumps.c checkers/quorum_memory.c
+    faults/metadata_damage.c faults/epoch_jumps.c checkers/quorum_memory.c checkers/statistics.c
   USES metadata_inspect server config client simenv wire env base)
 
 add_test(NAME sim_short COMMAND sim --seed 1 --count 15)

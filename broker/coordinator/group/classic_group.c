@@ -153,6 +153,7 @@ struct classic_group *classic_group_create(struct group_shard *shard, struct wir
 
 void classic_group_recharge(struct classic_group *group)
 {
+    group_mark_membership_changed(group->base);
     int64_t strings = coordinator_string_bytes(group->protocol_type) +
                       coordinator_string_bytes(group->protocol_name) +
                       coordinator_string_bytes(group->leader_id);

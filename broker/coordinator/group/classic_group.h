@@ -95,7 +95,7 @@ struct classic_group *classic_group_create(struct group_shard *shard, struct wir
 /* Frees a group that is empty and has no record in __consumer_offsets. Such a group is left behind
  * by a client that never finishes joining. */
 void classic_group_free_if_unused(struct classic_group *group);
-/* Brings the group's memory charge up to date. */
+/* Brings the group's memory charge up to date, and marks its membership as changed. */
 void classic_group_recharge(struct classic_group *group);
 /* Sends a member's delayed response, which is filled in. */
 void classic_group_complete_call(const struct classic_group *group, struct coordinator_call *call);

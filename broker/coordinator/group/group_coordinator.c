@@ -1,6 +1,7 @@
 /* The group coordinator's state machine: routes requests and records to their handlers. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/group_statistics.h"
 #include "broker/coordinator/group/imported_group.h"
 #include "common/base/assert.h"
 
@@ -81,8 +82,15 @@ static void replay_marker(struct coordinator_shard *base, int64_t producer_id, b
 static void on_loaded(struct coordinator_shard *base)
 {
     struct group_shard *shard = group_shard_of(base);
+    shard->loaded_at = shard->service->changes.table.clock;
+    groups_invalidate_changes(shard->service);
     group_shard_start_cleanup(shard);
     coordinator_timer_after(base, &shard->expiry, shard->service->config.offsets_check_interval_ms);
+}
+
+static void on_unloading(struct coordinator_shard *base)
+{
+    groups_invalidate_changes(group_shard_of(base)->service);
 }
 
 static void *first_group(struct coordinator_shard *base)
@@ -115,6 +123,7 @@ static const struct coordinator_machine machine = {.topic = "__consumer_offsets"
                                                    .replay = replay,
                                                    .replay_marker = replay_marker,
                                                    .loaded = on_loaded,
+                                                   .unloading = on_unloading,
                                                    .free_item = free_group,
                                                    .destroy = destroy_shard};
 
@@ -124,6 +133,7 @@ struct groups *groups_new(struct env *env, const struct groups_config *config)
     groups->env = env;
     groups->config = *config;
     groups->topics_version = 1;
+    group_changes_init(&groups->changes);
     groups->patterns = pattern_matcher_of(env);
     groups->coordinator = (struct coordinator){.env = env,
                                                .machine = &machine,
@@ -137,6 +147,7 @@ void groups_free(struct groups *groups)
 {
     coordinator_close(&groups->coordinator);
     ASSERT(groups->resolutions == NULL);
+    group_changes_free(&groups->changes);
     mem_free(groups);
 }
 

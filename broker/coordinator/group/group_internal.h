@@ -39,6 +39,15 @@ enum group_record_type {
     RECORD_STREAMS_TOPOLOGY = 23,
 };
 
+/* What DescribeStatistics needs to report only changes (group_statistics.c). */
+struct group_changes {
+    struct change_table table; /* Holds the groups of all shards. */
+    int64_t last_version;      /* The latest group.membership_version. */
+    struct list deleted;       /* The most recently deleted groups, oldest first. */
+    int32_t deleted_count;
+    size_t deleted_bytes;
+};
+
 struct groups {
     struct coordinator coordinator;
     struct env *env;
@@ -52,6 +61,7 @@ struct groups {
     struct resolution_queue *resolutions; /* Keyed by group ID. */
     struct logger_limit size_warnings;
     uint64_t last_serial; /* See mark_visited. */
+    struct group_changes changes;
 };
 
 /* The offset at which a pass over a group's offsets continues. The pass runs backwards. */
@@ -84,6 +94,7 @@ struct group_shard {
     struct string_set deleted_topics;
     struct string_set next_deleted_topics;
     struct shard_scan scan; /* For metrics. */
+    int64_t loaded_at;      /* The change table's clock when the shard became active. */
 };
 
 struct group {
@@ -94,6 +105,8 @@ struct group {
     struct group_removal *removal; /* Not NULL while DeleteGroups has deleted only a part. */
     int32_t pin_count;             /* See group_pin. */
     bool was_dropped; /* group_drop_membership has kept the group only because it was pinned. */
+    int64_t membership_version;
+    int64_t created_version; /* The first membership_version, which no other group has had. */
     struct group_offsets offsets;
     struct coordinator_charge charge;            /* For this struct and the ID. */
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
@@ -189,6 +202,13 @@ void group_unpin(struct group *group);
 void group_free(struct group *group, int16_t error);
 /* Adds the tombstone of a classic or simple group. */
 void group_add_metadata_tombstone(const struct group *group, struct coordinator_batch *batch);
+
+void group_changes_init(struct group_changes *changes);
+void group_changes_free(struct group_changes *changes);
+void group_mark_created(struct group *group);
+/* Records that the group's state, members or assignments may have changed. */
+void group_mark_membership_changed(struct group *group);
+void group_mark_freed(struct group *group);
 
 bool offset_record_replay(struct group_shard *shard, struct coordinator_record *record);
 /* Adds an offset commit record, or a tombstone if `value` is NULL. */

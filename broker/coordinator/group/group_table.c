@@ -74,7 +74,8 @@ struct group *group_find(struct group_shard *shard, struct wire_str id)
 
 static int64_t group_bytes(size_t id_size)
 {
-    return coordinator_item_bytes(sizeof(struct group)) + memory_block_bytes(id_size + 1);
+    return coordinator_item_bytes(sizeof(struct group)) + memory_block_bytes(id_size + 1) +
+           CHANGE_SLOT_BYTES;
 }
 
 bool group_admit(struct group_shard *shard, struct wire_str id, struct memory_account *account,
@@ -106,6 +107,7 @@ struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
         coordinator_charge_init(&group->membership_charge, &shard->base, MEMORY_MEMBERS);
         coordinator_charge_init(&group->offsets.charge, &shard->base, MEMORY_OFFSETS);
         coordinator_charge_add(&group->charge, group_bytes((size_t)id.size));
+        group_mark_created(group);
     }
     return group;
 }
@@ -119,6 +121,7 @@ void group_set_membership(struct group *group, const struct group_type *type, vo
     group->type = type;
     group->membership = membership;
     group->was_dropped = false;
+    group_mark_membership_changed(group);
 }
 
 void group_drop_membership(struct group *group)
@@ -153,6 +156,7 @@ void group_free(struct group *group, int16_t error)
     ASSERT(group->pin_count == 0);
     group_removal_end(group);
     offsets_free(&group->offsets);
+    group_mark_freed(group);
     coordinator_charge_end(&group->membership_charge);
     coordinator_charge_add(&group->charge, -group_bytes(group->hh.keylen));
     coordinator_charge_end(&group->charge);

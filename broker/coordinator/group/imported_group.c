@@ -118,6 +118,7 @@ bool imported_group_replay(struct group_shard *shard, struct coordinator_record 
         struct wire_str id = member_key.member_id;
         bool known = multiset_count(imported->member_ids, id.data, (size_t)id.size) > 0;
         if (known == record->tombstone) {
+            group_mark_membership_changed(group);
             multiset_adjust(&imported->member_ids, id.data, (size_t)id.size, known ? -1 : 1);
             coordinator_charge_add(&group->membership_charge,
                                    (known ? -1 : 1) * multiset_entry_bytes((size_t)id.size));

@@ -236,24 +236,38 @@ static struct offset_value copy_value(struct group_offsets *offsets,
                                  .leader_epoch = from->leader_epoch};
 }
 
+/* The timestamps come from several brokers' clocks, and from records of any origin. */
+static int32_t interval_ms(int64_t earlier_ms, int64_t later_ms)
+{
+    bool is_valid = earlier_ms >= 0 && later_ms >= earlier_ms && later_ms - earlier_ms <= INT32_MAX;
+    return is_valid ? (int32_t)(later_ms - earlier_ms) : -1;
+}
+
 /* Takes ownership of `value`, which supersedes `older` and all pending commits before it. */
-static void set_value(struct group_offsets *offsets, struct committed_offset *offset,
-                      struct offset_value value, struct pending_commit *older)
+static void set_value(struct group_offsets *offsets, struct topic_offsets *topic,
+                      struct committed_offset *offset, struct offset_value value,
+                      struct pending_commit *older)
 {
     for (; older != NULL && !older->superseded; older = older->older) {
         older->superseded = true;
     }
     free_metadata(offsets, offset->value.metadata);
+    value.commit_interval_ms = offset->has_value ? interval_ms(offset->value.commit_timestamp_ms,
+                                                               value.commit_timestamp_ms)
+                                                 : -1;
     offset->value = value;
     offset->has_value = true;
+    offset->changed_at = offsets->changes->clock;
+    topic->changed_at = offsets->changes->clock;
+    change_table_mark(offsets->changes, offsets->change_slot);
 }
 
 void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *key,
                  const struct offset_commit_value *value)
 {
-    struct committed_offset *offset =
-        get_or_create_partition(offsets, get_or_create_topic(offsets, key->topic), key->partition);
-    set_value(offsets, offset, copy_value(offsets, value), offset->pending);
+    struct topic_offsets *topic = get_or_create_topic(offsets, key->topic);
+    struct committed_offset *offset = get_or_create_partition(offsets, topic, key->partition);
+    set_value(offsets, topic, offset, copy_value(offsets, value), offset->pending);
 }
 
 static struct open_txn *find_txn(struct pending_offsets *pending, int64_t producer_id)
@@ -323,6 +337,8 @@ static void remove_offset(struct group_offsets *offsets, int32_t topic_index, in
         free_commit(commit);
     }
     ASSERT(offset->pending == NULL);
+    offsets->removed_at = offsets->changes->clock;
+    change_table_mark(offsets->changes, offsets->change_slot);
     free_metadata(offsets, offset->value.metadata);
     coordinator_charge_add(&offsets->charge, -partition_bytes());
     mem_free(offset);
@@ -391,7 +407,7 @@ void pending_offsets_advance(struct pending_offsets *pending, int64_t high_water
             break;
         }
         if (!commit->superseded) {
-            set_value(commit->offsets, commit->offset, commit->value, commit->older);
+            set_value(commit->offsets, commit->topic, commit->offset, commit->value, commit->older);
             commit->value.metadata = NULL;
         }
         ASSERT(commit->offset->has_value);

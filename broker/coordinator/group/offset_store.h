@@ -11,6 +11,7 @@
 #define BROKER_COORDINATOR_GROUP_OFFSET_STORE_H
 
 #include "broker/coordinator/runtime/charge.h"
+#include "broker/metrics/change_table.h"
 #include "common/base/list.h"
 #include "common/wire/messages.h"
 
@@ -23,6 +24,7 @@ struct offset_value {
     char *metadata;       /* NULL for the empty string. */
     struct uuid topic_id; /* Zero if the record has no topic ID. */
     int32_t leader_epoch;
+    int32_t commit_interval_ms; /* The time since the commit that this one replaced, or -1. */
 };
 
 struct committed_offset {
@@ -32,19 +34,24 @@ struct committed_offset {
     struct pending_commit
         *pending;        /* The newest pending commit, or NULL if the offset is stable. */
     uint64_t visited_by; /* See mark_visited. */
+    int64_t changed_at;  /* The change table's clock when `value` was set. */
 };
 
 struct topic_offsets {
     struct committed_offset **partitions; /* Sorted by partition, and never empty. */
+    int64_t changed_at;                   /* The latest of the partitions. */
     int32_t count;
     int32_t name_size;
     char name[];
 };
 
-/* The offsets of one group. Zero the struct and start its charge. */
+/* The offsets of one group. Zero the struct, start its charge and set its change slot. */
 struct group_offsets {
     struct topic_offsets **topics; /* Sorted by name. */
     int32_t count;
+    int32_t change_slot; /* The group's slot in `changes`. */
+    struct change_table *changes;
+    int64_t removed_at; /* The table's clock when the group was created or last lost an offset. */
     struct coordinator_charge charge; /* Includes the commits of open transactions. */
 };
 

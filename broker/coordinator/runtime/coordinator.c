@@ -176,6 +176,9 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
     ASSERT(shard->coordinator == coordinator && shard->state != SHARD_UNLOADING);
     HASH_DEL(coordinator->shards, shard);
     shard->state = SHARD_UNLOADING;
+    if (coordinator->machine->unloading != NULL) {
+        coordinator->machine->unloading(shard);
+    }
     shard_load_free(shard);
     shard_fail_waits(shard, error);
     shard_interrupt_scans(shard);

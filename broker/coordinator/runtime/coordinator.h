@@ -55,6 +55,8 @@ struct coordinator_machine {
                           int64_t log_offset);
     /* Called once the whole log is replayed and committed. It may append and set timers. */
     void (*loaded)(struct coordinator_shard *shard);
+    /* Called when the shard stops loading or serving, before its items are freed. May be NULL. */
+    void (*unloading)(struct coordinator_shard *shard);
     /* Frees an item of an unloading shard, or a part of a large one, and fails the requests that it
      * has delayed with `error`. The runtime calls this in slices until no item is left. All waits
      * have failed by then, and no timer, turn or job of the shard runs any more. */

@@ -40,6 +40,10 @@ static void round_finished(struct task *task)
     struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
     struct sync_group *group = round->group;
     group->running = false;
+    if (group->ops == &group_commit_ops) {
+        histogram_record(&task->dir->sync_durations,
+                         task->dir->env->callback_start_us - group->started_us);
+    }
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "%s", group->ops->error_prefix);
         if (task->error == ERR_NO_SPACE && group->ops->retries_when_full) {
@@ -97,6 +101,8 @@ static void start_round(struct env_post *post)
     round->lock =
         dir_prefers_sync_all(dir, round->file_count + path_count) ? env_file_ref(dir->lock) : NULL;
     group->running = true;
+    group->started_ms = env_now_ms(dir->env);
+    group->started_us = dir->env->callback_start_us;
     if (ops->on_start != NULL) {
         ops->on_start(round);
     }

@@ -80,6 +80,8 @@ struct sync_group {
     struct env_queue *queue; /* runs the sync jobs; created on first use */
     struct list waiting;
     bool running;
+    int64_t started_ms; /* when the running job was submitted */
+    int64_t started_us; /* the same on the clock of env_stopwatch_us() */
     struct env_post post;
 };
 

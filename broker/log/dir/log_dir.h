@@ -6,6 +6,7 @@
 #include "broker/log/dir/fsync_batching.h"
 #include "broker/log/log.h"
 #include "broker/log/segment.h"
+#include "broker/metrics/histogram.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"
 
@@ -227,6 +228,7 @@ struct log_dir {
     struct minority_commit minority;
     struct sync_group partition_creator;
     struct sync_group epoch_writer;
+    struct histogram sync_durations; /* of all group commits */
     struct dir_active_logs active;
     struct dir_opening opening;
     struct intern_table shared; /* topic names, configs and callbacks */

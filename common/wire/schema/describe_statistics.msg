@@ -43,8 +43,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
 
   # Section 1. Null unless it is requested and the caller has DESCRIBE on the cluster.
   broker broker 0- null 0- default null
-    version string 0-
-    commit string 0-  # Empty if the build does not know it.
+    version string 0-  # With the build's commit, if that is known.
     # Changed in the configuration file as of the last reload. Null without DESCRIBE_CONFIGS.
     restart_settings []string 0- null 0-
     bytes_in int64 0-  # From producers.
@@ -57,7 +56,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     bucket_bounds_us []int32 0-  # Inclusive upper bounds.
     produce_latency histogram 0-  # Includes the wait for the sync and for the followers.
     request_latency histogram 0-  # Requests that wait for nothing, such as Metadata and Heartbeat.
-    loop_latency histogram 0-  # How late the event loop ran its timers.
+    loop_latency histogram 0-  # How late a 100 ms timer ran. It runs for 5 minutes after each call.
     loop_stalled_ms int64 0-  # The total length of the loop's pauses of 100 ms or more.
     log_dirs []log_dir 0-
       path string 0-
@@ -84,14 +83,15 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       high_watermark int64 0-
       last_stable_offset int64 0-  # -1 if unknown.
       log_end_offset int64 0-
-      size_bytes int64 0-  # -1 without DESCRIBE on the cluster.
-      log_dir int16 0-  # An index into broker.log_dirs. -1 if none, or without that permission.
+      # Without DESCRIBE on the cluster, the next three are -1, -1 and false.
+      size_bytes int64 0-
+      log_dir int16 0-  # An index into broker.log_dirs.
       has_damage bool 0-  # DescribeLogDirs lists a damaged range or a conflict for this replica.
       # Client traffic at this replica since it was created or the broker started.
       bytes_in int64 0-
       records_in int64 0-
       bytes_out int64 0-
-      records_out int64 0-  # An estimate where the broker sends batches without reading them.
+      records_out int64 0-  # Counts offsets, so it includes markers and the gaps of compaction.
       followers []follower 0-  # Empty unless is_leader.
         broker_id int32 0-
         is_in_sync bool 0-
@@ -103,7 +103,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
 
   # Section 4: the groups of the __consumer_offsets partitions that this broker has loaded. The
   # section is reset when that list changes, so a group that moves is not reported as deleted.
-  loaded_offsets_partitions []int32 0-
+  loaded_offsets_partitions []int32 0-  # Complete in the response that ends the pass.
   groups []group 0-
     group_id string 0-
     # GROUP_ID_NOT_FOUND: deleted. GROUP_AUTHORIZATION_FAILED: the caller may only list the group, by

@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
+#include "tests/sim/checkers/statistics.h"
 #include "tests/sim/faults/metadata_damage.h"
 
 enum { CHECK_INTERVAL_US = 20000 };
@@ -20,6 +21,7 @@ struct checker {
     int log_count;
     struct cursor cursors[SERVERS_MAX][TRACKED_LOGS_MAX];
     struct isr_checker isr;
+    struct statistics_checker statistics[SERVERS_MAX];
     int64_t next_check_us; /* Time of the next check of partition replicas. */
     uint64_t elections;
     uint64_t leader_changes;
@@ -82,6 +84,9 @@ void checker_free(struct checker *checker)
         mem_free(checker->logs[i].leaders);
         compaction_history_free(checker->logs[i].compaction);
         image_history_free(checker->logs[i].history);
+    }
+    for (int i = 0; i < SERVERS_MAX; i++) {
+        statistics_checker_free(&checker->statistics[i]);
     }
     mem_free(checker);
 }
@@ -386,6 +391,9 @@ void checker_step(struct checker *checker)
         checker->next_check_us = sim_now_us(run->sim) + CHECK_INTERVAL_US;
         each_replica(checker, check_replica);
         each_replica(checker, check_leader);
+        for (int i = 0; i < run->server_count; i++) {
+            statistics_check(&checker->statistics[i], &run->servers[i]);
+        }
         if (run->transactions != NULL) {
             each_replica(checker, check_compaction);
         }

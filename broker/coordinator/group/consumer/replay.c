@@ -302,6 +302,7 @@ static void apply_tombstone(struct consumer_group *group, int16_t type, struct w
         replace_current(member, (struct current_assignment){.epoch = EPOCH_LEAVE});
     }
     consumer_group_recharge(group);
+    group_mark_membership_changed(group->base);
 }
 
 static const struct record_kind {
@@ -347,6 +348,7 @@ static bool replay_kind(struct group_shard *shard, struct coordinator_record rec
         change.group = get_or_create_group(shard, key.group_id);
         kind->apply(&change);
         consumer_group_recharge(change.group);
+        group_mark_membership_changed(change.group->base);
     }
     arena_free(&change.arena);
     return valid;

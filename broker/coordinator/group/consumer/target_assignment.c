@@ -122,6 +122,7 @@ static int16_t install(struct consumer_group *group, struct assignment_plan *pla
     }
     struct consumer_batch batch = consumer_batch_of(group);
     batch.records.already_applied = true;
+    group_mark_membership_changed(group->base);
     if (raise || plan->metadata_hash != group->metadata_hash) {
         consumer_write_epoch(&batch, group->epoch + raise, plan->metadata_hash);
     }

@@ -1,0 +1,145 @@
+/* The broker section of DescribeStatistics: version, traffic, latencies and log directories. */
+#include <string.h>
+
+#include "broker/api/statistics/sections.h"
+#include "broker/config/cordoned_dirs.h"
+#include "broker/log/damage.h"
+#include "broker/log/dir_statistics.h"
+#include "broker/metrics/counters.h"
+#include "common/base/version.h"
+
+enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
+
+/* The handlers of these APIs wait for no disk, no other node and no other client. */
+static const int16_t immediate_apis[] = {WIRE_METADATA,     WIRE_FIND_COORDINATOR,
+                                         WIRE_OFFSET_FETCH, WIRE_HEARTBEAT,
+                                         WIRE_API_VERSIONS, WIRE_DESCRIBE_CLUSTER};
+
+static void arm_probe(struct api_context *api)
+{
+    struct loop_probe *probe = &api->statistics.probe;
+    probe->due_ms = env_now_ms(api->env) + PROBE_INTERVAL_MS;
+    env_timer_set(api->env, &probe->timer, probe->due_ms);
+}
+
+static void on_probe(struct env_timer *timer)
+{
+    struct api_context *api = CONTAINER_OF(timer, struct api_context, statistics.probe.timer);
+    struct loop_probe *probe = &api->statistics.probe;
+    int64_t delay_ms = env_now_ms(api->env) - probe->due_ms;
+    histogram_record(&probe->delays, delay_ms * 1000);
+    probe->stalled_ms += delay_ms >= STALL_MIN_MS ? delay_ms : 0;
+    if (env_now_ms(api->env) < probe->stop_ms) {
+        arm_probe(api);
+    }
+}
+
+static void keep_probing(struct api_context *api)
+{
+    struct loop_probe *probe = &api->statistics.probe;
+    probe->stop_ms = env_now_ms(api->env) + PROBE_LIFETIME_MS;
+    if (!env_timer_armed(&probe->timer)) {
+        probe->timer.fire = on_probe;
+        arm_probe(api);
+    }
+}
+
+void api_statistics_stop(struct api_context *api)
+{
+    if (env_timer_armed(&api->statistics.probe.timer)) {
+        env_timer_cancel(api->env, &api->statistics.probe.timer);
+    }
+}
+
+static struct describe_statistics_response_histogram
+copy_histogram(struct request *request, const struct histogram *histogram)
+{
+    struct describe_statistics_response_histogram out = {.count = histogram->count,
+                                                         .sum_us = histogram->sum_us};
+    int32_t count = HISTOGRAM_BOUNDS + 1;
+    while (count > 0 && histogram->buckets[count - 1] == 0) {
+        count--;
+    }
+    API_ARRAY(request, out.buckets, count);
+    for (int32_t i = 0; i < count; i++) {
+        out.buckets.items[i] = histogram->buckets[i];
+    }
+    return out;
+}
+
+static void fill_latencies(struct request *request, struct describe_statistics_response_broker *out)
+{
+    const struct api_context *api = request->api;
+    struct histogram immediate = {0};
+    for (size_t i = 0; i < sizeof immediate_apis / sizeof immediate_apis[0]; i++) {
+        histogram_merge(&immediate,
+                        &counters_of_request(api->counters, immediate_apis[i])->duration, 1);
+    }
+    out->bucket_bounds_us.items =
+        arena_dup(&request->arena, histogram_bounds_us, sizeof histogram_bounds_us);
+    out->bucket_bounds_us.count = HISTOGRAM_BOUNDS;
+    out->produce_latency =
+        copy_histogram(request, &counters_of_request(api->counters, WIRE_PRODUCE)->duration);
+    out->request_latency = copy_histogram(request, &immediate);
+    out->loop_latency = copy_histogram(request, &api->statistics.probe.delays);
+    out->loop_stalled_ms = api->statistics.probe.stalled_ms;
+}
+
+static void fill_restart_settings(struct request *request,
+                                  struct describe_statistics_response_broker *out)
+{
+    if (!api_is_allowed(request, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        out->restart_settings.count = -1;
+        return;
+    }
+    const char *names = request->api->settings->restart_settings;
+    while (names != NULL && *names != '\0') {
+        size_t size = strcspn(names, ",");
+        *API_APPEND(request, out->restart_settings) =
+            (struct wire_str){arena_dup(&request->arena, names, size), (int32_t)size};
+        names += size + strspn(names + size, ", ");
+    }
+}
+
+static void fill_log_dir(struct request *request, const struct log_dir *dir,
+                         struct describe_statistics_response_log_dir *out)
+{
+    struct log_damage_stats damage = log_dir_damage_stats(dir);
+    out->path = wire_str(arena_strdup(&request->arena, log_dir_path(dir)));
+    out->error_code = log_dir_failed(dir) ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE;
+    log_dir_space(dir, &out->usable_bytes, &out->total_bytes);
+    out->is_full = log_dir_full(dir);
+    out->is_cordoned = cordoned_dirs_contain(request->api->settings, log_dir_path(dir));
+    out->sync_latency = copy_histogram(request, log_dir_sync_durations(dir));
+    out->pending_io_ms = log_dir_pending_io_ms(dir);
+    out->damage_events = damage.found + damage.repaired + damage.skipped;
+}
+
+void statistics_begin_broker(struct statistics_call *call)
+{
+    struct request *request = call->request;
+    struct api_context *api = request->api;
+    if (!call->may_describe_cluster) {
+        call->response->denied_sections |= STATISTICS_BROKER;
+        return;
+    }
+    keep_probing(api);
+    const int64_t *totals = api->counters->totals;
+    struct describe_statistics_response_broker *out = arena_alloc(&request->arena, sizeof *out);
+    *out = (struct describe_statistics_response_broker){
+        .version = wire_str(version_string()),
+        .bytes_in = totals[COUNTER_BYTES_IN],
+        .records_in = totals[COUNTER_MESSAGES_IN],
+        .bytes_out = totals[COUNTER_BYTES_OUT],
+        .records_out = totals[COUNTER_MESSAGES_OUT],
+        .replication_bytes_in = totals[COUNTER_REPLICATION_BYTES_IN],
+        .replication_bytes_out = totals[COUNTER_REPLICATION_BYTES_OUT],
+        .requests = totals[COUNTER_REQUESTS]};
+    fill_restart_settings(request, out);
+    fill_latencies(request, out);
+    API_ARRAY(request, out->log_dirs, api->dir_count);
+    for (int i = 0; i < api->dir_count; i++) {
+        fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);
+    }
+    call->response->broker = out;
+}

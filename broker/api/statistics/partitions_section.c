@@ -1,0 +1,113 @@
+/* The partitions section of DescribeStatistics: the local replicas that have changed. */
+#include "broker/api/statistics/sections.h"
+#include "broker/log/damage.h"
+#include "broker/replica/statistics.h"
+
+void statistics_begin_partitions(struct statistics_call *call)
+{
+    struct change_cursor *cursor = &call->cursor.partitions;
+    if (change_table_begin(replicas_changes(call->request->api->replicas), cursor) &&
+        cursor->since == 0) {
+        call->response->reset_sections |= STATISTICS_PARTITIONS;
+    }
+}
+
+/* Returns the entry to which the replica belongs, or NULL if the client may not describe it. */
+static struct describe_statistics_response_topic *topic_of(struct statistics_call *call,
+                                                           const struct replica *replica)
+{
+    struct describe_statistics_response *response = call->response;
+    const struct uuid *id = replica_topic_id(replica);
+    int32_t count = response->topics.count;
+    if (count > 0 && uuid_equal(&response->topics.items[count - 1].topic_id, id)) {
+        return &response->topics.items[count - 1];
+    }
+    if (uuid_equal(&call->denied_topic_id, id) ||
+        !api_is_allowed(call->request, ACL_DESCRIBE, ACL_TOPIC, wire_str(replica_topic(replica)))) {
+        call->denied_topic_id = *id;
+        return NULL;
+    }
+    struct describe_statistics_response_topic *out = API_APPEND(call->request, response->topics);
+    out->name = wire_str(arena_strdup(&call->request->arena, replica_topic(replica)));
+    out->topic_id = *id;
+    return out;
+}
+
+static void fill_followers(struct request *request, const struct replica *replica,
+                           struct describe_statistics_response_partition *out)
+{
+    API_ARRAY(request, out->followers, replica_follower_count(replica));
+    for (int32_t i = 0; i < out->followers.count; i++) {
+        struct follower_statistics follower = replica_follower_statistics(replica, i);
+        out->followers.items[i] = (struct describe_statistics_response_follower){
+            .broker_id = follower.broker_id,
+            .is_in_sync = follower.is_in_sync,
+            .log_end_offset = follower.end_offset,
+            .lag = follower.lag,
+            .behind_since_ms = follower.lag > 0
+                                   ? follower.behind_since_ms - request->api->statistics.started_ms
+                                   : -1};
+    }
+}
+
+static void fill_log(struct statistics_call *call, const struct replica *replica,
+                     struct describe_statistics_response_partition *out)
+{
+    const struct api_context *api = call->request->api;
+    const struct log *log = replica_log(replica);
+    struct replica_statistics statistics = replica_statistics(replica);
+    out->is_leader = statistics.is_leader;
+    out->log_start_offset = log_start(log);
+    out->high_watermark = replica_high_watermark(replica);
+    out->log_end_offset = log_end(log);
+    if (log_last_stable_known(log)) {
+        out->last_stable_offset = log_last_stable_offset(log, out->high_watermark);
+    }
+    fill_followers(call->request, replica, out);
+    if (!call->may_describe_cluster) {
+        return; /* The rest is what DescribeLogDirs reveals. */
+    }
+    out->size_bytes = log_bytes(log);
+    out->has_damage = log_damage_count(log) > 0 || statistics.conflict_offset >= 0;
+    for (int i = 0; i < api->dir_count; i++) {
+        if (api->dirs[i] == replica_dir(replica)) {
+            out->log_dir = (int16_t)i;
+        }
+    }
+}
+
+bool statistics_step_partitions(struct statistics_call *call)
+{
+    const struct replica *replica =
+        change_table_next(replicas_changes(call->request->api->replicas), &call->cursor.partitions);
+    if (replica == NULL) {
+        return false;
+    }
+    struct describe_statistics_response_topic *topic =
+        replica_is_deleted(replica) ? NULL : topic_of(call, replica);
+    if (topic == NULL) {
+        return true;
+    }
+    const struct replica_traffic *traffic = replica_traffic(replica);
+    struct describe_statistics_response_partition *out =
+        API_APPEND(call->request, topic->partitions);
+    *out = (struct describe_statistics_response_partition){
+        .partition = replica_partition(replica),
+        .error_code = replica_check(replica, -1, false),
+        .leader_epoch = replica_leader_epoch(replica),
+        .log_start_offset = -1,
+        .high_watermark = -1,
+        .last_stable_offset = -1,
+        .log_end_offset = -1,
+        .size_bytes = -1,
+        .log_dir = -1,
+        .bytes_in = traffic->bytes_in,
+        .records_in = traffic->records_in,
+        .bytes_out = traffic->bytes_out,
+        .records_out = traffic->records_out};
+    if (out->error_code == KAFKA_NONE) {
+        fill_log(call, replica, out);
+    }
+    call->entry_count++;
+    return true;
+}

@@ -1,0 +1,39 @@
+/* Private to DescribeStatistics: the state of a request, and the functions of each section. To add
+ * a section, add its bit to common/wire/statistics.h and a row to describe_statistics.c. */
+#ifndef BROKER_API_STATISTICS_SECTIONS_H
+#define BROKER_API_STATISTICS_SECTIONS_H
+
+#include "broker/api/handlers.h"
+#include "broker/coordinator/group/group_statistics.h"
+#include "common/wire/statistics.h"
+
+/* The content of the opaque cursor. */
+struct statistics_cursor {
+    int32_t finished_sections; /* The paged sections that the current pass has completed. */
+    struct change_cursor partitions;
+    struct change_cursor groups;
+};
+
+/* The response may be encoded on a worker, so it refers only to the arena and to static data. */
+struct statistics_call {
+    struct request *request;
+    struct describe_statistics_response *response;
+    struct statistics_cursor cursor;
+    bool may_describe_cluster;
+    int32_t entry_count; /* A step adds the entries that it has reported. */
+    bool is_in_entry;    /* The last entry is incomplete, so the response must not end yet. */
+    int section_index;
+    bool has_begun_section;
+    struct uuid denied_topic_id; /* The last topic that the partitions section has omitted. */
+    struct group_reader groups;
+};
+
+/* A `begin` function runs once per response. A `step` function does a few microseconds of work, and
+ * returns false when its section is complete. */
+void statistics_begin_broker(struct statistics_call *call);
+void statistics_begin_partitions(struct statistics_call *call);
+bool statistics_step_partitions(struct statistics_call *call);
+void statistics_begin_groups(struct statistics_call *call);
+bool statistics_step_groups(struct statistics_call *call);
+
+#endif

@@ -1,0 +1,13 @@
+/* How fast a log directory's disk responds, as the event loop sees it. */
+#ifndef BROKER_LOG_DIR_STATISTICS_H
+#define BROKER_LOG_DIR_STATISTICS_H
+
+#include "broker/log/log.h"
+#include "broker/metrics/histogram.h"
+
+/* Returns the durations of the directory's group commits since it was opened. */
+const struct histogram *log_dir_sync_durations(const struct log_dir *dir);
+/* Returns the age of the oldest unfinished write or sync of records, or 0 if there is none. */
+int64_t log_dir_pending_io_ms(const struct log_dir *dir);
+
+#endif
