@@ -145,7 +145,7 @@ static void add_warnings(struct action_plan *plan, const struct model *m,
      */
     bool may_have_markers =
         m->security.restricted || model_find_topic(m, "__transaction_state") != NULL;
-    if (model_topic_is_internal(range->topic)) {
+    if (model_topic_is_internal(m, range->topic)) {
         text_add(action_add_detail(plan, "risk"),
                  "The range holds coordinator state. %s may return to older values.",
                  strcmp(range->topic, "__transaction_state") == 0
@@ -156,7 +156,7 @@ static void add_warnings(struct action_plan *plan, const struct model *m,
                  "If producers use transactions here, the range may hold transaction markers. A "
                  "transaction may then be incomplete, hang, or change its outcome.");
     }
-    if (!model_topic_is_internal(range->topic)) {
+    if (!model_topic_is_internal(m, range->topic)) {
         text_add(action_add_detail(plan, "risk"),
                  "If the topic is compacted, a key may return to an older or deleted value.");
     }

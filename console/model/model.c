@@ -346,22 +346,11 @@ struct model *model_copy(const struct model *from)
     return to;
 }
 
-bool model_topic_is_internal(const char *name)
-{
-    return name[0] == '_' && name[1] == '_';
-}
-
-static int compare_topic_names(const char *a, const char *b)
-{
-    int internal = (int)model_topic_is_internal(a) - (int)model_topic_is_internal(b);
-    return internal != 0 ? internal : strcmp(a, b);
-}
-
 static int by_topic(const void *a, const void *b)
 {
     const struct model_topic *x = a;
     const struct model_topic *y = b;
-    return compare_topic_names(x->name, y->name);
+    return x->internal != y->internal ? (x->internal ? 1 : -1) : strcmp(x->name, y->name);
 }
 
 static int by_broker(const void *a, const void *b)
@@ -418,7 +407,6 @@ void model_sort(struct model *draft)
     sort(draft->topics, draft->topic_count, sizeof *draft->topics, by_topic);
     for (int i = 0; i < draft->topic_count; i++) {
         struct model_topic *t = &draft->topics[i];
-        t->internal = model_topic_is_internal(t->name);
         sort(t->partitions, t->partition_count, sizeof *t->partitions, by_partition);
         for (int j = 0; j < t->partition_count; j++) {
             /* Sorting moved the topics in memory, so update each partition's pointer to its
@@ -453,7 +441,15 @@ struct model_broker *model_find_broker(const struct model *m, int32_t id)
 struct model_topic *model_find_topic(const struct model *m, const char *name)
 {
     struct model_topic key = {.name = name};
-    return find(&key, m->topics, m->topic_count, sizeof key, by_topic);
+    struct model_topic *t = find(&key, m->topics, m->topic_count, sizeof key, by_topic);
+    key.internal = true;
+    return t != NULL ? t : find(&key, m->topics, m->topic_count, sizeof key, by_topic);
+}
+
+bool model_topic_is_internal(const struct model *m, const char *name)
+{
+    const struct model_topic *t = model_find_topic(m, name);
+    return t != NULL && t->internal;
 }
 
 struct model_partition *model_partition_of(const struct model_topic *t, int32_t partition)

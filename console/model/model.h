@@ -554,7 +554,9 @@ bool model_at_marker(const struct model_offset *o);
 bool model_at_open_transaction(const struct model_offset *o);
 /* Returns a display name such as "ok" or "stalled", or NULL if the status is unknown. */
 const char *model_progress_name(enum model_progress progress);
-bool model_topic_is_internal(const char *name);
+/* Returns Metadata's IsInternal flag, or false for an unknown topic. Any client may create a topic
+ * whose name starts with two underscores, so the name does not tell. */
+bool model_topic_is_internal(const struct model *m, const char *name);
 /* Returns a display name such as "up", "fenced" or "missing". */
 const char *model_broker_state(const struct model_broker *b);
 struct model_broker *model_find_broker(const struct model *m, int32_t id);

@@ -81,7 +81,7 @@ static const struct key_binding table[] = {
     {INPUT_PROBLEM_FILTER, "problems", "toggle showing only rows with problems", {'!'}, 13},
     {INPUT_INTERNAL,
      "internal",
-     "show or hide internal topics (names beginning with __)",
+     "show or hide internal topics, such as __consumer_offsets",
      {'i'},
      0},
     {INPUT_SORT, "sort", "sort by the next column shown", {'s', '>'}, 14},

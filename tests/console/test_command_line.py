@@ -47,6 +47,12 @@ class CommandLine(unittest.TestCase):
         self.assertIn('2 partitions', self.barnabas('topic create defaults'))
         self.assertIn('4 partitions', self.barnabas('topic create options --partitions 4 --replication-factor 1'))
 
+    def test_only_the_broker_decides_which_topics_are_internal(self):
+        """Apache Kafka 4.4.0 reports IsInternal=false for this name, and kafka-topics deletes the topic."""
+        self.barnabas('topic create __heartbeat 1')
+        self.barnabas('topic delete __heartbeat --confirm __heartbeat')
+        self.assertIn('Cannot delete an internal topic', self.barnabas('topic delete __consumer_offsets --confirm __consumer_offsets', 1))
+
     def test_the_broker_validates_a_dry_run(self):
         for line in ('config topic orders cleanup.policy=banana', 'topic create new cleanup.policy=banana'):
             self.assertIn('INVALID_CONFIG', self.barnabas(line + ' --dry-run', 1))

@@ -213,6 +213,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     const struct model_topic *previous = model_find_topic(old, name);
     t->name = name;
     t->id = from->topic_id;
+    t->internal = from->is_internal;
     /* A different topic id means that the topic was recreated, so the old data does not apply. */
     previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
     t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;

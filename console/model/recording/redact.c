@@ -10,6 +10,7 @@
 #include "console/model/transactions.h"
 
 struct redactor {
+    const struct model *original;
     struct model *m;
     const uint8_t *salt;
 };
@@ -40,7 +41,7 @@ static void redact_name(const struct redactor *r, const char *kind, const char *
 
 static void redact_topic(const struct redactor *r, const char **name)
 {
-    if (!model_topic_is_internal(*name)) {
+    if (!model_topic_is_internal(r->original, *name)) {
         redact_name(r, "topic", name);
     }
 }
@@ -96,7 +97,7 @@ static void redact_event(const struct redactor *r, struct model_event *e)
 
 const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT_BYTES])
 {
-    struct redactor r = {.m = model_copy(m), .salt = salt};
+    struct redactor r = {.original = m, .m = model_copy(m), .salt = salt};
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         redact_error(&r.m->parts[i].error);
     }

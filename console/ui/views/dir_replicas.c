@@ -68,7 +68,7 @@ static void load(struct view *v)
     const struct model_dir *d = model_find_dir(b, v->scope.directory);
     for (int i = 0; d != NULL && i < d->content_count; i++) {
         const struct model_dir_replica *r = &d->contents[i];
-        if (!v->hide_internal || r->topic[0] != '_' || r->topic[1] != '_') {
+        if (!v->hide_internal || !model_topic_is_internal(v->model, r->topic)) {
             table_add(&v->table, (struct row){{r->topic, r->partition}, r, b});
         }
     }

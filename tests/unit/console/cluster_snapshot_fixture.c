@@ -37,6 +37,7 @@ static void add_topics(struct model *m)
 {
     struct model_topic *t = model_set_topics(m, 3);
     t[0].name = "__consumer_offsets";
+    t[0].internal = true;
     t[0].min_insync = 1;
     add_partition(m, &model_set_partitions(m, &t[0], 1)[0], 0, 1, 12);
     t[1].name = "orders";

@@ -79,6 +79,7 @@ static const struct model *model_of(struct cluster_state s)
     }
     t[1].name = "__consumer_offsets";
     t[1].internal = true;
+    t[1].internal = true;
     struct model_group *g = model_set_groups(m, 1);
     g->group = "readers";
     g->state = "Empty";

@@ -71,7 +71,7 @@ static const struct model *observe(const struct cluster *c)
         m->topics[1].internal = true;
     }
     struct model_partition *p = model_set_partitions(m, m->topics, 1);
-    m->topics[0].internal = model_topic_is_internal(m->topics[0].name);
+    m->topics[0].internal = strcmp(m->topics[0].name, "__consumer_offsets") == 0;
     p->leader = LEADER;
     model_set_replicas(m, p, BROKERS);
     for (int i = 0; i < BROKERS; i++) {

@@ -147,7 +147,9 @@ static void test_bulk_actions_use_marked_rows(void **state)
 static void rename_topic(const char *topic, const char *name)
 {
     struct model *next = model_copy(model);
-    model_find_topic(next, topic)->name = name;
+    struct model_topic *t = model_find_topic(next, topic);
+    t->name = name;
+    t->internal = false;
     model_sort(next);
     model_freeze(next);
     ui_show(&ui, next);
