@@ -212,7 +212,7 @@ END
     log 'the sandbox permits keystores, credentials, a JWKS URL, metrics and reloading'
 }
 
-restarted() { [ "$(property 2 NRestarts)" = 1 ] && all_active; }
+restarted() { [ "$(property 2 NRestarts)" = "$1" ] && [ "$(property 2 MainPID)" != 0 ]; }
 
 stop_in_order() {
     local node started
@@ -240,8 +240,12 @@ start_all
 [ "$(stat -c '%U %a' /var/lib/barnabas/1)" = 'barnabas 700' ] || fail 'the data directory has the wrong owner or mode'
 [ "$(stat -c %U "/proc/$(property 1 MainPID)")" = barnabas ] || fail 'the broker does not run as its user'
 
-systemctl kill -s KILL barnabasd@2
-until_true restarted
+# By default, systemd 252 gives up after five starts in ten seconds.
+for crashes in 1 2 3 4 5 6; do
+    systemctl kill -s KILL barnabasd@2
+    until_true restarted "$crashes"
+done
+until_true all_active
 until_true one_cluster 1
 log 'the killed broker was restarted'
 
