@@ -5,13 +5,8 @@
 
 #include "console/actions/action_type_interface.h"
 #include "console/actions/journal_entry.h"
+#include "console/model/config_value.h"
 #include "console/model/units.h"
-
-static bool ends_with(const char *text, const char *suffix)
-{
-    size_t size = strlen(text);
-    return size >= strlen(suffix) && strcmp(text + size - strlen(suffix), suffix) == 0;
-}
 
 /* Converts the value of a duration or size config, which its name identifies, to a plain number in
  * `number`. Leaves `number` empty if the value needs no conversion. */
@@ -19,9 +14,8 @@ static enum err convert_unit(const char *key, const char *value, char number[TEX
                              struct err_text *text)
 {
     int64_t n = 0;
-    bool duration = ends_with(key, ".ms");
-    bool size = ends_with(key, ".bytes") || ends_with(key, ".throttled.rate") ||
-                strcmp(key, DIR_MOVE_THROTTLE_CONFIG) == 0;
+    bool duration = config_value_unit(key) == CONFIG_UNIT_MS;
+    bool size = config_value_unit(key) == CONFIG_UNIT_BYTES;
     if (!(duration || size) || (value[0] != '\0' && value[strspn(value, "-0123456789")] == '\0')) {
         return ERR_NONE;
     }
@@ -347,22 +341,11 @@ static bool config_fresh(const struct action_spec *spec, const struct model *m, 
 /* Appends a readable form of a duration or size, such as " = 7d" for 604800000. */
 static void add_readable_value(char out[TEXT_MAX], const char *key, const char *value)
 {
-    static const struct {
-        const char *end; /* The suffix of the config name. */
-        int64_t size;
-        const char *name;
-    } units[] = {{".ms", 86400000, "d"},      {".ms", 3600000, "h"},
-                 {".ms", 60000, "m"},         {".ms", 1000, "s"},
-                 {".bytes", 1 << 30, " GiB"}, {".bytes", 1 << 20, " MiB"},
-                 {".bytes", 1 << 10, " KiB"}};
+    char readable[TEXT_MAX];
     char *rest = NULL;
     int64_t n = strtoll(value, &rest, 10);
-    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
-        if (ends_with(key, units[i].end) && n > 0 && n % units[i].size == 0 &&
-            (*rest == '\0' || *rest == ' ')) {
-            text_add(out, " = %lld%s", (long long)(n / units[i].size), units[i].name);
-            return;
-        }
+    if ((*rest == '\0' || *rest == ' ') && config_value_format(key, n, readable)) {
+        text_add(out, " = %s", readable);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/dir_contents.h"
+#include "console/model/freshness.h"
 
 enum { TOPICS_PER_REQUEST = 500, SETTINGS_PER_REQUEST = 100 };
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 }; /* ConfigResource.Type */
@@ -116,6 +117,27 @@ static void send_broker_settings(struct poll *p, int32_t broker)
     poll_call_send(c, 1);
 }
 
+static void on_inherited_settings(struct call *c, const void *response)
+{
+    apply_inherited_configs(c->poll->draft, response, clock_ms());
+}
+
+/* Requests the configs of one broker, from which the topics inherit theirs. */
+static void send_inherited_settings(struct poll *p)
+{
+    for (int i = 0; i < p->draft->broker_count; i++) {
+        int32_t id = p->draft->brokers[i].id;
+        if (model_broker_responds(p->draft, id) && !poll_has_overdue_call(p, id)) {
+            struct call *c =
+                poll_call_new(p, id, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_inherited_settings);
+            add_resource(c, new_settings(c, 1), RESOURCE_BROKER, arena_printf(&c->arena, "%d", (int)id));
+            c->optional = true;
+            poll_call_send(c, 1);
+            return;
+        }
+    }
+}
+
 static void on_static_voters(struct call *c, const void *response)
 {
     apply_static_voters(c->poll->draft, response);
@@ -162,6 +184,7 @@ void poll_request_settings(struct poll *p)
         }
     }
     if (topics > 0) {
+        send_inherited_settings(p);
         send_topic_settings(p, 0, p->scope.setting_count);
     }
     for (int i = 0; p->scope.topic_settings && i < p->draft->topic_count;

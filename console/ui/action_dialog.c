@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "console/actions/journal_entry.h"
+#include "console/model/config_value.h"
 #include "console/ui/ui_internal.h"
 #include "console/actions/copy_progress.h"
 #include "console/actions/replication_throttle.h"
@@ -328,9 +329,12 @@ static void prompt_delete(struct ui *ui)
 /* Appends " KEY=VALUE" to `command`, using the config's name and current value. */
 static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_setting *setting)
 {
+    char readable[TEXT_MAX];
     size_t used = strlen(command);
+    const char *value = setting->value == NULL || setting->sensitive ? "" : setting->value;
+    bool has_unit = config_value_format(setting->name, config_value_number(value), readable);
     snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=%s", setting->name,
-             setting->value == NULL || setting->sensitive ? "" : setting->value);
+             has_unit ? readable : value);
 }
 
 void action_dialog_edit_config(struct ui *ui)

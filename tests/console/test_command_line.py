@@ -47,6 +47,14 @@ class CommandLine(unittest.TestCase):
         self.assertIn('2 partitions', self.barnabas('topic create defaults'))
         self.assertIn('4 partitions', self.barnabas('topic create options --partitions 4 --replication-factor 1'))
 
+    def test_configs_have_units_and_their_true_fallback(self):
+        """The defaults are those of Apache Kafka 4.4.0, whose DescribeConfigs lists no synonyms for the two durations."""
+        self.barnabas('topic create units 1 1 retention.ms=14d segment.ms=90m segment.bytes=64MiB max.message.bytes=1000001')
+        configs = self.barnabas('config describe units')
+        for row in ('retention.ms +14d +7d', 'segment.ms +1h30m +7d', 'segment.bytes +64MiB +1GiB', 'max.message.bytes +1000001 +1048588'):
+            self.assertRegex(configs, '\n%s +topic' % row)
+        self.assertIn('604800000 (inherited) = 7d', self.barnabas('config topic units retention.ms --dry-run'))
+
     def test_only_the_broker_decides_which_topics_are_internal(self):
         """Apache Kafka 4.4.0 reports IsInternal=false for this name, and kafka-topics deletes the topic."""
         self.barnabas('topic create __heartbeat 1')

@@ -23,6 +23,8 @@ SETTINGS = ['default.replication.factor=3', 'min.insync.replicas=2', 'offsets.to
             'group.initial.rebalance.delay.ms=0']
 SOURCES = {'DYNAMIC_TOPIC_CONFIG': 'topic', 'DYNAMIC_BROKER_CONFIG': 'broker', 'DYNAMIC_DEFAULT_BROKER_CONFIG': 'cluster',
            'STATIC_BROKER_CONFIG': 'file', 'DEFAULT_CONFIG': 'default'}
+# The broker defaults that apply to these topic configs, although DescribeConfigs lists no synonyms for them.
+UNLISTED_FALLBACKS = {'retention.ms': '604800000', 'segment.ms': '604800000', 'segment.jitter.ms': '0', 'flush.ms': str(2 ** 63 - 1)}
 # Factors for converting configs such as log.retention.hours to milliseconds, the unit that the console shows.
 UNITS = {('ms', 'hours'): 3600000, ('ms', 'minutes'): 60000}
 NEAR_MS = 5000  # Tolerance for timestamps, which the console and the tools sample at different times.
@@ -136,6 +138,8 @@ class ToolOutput:
                 source = others[0][0] if others else 'DEFAULT_CONFIG'
                 fallback = next(((value, UNITS.get((name.rpartition('.')[2], other.rpartition('.')[2]), 1))
                                  for place, other, value in others if place != source), (None, 1))
+                if source == 'DYNAMIC_TOPIC_CONFIG' and fallback[0] is None:
+                    fallback = UNLISTED_FALLBACKS.get(name), 1
                 matching[name] = {'value': None if value == 'null' else value, 'source': SOURCES[source], 'sensitive': sensitive == 'true',
                              'fallback': fallback[0] if fallback[1] == 1 else str(int(fallback[0]) * fallback[1])}
         return rows

@@ -107,15 +107,15 @@ static bool ends_with(struct wire_str s, const char *end)
 /* Converts a synonym's value to the config's unit. For retention.ms, log.retention.hours=168
  * becomes 604800000. */
 static const char *convert_synonym(struct model *draft, struct wire_str name,
-                                   const struct describe_configs_response_synonym *from)
+                                   struct wire_str synonym, struct wire_str text)
 {
     int64_t unit_ms = !ends_with(name, ".ms")             ? 1
-                      : ends_with(from->name, ".hours")   ? 3600000
-                      : ends_with(from->name, ".minutes") ? 60000
+                      : ends_with(synonym, ".hours")   ? 3600000
+                      : ends_with(synonym, ".minutes") ? 60000
                                                           : 1;
-    int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : parse_number(from->value);
+    int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : parse_number(text);
     if (!model_known(value) || value > INT64_MAX / unit_ms) {
-        return wire_str_dup(&draft->arena, from->value);
+        return wire_str_dup(&draft->arena, text);
     }
     return arena_printf(&draft->arena, "%lld", (long long)(value * unit_ms));
 }
@@ -139,8 +139,9 @@ static void read_setting(struct model *draft, struct model_setting *to, bool is_
         }
     }
     for (int32_t i = 0; i < from->synonyms.count; i++) {
-        if (from->synonyms.items[i].source != from->config_source) {
-            to->fallback = convert_synonym(draft, from->name, &from->synonyms.items[i]);
+        const struct describe_configs_response_synonym *synonym = &from->synonyms.items[i];
+        if (synonym->source != from->config_source) {
+            to->fallback = convert_synonym(draft, from->name, synonym->name, synonym->value);
             return;
         }
     }
@@ -196,6 +197,62 @@ static void read_resource(struct model *draft, const struct describe_configs_res
     model_sort_settings(s);
 }
 
+/* DescribeConfigs lists no broker synonyms for these topic configs unless the first of them is
+ * set, although the others apply (Kafka 4.4.0, ConfigHelper.createTopicConfigEntry). */
+static const struct {
+    const char *name;
+    const char *synonyms[4]; /* In order of precedence, ended by NULL. */
+} unlisted_fallbacks[] = {
+    {"flush.ms", {"log.flush.interval.ms", "log.flush.scheduler.interval.ms"}},
+    {"retention.ms", {"log.retention.ms", "log.retention.minutes", "log.retention.hours"}},
+    {"segment.jitter.ms", {"log.roll.jitter.ms", "log.roll.jitter.hours"}},
+    {"segment.ms", {"log.roll.ms", "log.roll.hours"}},
+};
+
+static void inherit_fallbacks(struct model *draft, const struct model_settings *topic,
+                              const struct model_settings *broker)
+{
+    for (size_t i = 0; i < sizeof unlisted_fallbacks / sizeof *unlisted_fallbacks; i++) {
+        struct model_setting *s = model_find_setting(topic, unlisted_fallbacks[i].name);
+        for (const char *const *name = unlisted_fallbacks[i].synonyms;
+             s != NULL && s->set && s->fallback == NULL && *name != NULL; name++) {
+            const struct model_setting *from = model_find_setting(broker, *name);
+            if (from != NULL && from->value != NULL) {
+                s->fallback =
+                    convert_synonym(draft, wire_str(s->name), wire_str(*name), wire_str(from->value));
+            }
+        }
+    }
+}
+
+/* Takes the fallbacks that the topics lack from the broker whose configs were read last. */
+static void complete_fallbacks(struct model *draft)
+{
+    const struct model_settings *broker = NULL;
+    for (int i = 0; i < draft->settings_count; i++) {
+        const struct model_settings *s = &draft->settings[i];
+        if (s->topic == NULL && s->count > 0 && (broker == NULL || s->read_ms > broker->read_ms)) {
+            broker = s;
+        }
+    }
+    for (int i = 0; broker != NULL && i < draft->settings_count; i++) {
+        if (draft->settings[i].topic != NULL) {
+            inherit_fallbacks(draft, &draft->settings[i], broker);
+        }
+    }
+}
+
+void apply_inherited_configs(struct model *draft, const struct describe_configs_response *r,
+                             int64_t now_ms)
+{
+    for (int32_t i = 0; i < r->results.count; i++) {
+        if (r->results.items[i].error_code == KAFKA_NONE) {
+            read_resource(draft, &r->results.items[i], now_ms);
+        }
+    }
+    complete_fallbacks(draft);
+}
+
 void apply_all_configs(struct model *draft, const struct describe_configs_response *r,
                        int64_t now_ms)
 {
@@ -205,6 +262,7 @@ void apply_all_configs(struct model *draft, const struct describe_configs_respon
         read_resource(draft, from, now_ms);
         error = from->error_code != KAFKA_NONE ? from->error_code : error;
     }
+    complete_fallbacks(draft);
     apply_part_status(draft, MODEL_SETTINGS, "DescribeConfigs", error, now_ms);
 }
 

@@ -51,6 +51,10 @@ void apply_static_voters(struct model *draft, const struct describe_configs_resp
 /* Applies a full DescribeConfigs listing of topics or brokers. */
 void apply_all_configs(struct model *draft, const struct describe_configs_response *r,
                        int64_t now_ms);
+/* Applies a broker's configs that were requested only for the topics' fallback values. Errors are
+ * ignored, because a user may be allowed to describe a topic but not the cluster. */
+void apply_inherited_configs(struct model *draft, const struct describe_configs_response *r,
+                             int64_t now_ms);
 void apply_log_dirs(struct model *draft, int32_t broker, const struct describe_log_dirs_response *r,
                     int64_t now_ms);
 /* Also stores the replicas of each directory. Call it after apply_log_dirs, with the same response.

@@ -2,11 +2,13 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "console/model/config_value.h"
 #include "console/ui/views/view.h"
 
 struct line {
     /* The config shown on this line. When comparing brokers, it is taken from the first broker. */
     const struct model_setting *setting;
+    bool of_topic;
     bool differs;
     bool per_broker;       /* The setting is expected to differ between brokers. */
     char values[TEXT_MAX]; /* Each broker's value, shown if they differ. */
@@ -18,10 +20,20 @@ static void name_value(const struct row *row, struct cell *c)
     cell_text(c, l->setting->name);
 }
 
-static void add_value(struct cell *c, const struct model_setting *s)
+/* Returns `value`, or its readable form in `buffer` if it is a duration or a size. */
+static const char *readable(const char *name, const char *value, char buffer[TEXT_MAX])
 {
-    const char *none = s->sensitive ? "(hidden)" : glyph(GLYPH_NONE);
-    text_add(c->text, "%s", s->value == NULL ? none : s->value[0] == '\0' ? "\"\"" : s->value);
+    return config_value_format(name, config_value_number(value), buffer) ? buffer : value;
+}
+
+/* CSV output keeps the number that the broker reports. */
+static void set_value(struct cell *c, const char *name, const char *value)
+{
+    char buffer[TEXT_MAX];
+    const char *shown = readable(name, value, buffer);
+    cell_text(c, value[0] == '\0' ? "\"\"" : shown);
+    c->plain = shown != value;
+    c->number = config_value_number(value);
 }
 
 static void value_value(const struct row *row, struct cell *c)
@@ -32,7 +44,8 @@ static void value_value(const struct row *row, struct cell *c)
         c->style = l->per_broker ? STYLE_NORMAL : STYLE_WARNING;
         return;
     }
-    add_value(c, l->setting);
+    const char *none = l->setting->sensitive ? "(hidden)" : glyph(GLYPH_NONE);
+    set_value(c, l->setting->name, l->setting->value == NULL ? none : l->setting->value);
     c->style = l->setting->set ? STYLE_TITLE : l->setting->value == NULL ? STYLE_DIM : STYLE_NORMAL;
 }
 
@@ -40,7 +53,10 @@ static void fallback_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     if (l->setting->set) {
-        cell_text(c, l->setting->fallback == NULL ? glyph(GLYPH_NONE) : l->setting->fallback);
+        /* Every duration of a topic has a fallback, but the console may be unable to read it. */
+        bool is_unknown = l->of_topic && config_value_unit(l->setting->name) == CONFIG_UNIT_MS;
+        const char *none = glyph(is_unknown ? GLYPH_MISSING : GLYPH_NONE);
+        set_value(c, l->setting->name, l->setting->fallback == NULL ? none : l->setting->fallback);
     }
     c->style = STYLE_DIM;
 }
@@ -68,6 +84,7 @@ static const struct column columns[] = {
 /* Collects each broker's value of a setting and notes whether the values differ. */
 static void compare_brokers(const struct model *m, const char *name, struct line *l)
 {
+    char buffer[TEXT_MAX];
     const struct model_setting *first = NULL;
     for (int i = 0; i < m->broker_count; i++) {
         const struct model_settings *resource = model_find_settings(m, NULL, m->brokers[i].id);
@@ -81,7 +98,7 @@ static void compare_brokers(const struct model *m, const char *name, struct line
         const char *other = first->value == NULL ? glyph(GLYPH_NONE) : first->value;
         l->differs |= strcmp(value, other) != 0;
         text_add(l->values, "%s%d: %s", l->values[0] == '\0' ? "" : ", ", (int)resource->broker,
-                 value);
+                 readable(name, value, buffer));
     }
 }
 
@@ -124,6 +141,7 @@ static void load(struct view *v)
     v->extra = lines;
     for (int i = 0; i < s->count; i++) {
         lines[i].setting = &s->settings[i];
+        lines[i].of_topic = s->topic != NULL;
         lines[i].per_broker = is_per_broker(s->settings[i].name);
         if (all_brokers) {
             compare_brokers(v->model, s->settings[i].name, &lines[i]);

@@ -140,7 +140,7 @@ static void test_bulk_actions_use_marked_rows(void **state)
     assert_int_equal(ui.action.plan.rows[1].partition, 1);
     keys("n3gjdg  \n");
     assert_string_equal(ui.prompt.text,
-                        "config topic orders cleanup.policy=compact retention.ms=3600000");
+                        "config topic orders cleanup.policy=compact retention.ms=1h");
 }
 
 /* Gives the UI a new poll result in which `topic` is renamed to `name`. */

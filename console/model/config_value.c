@@ -1,0 +1,78 @@
+#include "console/model/config_value.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct unit {
+    int64_t factor;
+    const char *name;
+};
+
+static bool ends_with(const char *text, const char *suffix)
+{
+    size_t size = strlen(text);
+    return size >= strlen(suffix) && strcmp(text + size - strlen(suffix), suffix) == 0;
+}
+
+enum config_unit config_value_unit(const char *name)
+{
+    if (ends_with(name, ".ms")) {
+        return CONFIG_UNIT_MS;
+    }
+    bool is_size = ends_with(name, ".bytes") || ends_with(name, ".throttled.rate") ||
+                   ends_with(name, ".bytes.per.second");
+    return is_size ? CONFIG_UNIT_BYTES : CONFIG_UNIT_NONE;
+}
+
+static bool format_duration(int64_t left_ms, char out[TEXT_MAX])
+{
+    static const struct unit units[] = {
+        {86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
+    int parts = 0;
+    for (size_t i = 0; i < sizeof units / sizeof *units && parts < 2; i++) {
+        if (left_ms >= units[i].factor) {
+            text_add(out, "%lld%s", (long long)(left_ms / units[i].factor), units[i].name);
+            left_ms %= units[i].factor;
+            parts++;
+        }
+    }
+    return left_ms == 0;
+}
+
+static bool format_size(int64_t bytes, char out[TEXT_MAX])
+{
+    static const struct unit units[] = {
+        {INT64_C(1) << 40, "TiB"}, {INT64_C(1000000000000), "TB"}, {1 << 30, "GiB"}, {1000000000, "GB"},
+        {1 << 20, "MiB"}, {1000000, "MB"}, {1 << 10, "KiB"}, {1000, "KB"}};
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
+        if (bytes % units[i].factor == 0) {
+            text_add(out, "%lld%s", (long long)(bytes / units[i].factor), units[i].name);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool config_value_format(const char *name, int64_t value, char out[TEXT_MAX])
+{
+    enum config_unit unit = config_value_unit(name);
+    bool is_parsable = value > 0 && value <= INT64_C(1) << 52;
+    out[0] = '\0';
+    if (unit != CONFIG_UNIT_NONE && is_parsable &&
+        (unit == CONFIG_UNIT_MS ? format_duration(value, out) : format_size(value, out))) {
+        return true;
+    }
+    out[0] = '\0';
+    return false;
+}
+
+int64_t config_value_number(const char *text)
+{
+    if (text == NULL || text[0] == '\0' || text[strspn(text, "0123456789")] != '\0') {
+        return -1;
+    }
+    errno = 0;
+    long long number = strtoll(text, NULL, 10);
+    return errno == 0 ? number : -1;
+}
