@@ -20,6 +20,7 @@
 #include "console/app/topic_produce.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
+#include "console/cluster/identify_contexts.h"
 #include "console/model/text_format.h"
 
 static int print_help(const struct options *o)
@@ -108,6 +109,12 @@ static bool needs_cluster(const struct options *o)
            o->command != COMMAND_FORGET;
 }
 
+static bool may_change_cluster(const struct options *o)
+{
+    return needs_cluster(o) && !o->target.read_only && !o->once && !o->check && !o->dry_run &&
+           o->command != COMMAND_TOPIC_CONSUME && o->command != COMMAND_MIGRATION_CHECK;
+}
+
 /* Runs the console against one cluster and returns the exit status. If the user chose to switch
  * clusters, `next` receives that cluster's name in console.ini. */
 static int run(struct options *o, char next[APP_NEXT_BYTES])
@@ -119,6 +126,9 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
     enum err e = context_apply(&o->target, &context, &text);
     if (e == ERR_NONE && needs_cluster(o)) {
         e = connection_options_new(context.settings, &o->target.connection, &text);
+    }
+    if (e == ERR_NONE && may_change_cluster(o)) {
+        identify_contexts(&o->target, &context);
     }
     if (e != ERR_NONE) {
         status = report_usage_error(text.text, is_check);

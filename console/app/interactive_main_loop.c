@@ -62,6 +62,7 @@ struct app {
     struct err_text script_error; /* The script's error message, or "". */
     char mock_bootstrap[MOCK_BOOTSTRAP_BYTES];
     const char *bootstrap; /* The bootstrap servers. */
+    struct target target;
     struct journal *journal;
     /* True once the console has checked for an interrupted admin action to resume. */
     bool resume_offered;
@@ -183,9 +184,22 @@ static void schedule_replay(struct app *app)
     }
 }
 
+/* `cluster_id` is NULL until a broker has responded. A restriction is never lifted. */
+static void apply_restrictions(struct app *app, const char *cluster_id)
+{
+    app->target = target_for_cluster(&app->target, cluster_id);
+    app->ui.context = app->target.context;
+    app->ui.read_only = app->target.read_only;
+    app->ui.protected_name = app->target.is_protected ? app->target.context : NULL;
+    if (app->target.read_only && app->admin != NULL) {
+        admin_client_set_read_only(app->admin);
+    }
+}
+
 static void on_snapshot(void *ctx, const struct model *m)
 {
     struct app *app = ctx;
+    apply_restrictions(app, m->cluster_id);
     app->ui.now_ms = clock_ms();
     ui_show(&app->ui, m);
     /* Record any finished admin action in the journal first. Otherwise the check below would
@@ -442,9 +456,6 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         e = admin_client_new(&app->loop, app->bootstrap, connection, &app->admin, text);
         /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
         ASSERT(e == ERR_NONE);
-        if (o->target.read_only) {
-            admin_client_set_read_only(app->admin);
-        }
         app->journal = journal_new();
         executor_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
                       app);
@@ -492,10 +503,9 @@ static void run(struct app *app, const struct options *o, const char *notice,
     struct err_text text = {""};
     ui_init(&app->ui, app->bootstrap, (int)o->interval_ms);
     load_context_names(&app->ui);
-    app->ui.context = o->target.context;
-    app->ui.read_only = o->target.read_only;
+    app->target = o->target;
+    apply_restrictions(app, NULL);
     app->ui.command_config = o->target.command_config;
-    app->ui.protected_name = o->target.is_protected ? o->target.context : NULL;
     if (o->replay != NULL &&
         playback_replay(&app->playback, o->replay, &app->ui, &text) != ERR_NONE) {
         app->shutting_down = true;

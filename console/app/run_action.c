@@ -225,7 +225,17 @@ static void on_validated(void *ctx, const struct action_response *response)
 static void open_action(struct action_run *p)
 {
     bool finds = p->options->command == COMMAND_RESTORE && p->spec.entry == NULL;
+    struct target target = target_for_cluster(&p->options->target, p->model->cluster_id);
     p->opened = true;
+    if (target.read_only && !p->options->dry_run) {
+        err_set(&p->start_error,
+                "this console is read-only, because read.only is set for cluster %.60s in "
+                "console.ini; use --dry-run to preview the action", p->model->cluster_id);
+        journal_entry_free(p->spec.entry);
+        journal_entry_free(p->spec.selection);
+        finish(p);
+        return;
+    }
     if (finds && find_evacuation(p, &p->start_error) != ERR_NONE) {
         finish(p);
         return;
@@ -242,7 +252,7 @@ static void open_action(struct action_run *p)
         return;
     }
     p->action.command_config = p->options->target.command_config;
-    p->action.protected_name = p->options->target.is_protected ? p->options->target.context : NULL;
+    p->action.protected_name = target.is_protected ? target.context : NULL;
     if (!p->options->dry_run) {
         executor_advance(&p->executor);
     } else if (p->action.plan.possible && executor_validate(&p->executor, on_validated)) {

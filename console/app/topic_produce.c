@@ -132,13 +132,29 @@ static void produce_standard_input(struct produce *p)
     bytes_free(&input);
 }
 
+/* `cluster_id` is NULL until a broker has responded. Sets `error` if it returns false. */
+static bool is_allowed(const struct options *o, const char *cluster_id, struct err_text *error)
+{
+    struct target target = target_for_cluster(&o->target, cluster_id);
+    if (target.read_only && !o->dry_run) {
+        err_set(error, "nothing was produced: this console is read-only");
+        return false;
+    }
+    if (target.is_protected && !o->dry_run &&
+        (o->confirm[0] == NULL || strcmp(o->confirm[0], target.context) != 0)) {
+        err_set(error, "nothing was produced: this cluster is protected and requires --confirm %s", target.context);
+        return false;
+    }
+    return true;
+}
+
 static void produce_all(struct produce *p)
 {
     const struct options *o = p->options;
     /* The first signal lets the records in flight finish, so that their outcome is known. */
     struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
     flush(p); /* Check that the topic exists before the user starts typing. */
-    if (has_failed(p)) {
+    if (has_failed(p) || !is_allowed(o, record_producer_cluster_id(p->producer), &p->input_error)) {
         return;
     }
     sigaction(SIGINT, &action, NULL);
@@ -206,17 +222,7 @@ static int check_options(const struct options *o, struct err_text *error)
         err_set(error, "--tombstone requires --key and no value");
         return RUN_ACTION_USAGE;
     }
-    if (o->target.read_only && !o->dry_run) {
-        err_set(error, "nothing was produced: this console is read-only");
-        return RUN_ACTION_FAILED;
-    }
-    if (o->target.is_protected && !o->dry_run &&
-        (o->confirm[0] == NULL || strcmp(o->confirm[0], o->target.context) != 0)) {
-        err_set(error, "nothing was produced: this cluster is protected and requires --confirm %s",
-                o->target.context);
-        return RUN_ACTION_FAILED;
-    }
-    return RUN_ACTION_DONE;
+    return is_allowed(o, NULL, error) ? RUN_ACTION_DONE : RUN_ACTION_FAILED;
 }
 
 int topic_produce_run(const struct options *o)

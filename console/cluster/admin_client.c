@@ -386,6 +386,11 @@ bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *
     return cluster_unreachable(a->cluster, text);
 }
 
+const char *admin_client_cluster_id(const struct admin_client *a)
+{
+    return cluster_id(a->cluster);
+}
+
 bool admin_client_auth_failed(const struct admin_client *a)
 {
     return cluster_auth_failed(a->cluster);

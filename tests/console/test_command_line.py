@@ -3,6 +3,7 @@
 Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
 """
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -115,6 +116,32 @@ class CommandLine(unittest.TestCase):
                 file.write('[other]\nbootstrap.servers = other\nread.only = true\n[prod]\nbootstrap.servers = a:1, %s\n%s = true\n'
                            % (self.cluster.bootstrap.replace('127.0.0.1', 'localhost'), setting))
             self.assertIn(expected, self.barnabas('topic delete orders --confirm orders', 1))
+
+    def test_a_context_is_recognized_by_its_cluster_id(self):
+        os.mkdir(self.home + '/barnabas')
+        cluster_id = re.search(r'cluster\.id=(.*)', cluster_fixture.read(self.cluster.brokers[0].data + '/meta.properties')).group(1)
+
+        def configure(*lines):
+            with open(self.home + '/barnabas/console.ini', 'w') as file:
+                file.write('\n'.join(['[prod]', *lines, '']))
+
+        with open(self.home + '/script', 'w') as file:
+            file.write('type :topic create never 1\nkeys Enter\nsave-screen %s/screen\n' % self.home)
+        unreachable = 'bootstrap.servers = prod.invalid:9092'
+        other_address = unreachable, 'map = prod.invalid:9092=' + self.cluster.bootstrap
+        for identity in other_address, (unreachable, 'cluster.id = ' + cluster_id):
+            for setting, expected in (('read.only', 'is read-only'), ('protected', 'requires --confirm prod')):
+                configure(*identity, setting + ' = true')
+                for command in 'topic create never 1', 'topic produce orders never':
+                    self.assertIn(expected, self.barnabas(command, 1))
+        configure(*other_address, 'read.only = true')
+        self.barnabas('--script %s/script' % self.home)
+        self.assertIn('this console is read-only', cluster_fixture.read(self.home + '/screen'))
+        self.assertNotIn('never', self.barnabas('topic list') + self.barnabas('topic consume orders'))
+        configure(unreachable, 'cluster.id = another', 'read.only = true')
+        self.assertNotIn('cannot check', self.barnabas('topic create allowed 1'))
+        configure('bootstrap.servers = 127.0.0.1:1', 'read.only = true')
+        self.assertIn('cannot check whether this is the cluster of context prod', self.barnabas('topic create warned 1'))
 
     def complete(self, line):
         script = 'source <("$0" completion bash); COMP_LINE=$1 COMP_POINT=${#1}; _barnabas "$0"; echo "${COMPREPLY[*]}"'

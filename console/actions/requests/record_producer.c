@@ -331,6 +331,11 @@ void record_producer_send(struct record_producer *p, struct message *messages, s
     proceed(p);
 }
 
+const char *record_producer_cluster_id(const struct record_producer *p)
+{
+    return p->client.cluster_id;
+}
+
 const struct produce_result *record_producer_result(const struct record_producer *p)
 {
     return &p->result;

@@ -38,6 +38,8 @@ void record_producer_free(struct record_producer *p);
 void record_producer_send(struct record_producer *p, struct message *messages, size_t count,
                           void (*done)(void *ctx), void *ctx);
 const struct produce_result *record_producer_result(const struct record_producer *p);
+/* Returns the cluster's id, or "" before the first record_producer_send() has succeeded. */
+const char *record_producer_cluster_id(const struct record_producer *p);
 /* Writes a sanitized statement of the result, and returns `out`. */
 char *record_producer_describe(const struct record_producer *p, char out[TEXT_MAX]);
 

@@ -31,6 +31,9 @@ const struct setting_def client_config_defs[] = {
         "in console.ini)"),
     ROW("read.only", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
         "reject all changes to the cluster"),
+    ROW("cluster.id", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
+        "the id by which protected and read.only recognize this cluster at other addresses; by "
+        "default the console asks bootstrap.servers for it"),
     ROW("password.file", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "a file whose first line is the password of the user in sasl.jaas.config"),
     {.name = "certificate.warning.days",

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/ini.h"
+#include "common/base/mem.h"
 #include "common/client/cluster.h"
 #include "console/cluster/config/read_file.h"
 #include "console/cluster/config/client_config.h"
@@ -172,8 +173,28 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
     return ERR_NONE;
 }
 
+static void restrict_target(struct target *t, const struct context_restriction *r)
+{
+    t->context = t->context_is_inferred ? r->context : t->context;
+    t->read_only = t->read_only || r->read_only;
+    t->is_protected = t->is_protected || r->is_protected;
+}
+
+struct target target_for_cluster(const struct target *t, const char *cluster_id)
+{
+    struct target restricted = *t;
+    for (int i = 0; cluster_id != NULL && i < t->restriction_count; i++) {
+        const struct context_restriction *r = &t->restrictions[i];
+        if (r->cluster_id != NULL && strcmp(r->cluster_id, cluster_id) == 0) {
+            restrict_target(&restricted, r);
+        }
+    }
+    return restricted;
+}
+
 /* Applies the `protected` and `read.only` settings of the context `name` if it has one of the
- * target's addresses, so that -b does not bypass them. Credentials are not applied. */
+ * target's addresses, so that -b does not bypass them. Otherwise keeps them until the cluster id is
+ * known. Credentials are not applied. */
 static enum err inherit_restrictions(struct target *t, struct context *c, const char *name,
                                      struct err_text *text)
 {
@@ -181,16 +202,23 @@ static enum err inherit_restrictions(struct target *t, struct context *c, const 
     enum err e =
         read_file(&(struct target){.context = name}, &(struct reader){.found = &other}, text);
     const char *addresses = bootstrap_of(other.settings);
-    bool read_only = settings_bool(other.settings, "read.only");
-    bool is_protected = settings_bool(other.settings, "protected");
-    if (e == ERR_NONE && (read_only || is_protected) && addresses != NULL &&
-        client_address_lists_overlap(addresses, t->bootstrap)) {
+    const char *cluster_id = settings_string(other.settings, "cluster.id");
+    struct context_restriction r = {.read_only = settings_bool(other.settings, "read.only"),
+                                    .is_protected = settings_bool(other.settings, "protected")};
+    memcpy(r.context, other.name, sizeof r.context);
+    bool is_selected = !t->context_is_inferred && strcmp(t->context, name) == 0;
+    bool applies = e == ERR_NONE && (r.read_only || r.is_protected) && !is_selected;
+    if (applies && addresses != NULL && client_address_lists_overlap(addresses, t->bootstrap)) {
+        restrict_target(t, &r);
         if (t->context_is_inferred) {
             memcpy(c->name, other.name, sizeof c->name);
             t->context = c->name;
         }
-        t->read_only = t->read_only || read_only;
-        t->is_protected = t->is_protected || is_protected;
+    } else if (applies) {
+        r.cluster_id = cluster_id == NULL ? NULL : mem_strdup(cluster_id);
+        c->restrictions =
+            mem_realloc(c->restrictions, (size_t)(c->restriction_count + 1) * sizeof r);
+        c->restrictions[c->restriction_count++] = r;
     }
     context_free(&other);
     return e;
@@ -231,13 +259,27 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
     }
     bytes_append(&c->notice, "", 1);
     t->notice = (const char *)c->notice.data;
+    t->restrictions = c->restrictions;
+    t->restriction_count = c->restriction_count;
     return e;
+}
+
+void context_add_notice(struct target *t, struct context *c, const char *notice)
+{
+    c->notice.size--; /* The terminating NUL. */
+    bytes_printf(&c->notice, "%s%s", c->notice.size > 0 ? "; " : "", notice);
+    bytes_append(&c->notice, "", 1);
+    t->notice = (const char *)c->notice.data;
 }
 
 void context_free(struct context *c)
 {
     client_config_free(c->settings);
     bytes_free(&c->notice);
+    for (int i = 0; i < c->restriction_count; i++) {
+        mem_free(c->restrictions[i].cluster_id);
+    }
+    mem_free(c->restrictions);
 }
 
 struct lister {

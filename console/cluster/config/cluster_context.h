@@ -24,6 +24,14 @@ struct target_option {
     const char *value;
 };
 
+/* A context with `protected` or `read.only`, and the id of its cluster. */
+struct context_restriction {
+    char context[CONTEXT_NAME_BYTES];
+    char *cluster_id; /* NULL if it is unknown. */
+    bool read_only;
+    bool is_protected;
+};
+
 /* The cluster to connect to, with its connection and safety options. All pointers are borrowed. */
 struct target {
     const char *bootstrap; /* Bootstrap addresses, from the command line or console.ini. */
@@ -38,6 +46,9 @@ struct target {
     bool address_from_context; /* `bootstrap` comes from the context, not from -b. */
     bool read_only;
     bool is_protected; /* True if the user must type the cluster's name to confirm each change. */
+    /* The other contexts that may turn out to be this cluster. See target_for_cluster(). */
+    const struct context_restriction *restrictions;
+    int restriction_count;
 };
 
 /* One cluster's settings, loaded from console.ini. This struct owns the strings that `struct
@@ -47,12 +58,19 @@ struct context {
     /* The console.ini values, merged with command-line options and the --command-config file. */
     struct settings *settings;
     struct bytes notice;
+    struct context_restriction *restrictions;
+    int restriction_count;
 };
 
 /* Completes `t` from console.ini: the bootstrap addresses (default 127.0.0.1:9092) and the
  * protected and read-only flags. `c` must outlive `t`. On failure, sets `text` and returns
  * ERR_NOT_FOUND, ERR_INVALID or an I/O error. */
 enum err context_apply(struct target *t, struct context *c, struct err_text *text);
+/* Returns `t` with the restrictions of every context whose cluster has the id `cluster_id`, which
+ * may be NULL. Call it when the id is known, and before any change. */
+struct target target_for_cluster(const struct target *t, const char *cluster_id);
+/* Appends a warning to t->notice. */
+void context_add_notice(struct target *t, struct context *c, const char *notice);
 /* Frees the loaded settings. Call this even if context_apply() failed. */
 void context_free(struct context *c);
 /* Lists the context names in file order and returns their number, or 0 if console.ini is
