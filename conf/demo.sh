@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds Barnabas, starts three brokers with traffic, and opens the console.
+# Builds Barnabas, starts three brokers and the clients of a small shop, and opens the console.
 # Quitting the console stops the cluster and deletes its data.
 #
 #   conf/demo.sh           run the demo
@@ -27,6 +27,9 @@ die() {
     print_line "$*" >&2
     exit 1
 }
+
+# quietly COMMAND...: shows the command's output only if it fails, which ends the demo.
+quietly() { "$@" >"$WORK/setup.log" 2>&1 || die "Cannot set up the demo: $(cat "$WORK/setup.log")"; }
 
 is_secure() { [ "$PROTOCOL" = SASL_SSL ]; }
 client_port() { printf '%s' $((PORT + $1 - 1)); }
@@ -224,56 +227,42 @@ start_brokers() {
     print_line "To open another console: build/release/console/barnabas -b 127.0.0.1:$PORT" "${CONSOLE_OPTIONS[@]}"
 }
 
-# Prints the project's documents in an endless loop, at about 200 lines per second.
-generate_text() {
-    while :; do
-        for file in README.md LICENSE broker/ARCHITECTURE.md; do
-            grep -v '^[[:space:]]*$' "$file"
-        done | while IFS= read -r line; do
-            printf '%s\n' "$line"
-            count=$(((${count:-0} + 1) % 20))
-            [ "$count" -ne 0 ] || sleep 0.1
-        done
+create_topics() {
+    local topic
+    local -x XDG_STATE_HOME=$WORK # Keeps these changes out of the operator's own journal.
+    quietly console --wait-healthy --timeout 60
+    for topic in 'page-views 6 3 retention.ms=1h' 'orders 6 3' 'payments 3 3' 'stock 3 3 cleanup.policy=compact' 'invoices 1 3'; do
+        quietly console topic create $topic
     done
+    quietly console quota set client=storefront produce=1MB
 }
 
-# Starts one producer and a group of two consumers. The -E option keeps kcat running through broker failures.
-start_traffic() {
-    local writer=() reader=()
-    ! is_secure || writer=(-F "$WORK/writer.kcat") reader=(-F "$WORK/reader.kcat")
-    # A named pipe makes both ends ordinary background jobs, which cleanup can kill and wait for.
-    mkfifo "$WORK/text"
-    generate_text >"$WORK/text" 2>/dev/null &
-    kcat "${writer[@]}" -P -E -b "$(addresses)" -t letters -X enable.idempotence=true -X linger.ms=50 -X message.timeout.ms=0 \
-        -X sticky.partitioning.linger.ms=0 <"$WORK/text" >"$WORK/producer.log" 2>&1 &
-    # The first record auto-creates the topic. A kcat consumer exits on an unknown topic, so wait until every
-    # broker has the topic in its metadata.
-    local n member tries=0
+start_shop() {
+    local n tries=0 configs=() reader=()
+    ! is_secure || configs=("$WORK/writer.kcat" "$WORK/reader.kcat") reader=(-F "$WORK/reader.kcat")
+    # A kcat consumer exits on an unknown topic, so wait until every broker has the last topic in its metadata.
     for n in $BROKERS; do
-        until kcat "${reader[@]}" -L -b "127.0.0.1:$(client_port "$n")" -t letters 2>/dev/null | grep -q 'with 6 partitions'; do
+        until kcat "${reader[@]}" -L -b "127.0.0.1:$(client_port "$n")" 2>/dev/null | grep -q '"invoices" with 1 partition'; do
             tries=$((tries + 1))
-            [ "$tries" -lt 200 ] || die "Topic 'letters' was not created: $(cat "$WORK/producer.log")"
+            [ "$tries" -lt 200 ] || die "Broker $n does not list the demo's topics: $(tail -n 5 "$WORK/broker-$n.log")"
             sleep 0.1
         done
     done
-    for member in 1 2; do
-        kcat "${reader[@]}" -E -b "$(addresses)" -X auto.offset.reset=earliest -X "client.id=reader-$member" -G readers letters \
-            >/dev/null 2>"$WORK/reader-$member.log" &
-    done
+    python3 -B conf/demo/shop.py "$(addresses)" "${configs[@]}" </dev/null >"$WORK/shop.log" 2>&1 &
 }
 
 console() { build/release/console/barnabas -b "$(addresses)" "${CONSOLE_OPTIONS[@]}" "$@"; }
 
-# Succeeds if every partition has a full ISR and a committed offset, and both consumers have an assignment.
+# Succeeds if every partition of "orders" has a full ISR and a committed offset, and both of its consumers have an assignment.
 is_steady() {
     console --once partitions --format json 2>/dev/null | python3 -c '
 import json, sys
-rows = [p for p in json.load(sys.stdin) if p["topic"] == "letters"]
+rows = [p for p in json.load(sys.stdin) if p["topic"] == "orders"]
 ok = len(rows) == 6 and all(p["leader"] for p in rows)
 ok = ok and all(len([r for r in p["replicas"] if r["in_sync"]]) == 3 for p in rows)
 sys.exit(0 if ok else 1)' && console --sample 0 --once groups --format json 2>/dev/null | python3 -c '
 import json, sys
-groups = [g for g in json.load(sys.stdin) if g["group"] == "readers"]
+groups = [g for g in json.load(sys.stdin) if g["group"] == "fulfilment"]
 ok = groups and groups[0]["state"] == "Stable" and len(groups[0]["members"]) == 2
 ok = ok and all(m["partitions"] for m in groups[0]["members"])
 ok = ok and len([o for o in groups[0]["offsets"] if o["committed"] is not None]) == 6
@@ -285,7 +274,7 @@ await_steady() {
     until is_steady 2>/dev/null; do
         tries=$((tries + 1))
         if [ "$tries" -gt 120 ]; then
-            tail -n 5 "$WORK"/reader-*.log "$WORK/producer.log" "$WORK"/broker-*.log >&2
+            tail -n 5 "$WORK/shop.log" "$WORK"/broker-*.log >&2
             die "The partitions and the consumer group were not healthy after a minute. See the logs above."
         fi
         sleep 0.5
@@ -305,8 +294,9 @@ demo() {
     ! is_secure || secure_brokers
     print_line "$$ $PORT $PROTOCOL" >"$WORK/running"
     start_brokers
+    create_topics
     ! is_secure || create_users
-    start_traffic
+    start_shop
     if [ -t 0 ] && [ -t 1 ]; then
         # The console runs as a background job because bash defers traps while a foreground command runs.
         console <&0 &

@@ -1,8 +1,5 @@
 # The functions behind conf/demo.sh --secure. All keys and passwords are generated in $WORK, which only its owner can read.
 
-# quietly COMMAND...: shows the command's output only if it fails, which ends the demo.
-quietly() { "$@" >"$WORK/setup.log" 2>&1 || die "Cannot secure the demo: $(cat "$WORK/setup.log")"; }
-
 generate_certificates() {
     local request=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 365)
     quietly "${request[@]}" -subj '/CN=Barnabas demo CA' -keyout "$WORK/ca.key" -out "$WORK/ca.pem"
@@ -44,12 +41,12 @@ secure_brokers() {
 create_users() {
     local user password
     local -x XDG_STATE_HOME=$WORK # Keeps these changes out of the operator's own journal.
-    quietly console acl allow writer producer topic:letters
-    quietly console acl allow reader consumer topic:letters group:readers
+    quietly console acl allow writer producer 'topic:*' transactional-id:invoicing
+    quietly console acl allow reader consumer 'topic:*' 'group:*'
     for user in writer reader; do
         password=$(openssl rand -hex 16)
         quietly console user create "$user" <<<"$password"
         write_client_config "$user" "$password"
     done
-    print_line "To see an ACL deny a write: echo hello | kcat -P -F $WORK/reader.kcat -b 127.0.0.1:$PORT -t letters"
+    print_line "To see an ACL deny a write: echo hello | kcat -P -F $WORK/reader.kcat -b 127.0.0.1:$PORT -t orders"
 }

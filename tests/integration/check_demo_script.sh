@@ -19,7 +19,7 @@ left_over() {
     for pid in /proc/[0-9]*; do
         [ "${pid#/proc/}" != "$$" ] || continue
         if { tr '\0' '\n' <"$pid/environ" | grep -qx "TMPDIR=$WORK"; } 2>/dev/null &&
-            grep -qaE 'barnabasd|kcat|demo.sh' "$pid/cmdline" 2>/dev/null; then
+            grep -qaE 'barnabasd|kcat|demo.sh|shop.py' "$pid/cmdline" 2>/dev/null; then
             found="$found $(tr '\0' ' ' <"$pid/cmdline")"
         fi
     done
@@ -37,12 +37,12 @@ check_clean() {
 }
 
 conf/demo.sh </dev/null >"$WORK/out" 2>&1 || fail "exited with code $?"
-[ "$(grep -cE '^letters +[0-5] +[123] .* ok' "$WORK/out")" -eq 6 ] || fail 'expected six partitions with a leader'
-[ "$(grep -E '^letters +[0-5] +[123] ' "$WORK/out" | awk '{ print $3 }' | sort -u | wc -l)" -eq 3 ] || fail 'leaders are not spread over all brokers'
-[ "$(grep -E '^letters +[0-5] ' "$WORK/out" | grep -cE '( +[123],[123],[123]){2} ')" -eq 6 ] || fail 'expected three replicas in sync'
-grep -qE '^readers +Stable +classic +range +[123] +2 +[0-9]+ ' "$WORK/out" || fail 'expected a stable group with two members'
-[ "$(grep -cE '^letters +[0-5] +[0-9]+ +[0-9]+ +[0-9]+ .* reader-[12]' "$WORK/out")" -eq 6 ] || fail 'no committed offsets'
-grep -q 'reader-1' "$WORK/out" && grep -q 'reader-2' "$WORK/out" || fail 'one member has no partitions'
+in_sync=$(grep -E '^orders +[0-5] +[123] .*( +[123],[123],[123]){2} .*ok' "$WORK/out")
+[ "$(wc -l <<<"$in_sync")" -eq 6 ] || fail 'expected six partitions with a leader and three replicas in sync'
+[ "$(awk '{ print $3 }' <<<"$in_sync" | sort -u | wc -l)" -eq 3 ] || fail 'leaders are not spread over all brokers'
+grep -qE '^fulfilment +Stable +classic +range +[123] +2 +[0-9]+ ' "$WORK/out" || fail 'expected a stable group with two members'
+[ "$(grep -cE '^orders +[0-5] +[0-9]+ +[0-9]+ +[0-9]+ .* fulfilment-[12]' "$WORK/out")" -eq 6 ] || fail 'no committed offsets'
+grep -q 'fulfilment-1' "$WORK/out" && grep -q 'fulfilment-2' "$WORK/out" || fail 'one member has no partitions'
 check_clean 'a normal exit'
 
 for signal in INT TERM HUP; do

@@ -50,11 +50,11 @@ def second_terminal(*args, code=0):
     return done.stdout + done.stderr
 
 
-def letters(console):
-    """Returns [(leader, ISR)] for the topic `letters`, or [] if the cluster is unreachable."""
+def orders(console):
+    """Returns [(leader, ISR)] for the topic `orders`, or [] if the cluster is unreachable."""
     done = subprocess.run(console + ['--once', 'partitions', '--format', 'json'], capture_output=True, timeout=60)
     rows = json.loads(done.stdout) if done.returncode == 0 else []
-    return [(row['leader'], {r['broker'] for r in row['replicas'] if r['in_sync']}) for row in rows if row['topic'] == 'letters']
+    return [(row['leader'], {r['broker'] for r in row['replicas'] if r['in_sync']}) for row in rows if row['topic'] == 'orders']
 
 
 def check_security(demo, console):
@@ -65,7 +65,17 @@ def check_security(demo, console):
     until('the readers commit an offset', has_committed)
     write = re.search(rb'deny a write: (.*)\r', demo.output).group(1)
     assert b'Topic authorization failed' in subprocess.run(write, shell=True, capture_output=True, timeout=60).stderr
-    assert letters(console[:console.index('--command-config')]) == []
+    assert orders(console[:console.index('--command-config')]) == []
+
+
+def check_shop(console):
+    """The README's tour relies on a hot key, a lagging group and a transaction."""
+    def output(*args):
+        return subprocess.run(console + list(args), capture_output=True, text=True, timeout=60).stdout
+    until('records with the hot key', lambda: '"device": "bot"' in output('topic', 'consume', 'page-views', '--key', 'product-42'))
+    until('a transaction', lambda: 'invoicing' in output('--once', 'transactions'))
+    until('a lagging group', lambda: any(group['group'] == 'recommendations' and (group['lag'] or 0) > 500 for group in json.loads(
+        output('--sample', '0', '--once', 'groups', '--format', 'json') or '[]')))
 
 
 def main():
@@ -73,14 +83,15 @@ def main():
     try:
         found = until('the brokers', lambda: re.search(rb'another console: (.*)\r', demo.output))
         console = found.group(1).decode().split()
-        all_in_sync = lambda: len(letters(console)) == 6 and all(isr == {1, 2, 3} for _, isr in letters(console))
+        all_in_sync = lambda: len(orders(console)) == 6 and all(isr == {1, 2, 3} for _, isr in orders(console))
         until('the ISR has three replicas', all_in_sync)
         until('the console', lambda: b'\x1b[?1049h' in demo.output)
+        check_shop(console)
         if '--secure' in sys.argv:
             check_security(demo, console)
         for ending in ('kill', 'stop'):
             assert 'conf/demo.sh start 2' in second_terminal(ending, '2')
-            until('broker 2 is neither a leader nor in any ISR', lambda: all(l in (1, 3) and isr == {1, 3} for l, isr in letters(console)))
+            until('broker 2 is neither a leader nor in any ISR', lambda: all(l in (1, 3) and isr == {1, 3} for l, isr in orders(console)))
             assert 'not running' in second_terminal(ending, '2', code=1)
             assert 'is ready at' in second_terminal('start', '2')
             assert 'already running' in second_terminal('start', '2', code=1)
