@@ -344,7 +344,7 @@ static void add_readable_value(char out[TEXT_MAX], const char *key, const char *
     char readable[TEXT_MAX];
     char *rest = NULL;
     int64_t n = strtoll(value, &rest, 10);
-    if ((*rest == '\0' || *rest == ' ') && config_value_format(key, n, readable)) {
+    if (n >= 1000 && (*rest == '\0' || *rest == ' ') && config_value_format(key, n, readable)) {
         text_add(out, " = %s", readable);
     }
 }

@@ -230,7 +230,8 @@ static void open_action(struct action_run *p)
     if (target.read_only && !p->options->dry_run) {
         err_set(&p->start_error,
                 "this console is read-only, because read.only is set for cluster %.60s in "
-                "console.ini; use --dry-run to preview the action", p->model->cluster_id);
+                "console.ini; use --dry-run to preview the action",
+                p->model->cluster_id);
         journal_entry_free(p->spec.entry);
         journal_entry_free(p->spec.selection);
         finish(p);

@@ -142,7 +142,8 @@ static bool is_allowed(const struct options *o, const char *cluster_id, struct e
     }
     if (target.is_protected && !o->dry_run &&
         (o->confirm[0] == NULL || strcmp(o->confirm[0], target.context) != 0)) {
-        err_set(error, "nothing was produced: this cluster is protected and requires --confirm %s", target.context);
+        err_set(error, "nothing was produced: this cluster is protected and requires --confirm %s",
+                target.context);
         return false;
     }
     return true;

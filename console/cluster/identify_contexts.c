@@ -20,7 +20,8 @@ struct lookup {
 static void on_metadata(void *ctx, const struct client_result *result)
 {
     struct lookup *l = ctx;
-    err_set(&l->error, "%s", result->error == ERR_NONE ? "it reports no id" : result->error_message);
+    err_set(&l->error, "%s",
+            result->error == ERR_NONE ? "it reports no id" : result->error_message);
     if (--*l->pending == 0) {
         uv_stop(l->loop);
     }
@@ -37,7 +38,8 @@ static void start_lookup(struct lookup *l)
         e = connection_options_new(l->context.settings, &l->target.connection, &l->error);
     }
     if (e == ERR_NONE) {
-        e = admin_client_new(l->loop, l->target.bootstrap, l->target.connection, &l->client, &l->error);
+        e = admin_client_new(l->loop, l->target.bootstrap, l->target.connection, &l->client,
+                             &l->error);
     }
     if (e == ERR_NONE) {
         struct client_request request =
@@ -84,7 +86,8 @@ void identify_contexts(struct target *t, struct context *c)
         if (r->cluster_id == NULL) {
             struct err_text notice;
             err_set(&notice,
-                    "cannot check whether this is the cluster of context %s (%.200s); set cluster.id in that context",
+                    "cannot check whether this is the cluster of context %s (%.200s); set "
+                    "cluster.id in that context",
                     r->context, lookups[i].error.text);
             context_add_notice(t, c, notice.text);
         }

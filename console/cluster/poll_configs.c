@@ -130,7 +130,8 @@ static void send_inherited_settings(struct poll *p)
         if (model_broker_responds(p->draft, id) && !poll_has_overdue_call(p, id)) {
             struct call *c =
                 poll_call_new(p, id, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_inherited_settings);
-            add_resource(c, new_settings(c, 1), RESOURCE_BROKER, arena_printf(&c->arena, "%d", (int)id));
+            add_resource(c, new_settings(c, 1), RESOURCE_BROKER,
+                         arena_printf(&c->arena, "%d", (int)id));
             c->optional = true;
             poll_call_send(c, 1);
             return;

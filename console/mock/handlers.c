@@ -51,7 +51,8 @@ static void put_topic(struct mock_call *call, const struct mock_topic *t,
 {
     to->name = wire_str(t->name);
     to->topic_id = t->id;
-    to->is_internal = strcmp(t->name, "__consumer_offsets") == 0 || strcmp(t->name, "__transaction_state") == 0;
+    to->is_internal =
+        strcmp(t->name, "__consumer_offsets") == 0 || strcmp(t->name, "__transaction_state") == 0;
     to->error_code = call->error != 0 ? call->error : t->error;
     ITEMS(call, to->partitions, to->error_code != 0 ? 0 : t->partition_count);
     for (int32_t i = 0; i < to->partitions.count; i++) {

@@ -42,9 +42,10 @@ static bool format_duration(int64_t left_ms, char out[TEXT_MAX])
 
 static bool format_size(int64_t bytes, char out[TEXT_MAX])
 {
-    static const struct unit units[] = {
-        {INT64_C(1) << 40, "TiB"}, {INT64_C(1000000000000), "TB"}, {1 << 30, "GiB"}, {1000000000, "GB"},
-        {1 << 20, "MiB"}, {1000000, "MB"}, {1 << 10, "KiB"}, {1000, "KB"}};
+    static const struct unit units[] = {{INT64_C(1) << 40, "TiB"}, {INT64_C(1000000000000), "TB"},
+                                        {1 << 30, "GiB"},          {1000000000, "GB"},
+                                        {1 << 20, "MiB"},          {1000000, "MB"},
+                                        {1 << 10, "KiB"},          {1000, "KB"}};
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         if (bytes % units[i].factor == 0) {
             text_add(out, "%lld%s", (long long)(bytes / units[i].factor), units[i].name);

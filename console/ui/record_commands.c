@@ -112,7 +112,7 @@ static bool may_produce(struct ui *ui)
     /* The cluster's id may show that the cluster is protected or read-only. */
     bool is_identified = ui->model != NULL && ui->model->cluster_id != NULL;
     const char *why = ui->read_only          ? "this console is read-only"
-                      : !is_identified ? "no broker has responded yet"
+                      : !is_identified       ? "no broker has responded yet"
                       : ui->recorded != NULL ? "the screen shows a recording"
                       : ui->outgoing != NULL ? "the previous record is still being sent"
                                              : NULL;

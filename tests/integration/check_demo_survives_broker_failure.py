@@ -74,8 +74,8 @@ def check_shop(console):
         return subprocess.run(console + list(args), capture_output=True, text=True, timeout=60).stdout
     until('records with the hot key', lambda: '"device": "bot"' in output('topic', 'consume', 'page-views', '--key', 'product-42'))
     until('a transaction', lambda: 'invoicing' in output('--once', 'transactions'))
-    until('a lagging group', lambda: any(group['group'] == 'recommendations' and (group['lag'] or 0) > 500 for group in json.loads(
-        output('--sample', '0', '--once', 'groups', '--format', 'json') or '[]')))
+    until('a lagging group', lambda: sum(offset['lag'] or 0 for group in json.loads(output('--sample', '0', '--once', 'groups', '--format', 'json'))
+                                         if group['group'] == 'recommendations' for offset in group['offsets'] or []) > 400)
 
 
 def main():

@@ -109,10 +109,10 @@ static bool ends_with(struct wire_str s, const char *end)
 static const char *convert_synonym(struct model *draft, struct wire_str name,
                                    struct wire_str synonym, struct wire_str text)
 {
-    int64_t unit_ms = !ends_with(name, ".ms")             ? 1
+    int64_t unit_ms = !ends_with(name, ".ms")          ? 1
                       : ends_with(synonym, ".hours")   ? 3600000
                       : ends_with(synonym, ".minutes") ? 60000
-                                                          : 1;
+                                                       : 1;
     int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : parse_number(text);
     if (!model_known(value) || value > INT64_MAX / unit_ms) {
         return wire_str_dup(&draft->arena, text);
@@ -218,8 +218,8 @@ static void inherit_fallbacks(struct model *draft, const struct model_settings *
              s != NULL && s->set && s->fallback == NULL && *name != NULL; name++) {
             const struct model_setting *from = model_find_setting(broker, *name);
             if (from != NULL && from->value != NULL) {
-                s->fallback =
-                    convert_synonym(draft, wire_str(s->name), wire_str(*name), wire_str(from->value));
+                s->fallback = convert_synonym(draft, wire_str(s->name), wire_str(*name),
+                                              wire_str(from->value));
             }
         }
     }

@@ -414,15 +414,15 @@ static void test_find_newest_recording(void **state)
 static void test_a_redacted_snapshot_has_no_names(void **state)
 {
     (void)state;
-    static const char *const names[] = {"orders",    "workers",  "audit", "rdkafka",
-                                        "127.0.0.1", "/var/lib", "evil",  "m-1", "__mine"};
+    static const char *const names[] = {"orders",   "workers", "audit", "rdkafka", "127.0.0.1",
+                                        "/var/lib", "evil",    "m-1",   "__mine"};
     uint8_t salt[REDACT_SALT_BYTES] = {1};
     const struct model *first = fixture_model();
     struct model *m = model_copy(first);
     struct model_event events[] = {{FIXTURE_NOW_MS, MODEL_HEALTH_OK, "orders-1", "leader 1 -> 2"},
                                    {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "group audit", "gone"},
                                    {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "broker 2", "up -> gone"},
- {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "__mine", "deleted"}};
+                                   {FIXTURE_NOW_MS, MODEL_HEALTH_OK, "__mine", "deleted"}};
     m->events = events;
     m->event_count = 4;
     model_freeze(m);

@@ -101,6 +101,7 @@ static const struct model *observe(const struct scenario *c)
     model_set_topics(m, 2);
     for (int i = 0; i < 2; i++) {
         m->topics[i].name = i == 0 ? "orders" : TRANSACTION_STATE_TOPIC;
+        m->topics[i].internal = i == 1;
         model_set_partitions(m, &m->topics[i], 1)->leader = 1;
     }
     m->parts[MODEL_TRANSACTIONS] = (struct model_part){.state = MODEL_READ, .read_ms = 1};
