@@ -2,7 +2,10 @@
  * response. */
 #include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
+#include "broker/controller/controller.h"
 #include "common/base/assert.h"
+
+enum { LARGE_ARENA_BYTES = 64 << 10 };
 
 struct forwarded_request {
     struct api_call call;
@@ -19,6 +22,10 @@ static void on_done(struct api_call *call)
     }
     if (forwarded->then != NULL) {
         forwarded->then(request, call->response);
+    }
+    /* The controller's responses refer only to the request, its arena and static data. */
+    if (controller_handles(call->api_key) && request->arena.used_bytes > LARGE_ARENA_BYTES) {
+        request_mark_large(request);
     }
     /* Save the pointer, because request_respond() frees `call`. */
     struct buf *records = call->records;
@@ -59,6 +66,7 @@ void api_controller_call_then(struct request *request,
     struct api_call *call = prepare_call(request, cancel_controller_call);
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
+    call->scheduler_client = request->client;
     call->admit_mutation = throttling_admit_mutation;
     call->principal = api_requester(request);
     /* Do not forward a request that arrived on a controller listener to another controller. The

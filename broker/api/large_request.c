@@ -125,11 +125,12 @@ static void submit_response(struct request *request, const void *response,
 {
     static const struct client_job_ops ops = {"a large response", build_response, send_response,
                                               release_response};
-    ASSERT(request->envelope == NULL && !request->is_borrowed);
+    ASSERT(!request->is_borrowed);
     struct response_job *job = client_job_new(sizeof *job, &ops);
     job->request = request;
     job->copy = (struct request){.header = request->header,
                                  .encode_version = request->encode_version,
+                                 .envelope = request->envelope,
                                  .body = request->body,
                                  .image = request->image};
     job->fill = fill;

@@ -55,10 +55,11 @@ void *api_grow_array(struct arena *arena, void *items, int32_t count, size_t ite
 /* Encodes the response on a worker, and then sends it. */
 void request_encode_on_worker(struct request *request, const void *response);
 /* Sends the frame in `out`, and frees `out`. If `invalid_field` is not NULL, it names the field
- * that could not be encoded, and the connection is closed instead. */
+ * that could not be encoded, and the connection is closed instead, unless it is a broker's that
+ * forwarded the request. */
 void request_send_encoded(struct request *request, struct wire_out *out, const char *invalid_field);
 /* Writes a frame with a size prefix of 0, and returns NULL or the name of an invalid field. It
- * reads only the request's header, so it may run on a worker. */
+ * reads only the request's headers, so it may run on a worker. */
 const char *request_encode_frame(const struct request *request, const void *response,
                                  struct wire_out *out);
 /* Does the part of request_free() that must wait while a worker reads the request. */

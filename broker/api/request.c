@@ -126,14 +126,14 @@ static const char *encode_in_envelope(const struct request *request, const void 
                                          .response_data = {NULL, -1}};
     const char *field =
         encode_response(&request->header, request->encode_version, response, &embedded);
-    if (field != NULL) {
-        log_invalid_field(request, field);
-    } else if (embedded.bytes.size <= EMBEDDED_RESPONSE_MAX_BYTES) {
+    if (field == NULL && embedded.bytes.size <= EMBEDDED_RESPONSE_MAX_BYTES) {
         envelope = (struct envelope_response){
             .response_data = {embedded.bytes.data, (int32_t)embedded.bytes.size}};
     }
     ASSERT(embedded.splice_count == 0); /* Fetch is never forwarded. */
-    field = encode_response(request->envelope, request->envelope->api_version, &envelope, out);
+    const char *envelope_field =
+        encode_response(request->envelope, request->envelope->api_version, &envelope, out);
+    ASSERT(envelope_field == NULL);
     wire_out_free(&embedded);
     return field;
 }
@@ -161,6 +161,9 @@ void request_send_encoded(struct request *request, struct wire_out *out, const c
     int64_t size = (int64_t)out->bytes.size - BUF_HEADER_BYTES + out->spliced_bytes - 4;
     if (invalid_field != NULL) {
         log_invalid_field(request, invalid_field);
+    }
+    if (request->envelope != NULL) {
+        invalid_field = NULL; /* The Envelope reports the failure. */
     }
     /* A response that returns a lot of stored data can overflow the int32 size prefix of the
      * frame. */

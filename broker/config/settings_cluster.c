@@ -140,6 +140,9 @@ const struct setting_def table_cluster[] = {
            "exceeded, the oldest segments and snapshots are deleted."),
     NUMBER("metadata.max.retention.ms", LONG, "604800000", 0, 0, "ms", IMPLEMENTED, 0,
            "The age at which metadata segments and snapshots are deleted."),
+    NUMBER("metadata.slice.max.items", INT, "500", 1, INT32_MAX, "", IMPLEMENTED, OURS | UNLISTED,
+           "The number of records, partitions or elements of a request that the node handles for "
+           "one metadata change before it serves other clients again."),
     NUMBER("node.id", INT, "1", 0, INT32_MAX, "", IMPLEMENTED, 0,
            "The id of this node, which must be unique among all brokers and controllers of the "
            "cluster."),

@@ -17,55 +17,110 @@
 enum { MATCHES_MAX = 10 * CONTROLLER_RECORDS_PER_CALL_MAX };
 /* A filter without a resource name is compared with every ACL. */
 enum { COMPARISONS_MAX = 2000000 };
+/* A search of the index may visit all ACLs of one resource, so it counts as several items. */
+enum { SEARCH_ITEMS = 8 };
 
-/* The stored ACLs that a request can affect. Indexing them takes one pass over the image, however
- * many elements the request has. */
-struct candidates {
+/* A request first indexes the stored ACLs that it can affect. That takes one pass over the image,
+ * however many elements the request has. */
+struct progress {
+    struct controller *controller;
+    struct acl *elements; /* The request's ACLs or filters. */
+    size_t count;
+    size_t examined;
     struct name_set resource_names;
     bool includes_patterns;     /* A MATCH filter also finds prefixes and the wildcard. */
     const struct acl **unnamed; /* The filters for any resource name. */
     size_t unnamed_count;
     size_t unnamed_capacity;
     size_t unnamed_matches;
+    struct uuid next_id; /* The stored ACL at which the pass continues. */
+    bool is_indexed;
     struct acl_index *index;
+    size_t handled;
+    /* The remaining fields are for DeleteAcls. */
+    struct arena *arena;
+    struct delete_acls_response_filter_result *result; /* The result of the current filter. */
+    size_t match_count;
+    struct name_set ids;
+    const struct acl **matched; /* The distinct ACLs to delete. */
+    size_t matched_count;
+    size_t matched_capacity;
+    size_t deleted;
 };
+
+static void release_progress(void *state)
+{
+    struct progress *p = state;
+    name_set_free(&p->resource_names);
+    name_set_free(&p->ids);
+    mem_free((void *)p->unnamed);
+    mem_free((void *)p->matched);
+    if (p->index != NULL) {
+        acl_index_free(p->index);
+    }
+}
+
+static size_t acl_bytes(const struct acl *acl)
+{
+    return (acl->resource_name != NULL ? strlen(acl->resource_name) : 0) +
+           (acl->principal != NULL ? strlen(acl->principal) : 0) +
+           (acl->host != NULL ? strlen(acl->host) : 0);
+}
 
 static bool add_candidate(void *ctx, const struct image_entry *entry)
 {
-    struct candidates *candidates = ctx;
+    enum { COMPARISONS_PER_ITEM = 100 };
+    struct progress *p = ctx;
+    if (!task_may_continue(p->controller, (size_t)entry->record.size)) {
+        p->next_id = entry->acl.id;
+        return false;
+    }
+    task_count_items(p->controller, (int64_t)(p->unnamed_count / COMPARISONS_PER_ITEM));
     const char *name = entry->acl.resource_name;
     bool matches = false;
-    for (size_t i = 0; i < candidates->unnamed_count && !matches; i++) {
-        matches = acl_filter_matches(candidates->unnamed[i], &entry->acl);
+    for (size_t i = 0; i < p->unnamed_count && !matches; i++) {
+        matches = acl_filter_matches(p->unnamed[i], &entry->acl);
     }
-    candidates->unnamed_matches += matches;
+    p->unnamed_matches += matches;
     bool is_pattern = entry->acl.pattern_type != ACL_LITERAL || strcmp(name, "*") == 0;
-    if (matches || (is_pattern && candidates->includes_patterns) ||
-        name_set_has(&candidates->resource_names, name, strlen(name))) {
-        acl_index_add(candidates->index, &entry->acl);
+    if (matches || (is_pattern && p->includes_patterns) ||
+        name_set_has(&p->resource_names, name, strlen(name))) {
+        acl_index_add(p->index, &entry->acl);
     }
     /* The candidates so far are enough to reject a request that matches too many ACLs. */
-    return candidates->unnamed_matches <= CONTROLLER_RECORDS_PER_CALL_MAX;
+    return p->unnamed_matches <= CONTROLLER_RECORDS_PER_CALL_MAX;
 }
 
-static struct acl_index *index_candidates(const struct image *image, const struct acl *filters,
-                                          size_t count)
+/* Returns false if the slice is full first. */
+static bool index_candidates(struct progress *p)
 {
-    struct candidates candidates = {.index = acl_index_new()};
-    for (size_t i = 0; i < count; i++) {
-        const char *name = filters[i].resource_name;
+    while (p->examined < p->count &&
+           task_may_continue(p->controller, acl_bytes(&p->elements[p->examined]))) {
+        const struct acl *filter = &p->elements[p->examined++];
+        const char *name = filter->resource_name;
         if (name != NULL) {
-            candidates.includes_patterns |= filters[i].pattern_type == ACL_MATCH;
-            (void)name_set_add(&candidates.resource_names, name, strlen(name));
-        } else if (acl_validate_filter(&filters[i]) == NULL) {
-            *MEM_PUSH(candidates.unnamed, candidates.unnamed_count, candidates.unnamed_capacity) =
-                &filters[i];
+            p->includes_patterns |= filter->pattern_type == ACL_MATCH;
+            (void)name_set_add(&p->resource_names, name, strlen(name));
+        } else if (acl_validate_filter(filter) == NULL) {
+            *MEM_PUSH(p->unnamed, p->unnamed_count, p->unnamed_capacity) = filter;
         }
     }
-    image_each_entry(image, IMAGE_ACL, add_candidate, &candidates);
-    name_set_free(&candidates.resource_names);
-    mem_free((void *)candidates.unnamed);
-    return candidates.index;
+    if (!p->is_indexed && !task_is_paused(p->controller)) {
+        struct uuid from = p->next_id;
+        image_each_acl_from(p->controller->image, &from, add_candidate, p);
+        p->is_indexed = !task_is_paused(p->controller);
+    }
+    return p->is_indexed;
+}
+
+static void begin_progress(struct progress *p, struct controller *controller, struct api_call *call,
+                           size_t count)
+{
+    p->controller = controller;
+    p->arena = call->arena;
+    p->elements = arena_array(call->arena, count, sizeof *p->elements);
+    p->count = count;
+    p->index = acl_index_new();
 }
 
 /* Returns false after rejecting the request if ACLs are disabled or it has too many elements. */
@@ -138,43 +193,52 @@ static void add_creation_record(struct controller *controller, const struct acl 
     record_list_add(records, RECORD_ACCESS_CONTROL_ENTRY, 0, &record);
 }
 
-void create_acls_handle(struct controller *controller, struct api_call *call,
-                        struct record_list *records)
+/* Returns false after rejecting the request. */
+static bool begin_creation(struct progress *p, struct controller *controller, struct api_call *call)
 {
     const struct create_acls_request *request = call->request;
     struct create_acls_response *response = call->response;
     size_t count = (size_t)request->creations.count;
     if (!accept_request(controller, call, count)) {
-        return;
+        return false;
     }
-    struct acl *acls = arena_array(call->arena, count, sizeof *acls);
+    begin_progress(p, controller, call, count);
     for (size_t i = 0; i < count; i++) {
         const struct create_acls_request_creation *in = &request->creations.items[i];
-        acls[i] = (struct acl){.resource_type = in->resource_type,
-                               .pattern_type = in->resource_pattern_type,
-                               .operation = in->operation,
-                               .permission_type = in->permission_type,
-                               .resource_name = wire_str_dup(call->arena, in->resource_name),
-                               .principal = wire_str_dup(call->arena, in->principal),
-                               .host = wire_str_dup(call->arena, in->host)};
+        p->elements[i] = (struct acl){.resource_type = in->resource_type,
+                                      .pattern_type = in->resource_pattern_type,
+                                      .operation = in->operation,
+                                      .permission_type = in->permission_type,
+                                      .resource_name = wire_str_dup(call->arena, in->resource_name),
+                                      .principal = wire_str_dup(call->arena, in->principal),
+                                      .host = wire_str_dup(call->arena, in->host)};
     }
-    if (!accept_codes(call, acls, count)) {
-        return;
-    }
-    struct acl_index *existing = index_candidates(controller->image, acls, count);
     response->results.count = (int32_t)count;
     response->results.items = arena_array(call->arena, count, sizeof *response->results.items);
-    for (size_t i = 0; i < count; i++) {
-        response->results.items[i] = validate_creation(controller->image, &acls[i]);
-        if (response->results.items[i].error_code == KAFKA_NONE &&
-            acl_index_count(existing, &acls[i]) == 0) {
-            acl_index_add(existing, &acls[i]);
-            add_creation_record(controller, &acls[i], records);
+    return accept_codes(call, p->elements, count);
+}
+
+void create_acls_handle(struct controller *controller, struct api_call *call,
+                        struct record_list *records)
+{
+    struct create_acls_response *response = call->response;
+    struct progress *p = task_state(controller, sizeof *p, release_progress);
+    if ((p->index == NULL && !begin_creation(p, controller, call)) || !index_candidates(p)) {
+        return;
+    }
+    while (p->handled < p->count &&
+           task_may_continue(controller, acl_bytes(&p->elements[p->handled]))) {
+        const struct acl *acl = &p->elements[p->handled];
+        struct create_acls_response_result *result = &response->results.items[p->handled++];
+        *result = validate_creation(controller->image, acl);
+        task_count_items(controller, SEARCH_ITEMS);
+        if (result->error_code == KAFKA_NONE && acl_index_count(p->index, acl) == 0) {
+            acl_index_add(p->index, acl);
+            add_creation_record(controller, acl, records);
             controller_audit(controller, call, "created the ACL \"%s\"",
-                             acl_format(&acls[i], call->arena));
+                             acl_format(acl, call->arena));
         }
     }
-    acl_index_free(existing);
 }
 
 static void fill_filter_results(struct api_call *call, int16_t error, const char *message)
@@ -195,118 +259,100 @@ void delete_acls_reject(struct api_call *call, int16_t error, const char *messag
     fill_filter_results(call, error, message);
 }
 
-struct deletion {
-    struct arena *arena;
-    struct delete_acls_response_filter_result *result; /* The result of the current filter. */
-    struct name_set ids;
-    const struct acl **acls; /* The distinct ACLs to delete. */
-    size_t count;
-    size_t capacity;
-};
-
 static void add_match(void *ctx, const struct acl *acl)
 {
-    struct deletion *deletion = ctx;
-    struct delete_acls_response_filter_result *result = deletion->result;
+    struct progress *p = ctx;
+    struct delete_acls_response_filter_result *result = p->result;
     result->matching_acls.items[result->matching_acls.count++] =
         (struct delete_acls_response_matching_acl){
             .error_message = WIRE_STR_NULL,
             .resource_type = acl->resource_type,
-            .resource_name = wire_str(arena_strdup(deletion->arena, acl->resource_name)),
+            .resource_name = wire_str(arena_strdup(p->arena, acl->resource_name)),
             .pattern_type = acl->pattern_type,
-            .principal = wire_str(arena_strdup(deletion->arena, acl->principal)),
-            .host = wire_str(arena_strdup(deletion->arena, acl->host)),
+            .principal = wire_str(arena_strdup(p->arena, acl->principal)),
+            .host = wire_str(arena_strdup(p->arena, acl->host)),
             .operation = acl->operation,
             .permission_type = acl->permission_type};
-    if (name_set_add(&deletion->ids, &acl->id, sizeof acl->id)) {
-        *MEM_PUSH(deletion->acls, deletion->count, deletion->capacity) = acl;
+    if (name_set_add(&p->ids, &acl->id, sizeof acl->id)) {
+        *MEM_PUSH(p->matched, p->matched_count, p->matched_capacity) = acl;
     }
+    task_count_items(p->controller, 1);
 }
 
-/* Fills in the result of each filter. Returns false if the filters match too many ACLs. */
-static bool find_matches(struct deletion *deletion, const struct acl_index *index,
-                         const struct acl *filters, struct delete_acls_response *response)
+/* Fills in the result of a filter. Returns false if the filters match too many ACLs. */
+static bool find_matches(struct progress *p, const struct acl *filter,
+                         struct delete_acls_response_filter_result *result)
 {
-    size_t total = 0;
-    for (int32_t i = 0; i < response->filter_results.count; i++) {
-        struct delete_acls_response_filter_result *result = &response->filter_results.items[i];
-        result->error_message = wire_str(acl_validate_filter(&filters[i]));
-        if (result->error_message.size >= 0) {
-            result->error_code = KAFKA_INVALID_REQUEST;
-            continue;
-        }
-        size_t count = acl_index_count(index, &filters[i]);
-        total += count;
-        if (total > MATCHES_MAX) {
-            return false;
-        }
-        result->matching_acls.items =
-            arena_array(deletion->arena, count, sizeof *result->matching_acls.items);
-        deletion->result = result;
-        acl_index_each(index, &filters[i], add_match, deletion);
+    result->error_message = wire_str(acl_validate_filter(filter));
+    if (result->error_message.size >= 0) {
+        result->error_code = KAFKA_INVALID_REQUEST;
+        return true;
     }
-    return deletion->count <= CONTROLLER_RECORDS_PER_CALL_MAX;
+    size_t count = acl_index_count(p->index, filter);
+    p->match_count += count;
+    if (count > CONTROLLER_RECORDS_PER_CALL_MAX || p->match_count > MATCHES_MAX) {
+        return false;
+    }
+    result->matching_acls.items = arena_array(p->arena, count, sizeof *result->matching_acls.items);
+    p->result = result;
+    acl_index_each(p->index, filter, add_match, p);
+    task_count_items(p->controller, SEARCH_ITEMS);
+    return p->matched_count <= CONTROLLER_RECORDS_PER_CALL_MAX;
 }
 
-static bool count_acl(void *ctx, const struct image_entry *entry)
+/* Returns false after rejecting the request. */
+static bool begin_deletion(struct progress *p, struct controller *controller, struct api_call *call)
 {
-    (void)entry;
-    ++*(size_t *)ctx;
-    return true;
-}
-
-/* Returns false after rejecting a request that would keep the controller busy for too long. */
-static bool accept_unnamed_filters(const struct controller *controller, struct api_call *call,
-                                   const struct acl *filters, size_t count)
-{
+    const struct delete_acls_request *request = call->request;
+    size_t count = (size_t)request->filters.count;
     size_t unnamed = 0;
-    size_t acls = 0;
+    if (!accept_request(controller, call, count)) {
+        return false;
+    }
+    begin_progress(p, controller, call, count);
     for (size_t i = 0; i < count; i++) {
-        unnamed += filters[i].resource_name == NULL;
+        p->elements[i] = ACL_FILTER_OF(call->arena, &request->filters.items[i]);
+        unnamed += p->elements[i].resource_name == NULL;
     }
-    if (unnamed > 1) {
-        image_each_entry(controller->image, IMAGE_ACL, count_acl, &acls);
+    if (!accept_codes(call, p->elements, count)) {
+        return false;
     }
-    if (unnamed * acls > COMPARISONS_MAX) {
+    if (unnamed > 1 &&
+        unnamed * image_entry_count(controller->image, IMAGE_ACL) > COMPARISONS_MAX) {
         controller_reject(call, KAFKA_POLICY_VIOLATION,
                           "too many filters have no resource name, for the number of ACLs in the "
                           "cluster; split the request");
+        return false;
     }
-    return call->error_code == KAFKA_NONE;
+    fill_filter_results(call, KAFKA_NONE, NULL);
+    return true;
 }
 
 void delete_acls_handle(struct controller *controller, struct api_call *call,
                         struct record_list *records)
 {
-    const struct delete_acls_request *request = call->request;
-    size_t count = (size_t)request->filters.count;
-    if (!accept_request(controller, call, count)) {
+    struct delete_acls_response *response = call->response;
+    struct progress *p = task_state(controller, sizeof *p, release_progress);
+    if ((p->index == NULL && !begin_deletion(p, controller, call)) || !index_candidates(p)) {
         return;
     }
-    struct acl *filters = arena_array(call->arena, count, sizeof *filters);
-    for (size_t i = 0; i < count; i++) {
-        filters[i] = ACL_FILTER_OF(call->arena, &request->filters.items[i]);
-    }
-    if (!accept_codes(call, filters, count) ||
-        !accept_unnamed_filters(controller, call, filters, count)) {
-        return;
-    }
-    struct acl_index *index = index_candidates(controller->image, filters, count);
-    struct deletion deletion = {.arena = call->arena};
-    fill_filter_results(call, KAFKA_NONE, NULL);
-    if (find_matches(&deletion, index, filters, call->response)) {
-        for (size_t i = 0; i < deletion.count; i++) {
-            struct remove_access_control_entry_record record = {.id = deletion.acls[i]->id};
-            record_list_add(records, RECORD_REMOVE_ACCESS_CONTROL_ENTRY, 0, &record);
-            controller_audit(controller, call, "deleted the ACL \"%s\"",
-                             acl_format(deletion.acls[i], call->arena));
+    for (; p->handled < p->count; p->handled++) {
+        const struct acl *filter = &p->elements[p->handled];
+        if (!task_may_continue(controller, acl_bytes(filter))) {
+            return;
         }
-    } else {
-        controller_reject(call, KAFKA_INVALID_REQUEST,
-                          "the filters have more than 10000 matches, so nothing was deleted; use "
-                          "narrower filters");
+        if (!find_matches(p, filter, &response->filter_results.items[p->handled])) {
+            controller_reject(call, KAFKA_INVALID_REQUEST,
+                              "the filters have more than 10000 matches, so nothing was deleted; "
+                              "use narrower filters");
+            return;
+        }
     }
-    mem_free(deletion.acls);
-    name_set_free(&deletion.ids);
-    acl_index_free(index);
+    while (p->deleted < p->matched_count &&
+           task_may_continue(controller, acl_bytes(p->matched[p->deleted]))) {
+        const struct acl *acl = p->matched[p->deleted++];
+        struct remove_access_control_entry_record record = {.id = acl->id};
+        record_list_add(records, RECORD_REMOVE_ACCESS_CONTROL_ENTRY, 0, &record);
+        controller_audit(controller, call, "deleted the ACL \"%s\"", acl_format(acl, call->arena));
+    }
 }

@@ -10,6 +10,7 @@
 
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
 enum { REQUEST_CONFIG_BYTES_MAX = 2 << 20, ORDINARY_KEY_BYTES_MAX = 64 };
+enum { RESOURCE_CONFIGS_MAX = 1000, RESOURCE_CONFIG_BYTES_MAX = 1 << 20 };
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
@@ -57,9 +58,23 @@ int16_t configs_check_combination(const struct controller *controller, enum imag
         return 0;
     }
     struct image *next_image = controller_image_with(controller, records, from);
+    if (next_image == NULL) {
+        err_set(text, "internal controller error; see the controller's log for details");
+        return KAFKA_UNKNOWN_SERVER_ERROR;
+    }
     int16_t error = hooks->check_combination(hooks->ctx, next_image, type, name, text);
     image_free(next_image);
     return error;
+}
+
+int16_t config_check_size(int32_t count, size_t bytes, struct err_text *text)
+{
+    if (count > RESOURCE_CONFIGS_MAX || bytes > RESOURCE_CONFIG_BYTES_MAX) {
+        err_set(text, "the request has over %d values, or over 1 MiB, for this resource; split it",
+                RESOURCE_CONFIGS_MAX);
+        return KAFKA_POLICY_VIOLATION;
+    }
+    return 0;
 }
 
 int16_t config_check_name(struct wire_str key, struct err_text *text)
@@ -118,10 +133,10 @@ static struct wire_str resource_key(struct arena *arena, int8_t type, struct wir
 }
 
 /* Validates the resource's type and name. A repeated resource is ambiguous and is rejected. */
-static int16_t check_resource(struct change *change, const struct name_set *repeated)
+static int16_t check_resource(struct change *change, const struct duplicates *duplicates)
 {
     struct wire_str key = resource_key(change->call->arena, (int8_t)change->type, change->resource);
-    if (name_set_has(repeated, key.data, (size_t)key.size)) {
+    if (duplicates_contain(duplicates, key)) {
         err_set(&change->text, "the request contains this resource more than once");
         return KAFKA_INVALID_REQUEST;
     }
@@ -290,10 +305,15 @@ static int16_t check_list_operation(struct change *change, const struct entry *e
 /* Validates the config entries of one resource and generates their records. Each check runs on all
  * entries before the next check starts, so that a request with several mistakes gets the same error
  * code as from Kafka. */
-static int16_t apply_entries(struct change *change, const struct name_set *repeated,
+static int16_t apply_entries(struct change *change, const struct duplicates *duplicates,
                              const struct entry *entries, int32_t count)
 {
-    int16_t error = check_resource(change, repeated);
+    size_t bytes = 0;
+    for (int32_t i = 0; i < count; i++) {
+        bytes += entries[i].value.size > 0 ? (size_t)entries[i].value.size : 0;
+    }
+    int16_t error = check_resource(change, duplicates);
+    error = error != 0 ? error : config_check_size(count, bytes, &change->text);
     for (int32_t i = 0; i < count && error == 0; i++) {
         error = check_entry(change, entries[i].key, entries[i].operation, entries[i].value);
     }
@@ -385,6 +405,7 @@ struct resource {
     int32_t entry_count;
     int16_t *error_code;
     struct wire_str *error_message;
+    size_t bytes; /* The result of config_bytes(). */
 };
 
 /* Returns the size of the configs that handling a resource reads: the request's and the stored
@@ -410,40 +431,55 @@ static size_t config_bytes(const struct image *image, const struct resource *res
     return size;
 }
 
-/* Returns false after rejecting a request that would keep the controller busy for too long. */
-static bool accept_request(const struct controller *controller, struct api_call *call,
-                           const struct resource *resources, int32_t count)
+struct progress {
+    struct duplicates duplicates;
+    struct resource *resources;
+    size_t bytes;
+    int32_t counted;
+    int32_t handled;
+};
+
+/* Returns false if the slice is full, or after rejecting a request that is too large. */
+static bool count_resources(struct controller *controller, struct api_call *call,
+                            struct progress *p, int32_t count)
 {
-    size_t size = 0;
-    for (int32_t i = 0; i < count && size <= REQUEST_CONFIG_BYTES_MAX; i++) {
-        size += config_bytes(controller->image, &resources[i], call->arena);
-    }
     if (count > CONTROLLER_RECORDS_PER_CALL_MAX) {
         controller_reject(call, KAFKA_POLICY_VIOLATION,
                           "the request has more than 10000 resources; split it");
-    } else if (count > 1 && size > REQUEST_CONFIG_BYTES_MAX) {
-        controller_reject(call, KAFKA_POLICY_VIOLATION,
-                          "the current and new configs of the request's resources exceed 2 MiB; "
-                          "split the request");
+        return false;
     }
-    return call->error_code == KAFKA_NONE;
+    while (p->counted < count) {
+        struct resource *resource = &p->resources[p->counted];
+        if (!task_may_continue(controller, (size_t)resource->name.size)) {
+            return false;
+        }
+        p->counted++;
+        duplicates_count(&p->duplicates, resource_key(call->arena, resource->type, resource->name));
+        resource->bytes = config_bytes(controller->image, resource, call->arena);
+        p->bytes += resource->bytes;
+        if (count > 1 && p->bytes > REQUEST_CONFIG_BYTES_MAX) {
+            controller_reject(call, KAFKA_POLICY_VIOLATION,
+                              "the current and new configs of the request's resources exceed "
+                              "2 MiB; split the request");
+            return false;
+        }
+    }
+    return true;
 }
 
 static void alter_resources(struct controller *controller, struct api_call *call,
-                            const struct resource *resources, int32_t count, bool validate_only,
-                            struct record_list *records)
+                            struct resource *(*prepare)(struct api_call *call), int32_t count,
+                            bool validate_only, struct record_list *records)
 {
-    if (!accept_request(controller, call, resources, count)) {
+    struct progress *p = task_state(controller, sizeof *p, duplicates_free);
+    if (p->resources == NULL) {
+        p->resources = prepare(call);
+    }
+    if (!count_resources(controller, call, p, count)) {
         return;
     }
-    struct name_set seen = {0};
-    struct name_set repeated = {0};
-    for (int32_t i = 0; i < count; i++) {
-        struct wire_str key = resource_key(call->arena, resources[i].type, resources[i].name);
-        name_set_count(&seen, &repeated, key.data, (size_t)key.size);
-    }
-    for (int32_t i = 0; i < count; i++) {
-        const struct resource *resource = &resources[i];
+    while (p->handled < count && task_may_continue(controller, p->resources[p->handled].bytes)) {
+        const struct resource *resource = &p->resources[p->handled++];
         struct change change = {
             .controller = controller,
             .call = call,
@@ -453,17 +489,21 @@ static void alter_resources(struct controller *controller, struct api_call *call
             .records = records,
             .first_record = records->count,
         };
-        int16_t error = apply_entries(&change, &repeated, resource->entries, resource->entry_count);
+        int16_t error =
+            apply_entries(&change, &p->duplicates, resource->entries, resource->entry_count);
         if (error == 0 && call->api_key == WIRE_ALTER_CONFIGS) {
             error = delete_omitted_configs(&change);
         }
         error = error != 0 ? error : check_combination(&change);
         *resource->error_code = error;
         *resource->error_message = finish_resource(&change, error, validate_only);
+        task_count_items(controller, resource->entry_count);
     }
-    elr_clear_unsafe(controller, records);
-    name_set_free(&seen);
-    name_set_free(&repeated);
+    const struct image *next_image =
+        task_is_paused(controller) ? NULL : task_apply_records(controller);
+    if (next_image != NULL) {
+        elr_clear_unsafe(controller, next_image, records);
+    }
 }
 
 static void reject_resources(const struct resource *resources, int32_t count, int16_t error,
@@ -500,8 +540,8 @@ static struct resource *prepare_incremental(struct api_call *call)
         results[i].resource_type = item->resource_type;
         results[i].resource_name = item->resource_name;
         resources[i] = (struct resource){
-            item->resource_type, item->resource_name,    entries,
-            item->configs.count, &results[i].error_code, &results[i].error_message};
+            item->resource_type,    item->resource_name,       entries, item->configs.count,
+            &results[i].error_code, &results[i].error_message, 0};
     }
     return resources;
 }
@@ -516,7 +556,7 @@ void incremental_alter_configs_handle(struct controller *controller, struct api_
                                       struct record_list *records)
 {
     const struct incremental_alter_configs_request *request = call->request;
-    alter_resources(controller, call, prepare_incremental(call), request->resources.count,
+    alter_resources(controller, call, prepare_incremental, request->resources.count,
                     request->validate_only, records);
 }
 
@@ -543,8 +583,8 @@ static struct resource *prepare_legacy(struct api_call *call)
         results[i].resource_type = item->resource_type;
         results[i].resource_name = item->resource_name;
         resources[i] = (struct resource){
-            item->resource_type, item->resource_name,    entries,
-            item->configs.count, &results[i].error_code, &results[i].error_message};
+            item->resource_type,    item->resource_name,       entries, item->configs.count,
+            &results[i].error_code, &results[i].error_message, 0};
     }
     return resources;
 }
@@ -559,6 +599,6 @@ void alter_configs_handle(struct controller *controller, struct api_call *call,
                           struct record_list *records)
 {
     const struct alter_configs_request *request = call->request;
-    alter_resources(controller, call, prepare_legacy(call), request->resources.count,
+    alter_resources(controller, call, prepare_legacy, request->resources.count,
                     request->validate_only, records);
 }

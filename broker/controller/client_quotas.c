@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/batch_reader.h"
 #include "broker/metadata/security_entries.h"
 #include "common/wire/messages.h"
 
@@ -15,6 +16,7 @@ struct alteration {
     struct image_quota_entity entity;
     /* Identifies the entity, as in "user 'alice', default client-id". NULL if it is invalid. */
     const char *description;
+    size_t bytes; /* The size of the description. */
 };
 
 int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
@@ -166,42 +168,65 @@ void alter_client_quotas_reject(struct api_call *call, int16_t error, const char
     }
 }
 
+struct progress {
+    struct duplicates duplicates;
+    struct alteration *alterations;
+    int32_t counted;
+    int32_t handled;
+};
+
+static void alter_entity(struct controller *controller, struct api_call *call,
+                         const struct alteration *a, struct duplicates *duplicates,
+                         struct record_list *records)
+{
+    const struct alter_client_quotas_request *request = call->request;
+    struct err_text text;
+    if (a->description == NULL) {
+        add_result(call, a->entry, KAFKA_INVALID_REQUEST,
+                   "a quota's entity must be a user, a client-id, both, or an ip, and its "
+                   "names must not be empty");
+    } else if (duplicates_contain(duplicates, wire_str(a->description))) {
+        if (duplicates_take_first(duplicates, wire_str(a->description))) {
+            add_result(call, a->entry, KAFKA_INVALID_REQUEST,
+                       "the request names this entity more than once, so it was not changed");
+        }
+    } else if (config_check_size(a->entry->ops.count, 0, &text) != KAFKA_NONE) {
+        add_result(call, a->entry, KAFKA_POLICY_VIOLATION, text.text);
+    } else if (!check_operations(a, &text)) {
+        add_result(call, a->entry, KAFKA_INVALID_REQUEST, text.text);
+    } else {
+        add_result(call, a->entry, KAFKA_NONE, NULL);
+        if (!request->validate_only) {
+            add_records(controller, call, a, records);
+        }
+    }
+}
+
 void alter_client_quotas_handle(struct controller *controller, struct api_call *call,
                                 struct record_list *records)
 {
     const struct alter_client_quotas_request *request = call->request;
     int32_t count = request->entries.count;
-    struct alteration *all = arena_array(call->arena, (size_t)count + 1, sizeof *all);
-    struct name_set seen = {0};
-    struct name_set repeated = {0};
-    struct name_set reported = {0};
-    for (int32_t i = 0; i < count; i++) {
-        all[i].entry = &request->entries.items[i];
-        if (read_entity(&all[i], call->arena)) {
-            name_set_count(&seen, &repeated, all[i].description, strlen(all[i].description));
+    struct progress *p = task_state(controller, sizeof *p, duplicates_free);
+    if (p->alterations == NULL) {
+        p->alterations = arena_array(call->arena, (size_t)count + 1, sizeof *p->alterations);
+    }
+    while (p->counted < count && task_may_continue(controller, 0)) {
+        struct alteration *a = &p->alterations[p->counted];
+        a->entry = &request->entries.items[p->counted++];
+        if (read_entity(a, call->arena)) {
+            a->bytes = strlen(a->description);
+            duplicates_count(&p->duplicates, wire_str(a->description));
+            task_count_items(controller, image_slice_items(a->bytes));
         }
     }
-    for (const struct alteration *a = all; a < all + count; a++) {
-        struct err_text text;
-        if (a->description == NULL) {
-            add_result(call, a->entry, KAFKA_INVALID_REQUEST,
-                       "a quota's entity must be a user, a client-id, both, or an ip, and its "
-                       "names must not be empty");
-        } else if (name_set_has(&repeated, a->description, strlen(a->description))) {
-            if (name_set_add(&reported, a->description, strlen(a->description))) {
-                add_result(call, a->entry, KAFKA_INVALID_REQUEST,
-                           "the request names this entity more than once, so it was not changed");
-            }
-        } else if (!check_operations(a, &text)) {
-            add_result(call, a->entry, KAFKA_INVALID_REQUEST, text.text);
-        } else {
-            add_result(call, a->entry, KAFKA_NONE, NULL);
-            if (!request->validate_only) {
-                add_records(controller, call, a, records);
-            }
+    while (p->handled < count) {
+        const struct alteration *a = &p->alterations[p->handled];
+        if (!task_may_continue(controller, a->bytes)) {
+            return;
         }
+        p->handled++;
+        alter_entity(controller, call, a, &p->duplicates, records);
+        task_count_items(controller, a->entry->ops.count * image_slice_items(a->bytes));
     }
-    name_set_free(&seen);
-    name_set_free(&repeated);
-    name_set_free(&reported);
 }

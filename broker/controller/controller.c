@@ -81,6 +81,7 @@ struct controller *controller_new(struct env *env, const struct controller_confi
     list_init(&controller->waiting);
     list_init(&controller->completed);
     env_post_init(&controller->completion, run_completions);
+    tasks_init(controller);
     return controller;
 }
 
@@ -90,7 +91,6 @@ static void drop_uncommitted(struct controller *controller)
         struct uncommitted_batch *appended =
             CONTAINER_OF(list_pop(&controller->uncommitted), struct uncommitted_batch, node);
         audit_write(controller->env, &appended->audit, false); /* The next leader may commit it. */
-        image_free(appended->image);
         mem_free(appended);
     }
 }
@@ -103,6 +103,7 @@ void controller_free(struct controller *controller)
     while (list_pop(&controller->waiting) != NULL || list_pop(&controller->completed) != NULL) {
         /* Only unlink the pending requests. Their submitters own and free them. */
     }
+    tasks_drop(controller);
     env_post_cancel(controller->env, &controller->completion);
     sessions_end(controller);
     placement_reset(controller);
@@ -113,35 +114,28 @@ void controller_free(struct controller *controller)
     mem_free(controller);
 }
 
-enum err controller_committed(struct controller *controller, const void *batches, size_t size_bytes,
-                              int64_t last_offset, struct err_text *text)
+void controller_committed(struct controller *controller, const struct image *image,
+                          int64_t last_offset)
 {
-    ASSERT(size_bytes > 0 && last_offset >= 0);
-    bool appended_locally = false;
+    ASSERT(last_offset >= 0 && image_offset(image) <= last_offset);
     while (!list_empty(&controller->uncommitted)) {
         struct uncommitted_batch *first =
             CONTAINER_OF(controller->uncommitted.next, struct uncommitted_batch, node);
         if (first->last_offset > last_offset) {
             break;
         }
-        image_free(controller->committed);
-        controller->committed = first->image;
         audit_write(controller->env, &first->audit, true);
         list_remove(&first->node);
         mem_free(first);
-        appended_locally = true;
     }
-    if (!appended_locally) {
-        enum err error =
-            image_apply_batches(controller->committed, NULL, batches, size_bytes, text);
-        if (error != ERR_NONE) {
-            return error;
-        }
+    image_replace(controller->committed, image_clone(image));
+    /* A task holds pointers into the controller's image. */
+    if (controller->image != NULL && controller->task == NULL &&
+        list_empty(&controller->uncommitted) && !image_in_transaction(image) &&
+        image_offset(image) == image_offset(controller->image)) {
+        image_replace(controller->image, image_clone(image));
     }
-    ASSERT(image_in_transaction(controller->committed) ||
-           image_offset(controller->committed) <= last_offset);
     calls_committed(controller, last_offset);
-    return ERR_NONE;
 }
 
 void controller_restored(struct controller *controller, const struct image *image)
@@ -150,18 +144,6 @@ void controller_restored(struct controller *controller, const struct image *imag
     ASSERT(list_empty(&controller->uncommitted));
     image_free(controller->committed);
     controller->committed = image_clone(image);
-}
-
-void controller_share_image(struct controller *controller, const struct image *image)
-{
-    if (!list_empty(&controller->uncommitted) || image_in_transaction(image) ||
-        image_offset(image) != image_offset(controller_image(controller))) {
-        return;
-    }
-    image_replace(controller->committed, image_clone(image));
-    if (controller->image != NULL) {
-        image_replace(controller->image, image_clone(image));
-    }
 }
 
 void controller_activate(struct controller *controller, int32_t epoch)

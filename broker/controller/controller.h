@@ -102,6 +102,7 @@ struct controller_config {
     /* the maximum number of partitions that one request may create; 0 selects Kafka's limit of
      * 10000 */
     int32_t max_partitions_per_request;
+    int32_t slice_items;      /* metadata.slice.max.items; 0 handles every request in one turn */
     bool has_authorizer;      /* authorizer.class.name is set */
     bool delete_topic_enable; /* delete.topic.enable */
     /* leader.imbalance.check.interval.seconds in milliseconds; 0 disables automatic leader
@@ -127,16 +128,14 @@ struct controller *controller_new(struct env *env, const struct controller_confi
 /* Frees the controller. Pending requests are dropped without running their completion callbacks. */
 void controller_free(struct controller *controller);
 
-/* Delivers committed batches in log order, whether or not the controller is active. An error means
- * that a record cannot be applied, and the node must stop. */
-enum err controller_committed(struct controller *controller, const void *batches, size_t size_bytes,
-                              int64_t last_offset, struct err_text *text);
+/* Reports that the log is committed up to `last_offset`, whether or not the controller is active.
+ * `image` is the result of that log. The controller shares its memory, because a node would
+ * otherwise store every partition twice. */
+void controller_committed(struct controller *controller, const struct image *image,
+                          int64_t last_offset);
 /* Replaces the committed image with a clone of `image`, which was loaded from a snapshot. The
  * controller must be inactive. */
 void controller_restored(struct controller *controller, const struct image *image);
-/* Lets the controller share memory with `image`, to which the caller has applied the same committed
- * records. Otherwise a node would store every partition twice. */
-void controller_share_image(struct controller *controller, const struct image *image);
 /* Makes this node the active controller for `epoch`. In a new cluster, it appends the bootstrap
  * records. */
 void controller_activate(struct controller *controller, int32_t epoch);
@@ -150,7 +149,8 @@ bool controller_handles(int16_t api_key);
  * completion callback, call->done, is not run. */
 void controller_reject(struct api_call *call, int16_t error, const char *message);
 /* Handles a request, whose API must satisfy controller_handles. `done` runs once the resulting
- * records are committed. An inactive controller responds with NOT_CONTROLLER. */
+ * records are committed. A large request takes several turns, and later ones wait for it. An
+ * inactive controller responds with NOT_CONTROLLER. */
 void controller_submit(struct controller *controller, struct api_call *call);
 /* Cancels a submitted request so that its completion callback never runs. Metadata records that
  * were already appended are not undone. Does nothing if the request is not pending. */

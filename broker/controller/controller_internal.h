@@ -6,6 +6,7 @@
 
 #include "broker/controller/controller.h"
 #include "broker/env/audit.h"
+#include "broker/env/scheduler.h"
 #include "common/base/hash.h"
 #include "broker/metadata/copy_on_write_map.h"
 #include "broker/metadata/record_serde.h"
@@ -32,12 +33,10 @@ enum {
 
 enum { NO_BROKER = -1 };
 
-/* A batch of metadata records that is appended but not yet committed, with the metadata image that
- * results from it. That image becomes the committed image once `last_offset` is committed. */
+/* A batch of metadata records that is appended but not yet committed. */
 struct uncommitted_batch {
     struct list node;
     int64_t last_offset;
-    struct image *image;
     struct audit_batch audit;
 };
 
@@ -96,6 +95,12 @@ struct controller {
     /* True if the controller resigned because it could not append to the metadata log. It then
      * rejects requests until it becomes active again. */
     bool resigned;
+    /* The request that is being handled, or NULL. Nothing else changes `image` until it ends. */
+    struct controller_task *task;
+    /* The tasks that wait for it: those of nodes, which go first, and those of clients. */
+    struct list node_tasks;
+    struct list client_tasks;
+    struct env_post resume;
     /* requests that are waiting for their records to commit, in offset order */
     struct list waiting;
     struct list completed; /* finished requests whose completion callback has not run yet */
@@ -108,21 +113,55 @@ struct controller {
     struct env_timer balance_timer;
 };
 
-/* The handlers of one API. `handle` fills in the response and adds records. `reject` fills in a
- * default-initialised response with an error for the whole request. */
+/* The handlers of one API. `handle` fills in the response and adds records. It is called again in
+ * a later turn if task_may_continue() has returned false. `reject` fills in a default-initialised
+ * response with an error for the whole request. */
 struct controller_api {
     int16_t api_key;
     /* True if the request's metadata records may be split over several batches. Broker state
      * changes need this, because they must succeed however many partitions they affect. Any other
-     * request is rejected if its records do not fit in one atomic batch. */
+     * request comes from a client, and is rejected if its records do not fit in one atomic batch.
+     */
     bool may_span_batches;
     void (*handle)(struct controller *controller, struct api_call *call,
                    struct record_list *records);
     void (*reject)(struct api_call *call, int16_t error, const char *message);
 };
 
+/* request_dispatch.c */
+
+void tasks_init(struct controller *controller);
+/* Returns the handler's state, which is zeroed at first and lasts for all of the request's slices.
+ * `release` may be NULL; it also runs if the request is cancelled. */
+void *task_state(struct controller *controller, size_t size, void (*release)(void *state));
+/* Counts an item of `bytes` bytes towards the current slice. Returns false, from then on until the
+ * next slice, if the slice is full. The handler must then return. */
+bool task_may_continue(struct controller *controller, size_t bytes);
+/* Counts further work, such as the partitions of a topic. */
+void task_count_items(struct controller *controller, int64_t count);
+bool task_is_paused(const struct controller *controller);
+/* Returns the controller's image with the request's records so far, which must then not be
+ * truncated. Returns NULL if the slice is full first, or if a record is invalid. */
+const struct image *task_apply_records(struct controller *controller);
+/* Timers and probes may append only while the controller is not busy. tasks_finish() brings that
+ * about, in the current turn. */
+bool controller_is_busy(const struct controller *controller);
+void tasks_finish(struct controller *controller);
 void calls_committed(struct controller *controller, int64_t last_offset);
+/* Completes every pending request with NOT_CONTROLLER. */
 void calls_reject_waiting(struct controller *controller);
+void tasks_drop(struct controller *controller);
+
+/* append.c */
+
+/* Applies record `index` to `image`, as the record after the image's offset. Logs an error and
+ * returns false if the record is invalid, which is a bug. */
+bool controller_apply_record(const struct controller *controller, struct image *image,
+                             const struct record_list *records, size_t index);
+/* Appends all records as one batch. Takes over `image`, to which they have been applied. Errors are
+ * as for controller_append(). */
+enum err controller_append_applied(struct controller *controller, const struct record_list *records,
+                                   struct image *image);
 /* Applies the records to the controller's image and appends them to the metadata log: as one batch
  * if `atomic`, otherwise in as many as needed. Stops at the first batch that fails.
  *
@@ -130,8 +169,8 @@ void calls_reject_waiting(struct controller *controller);
  * batch or a single record exceeds the log's limit. On any other error the controller resigns. */
 enum err controller_append(struct controller *controller, const struct record_list *records,
                            bool atomic);
-/* Returns a clone of the controller's image with the records from index `from` onwards applied. The
- * records must be valid. The caller frees the clone. */
+/* Returns a clone of the controller's image with the records from index `from` onwards applied, or
+ * NULL if one of them is invalid. The caller frees the clone. */
 struct image *controller_image_with(const struct controller *controller,
                                     const struct record_list *records, size_t from);
 const struct logger *controller_logger(const struct controller *controller);
@@ -237,9 +276,10 @@ void elr_before_election(struct partition_change *change, struct image_partition
 /* Updates the ELR and the last known leader in `after` to reflect the election's result. */
 void elr_after_election(const struct partition_change *change, struct image_partition *after);
 /* Adds records that clear the ELR of each partition whose ISR will satisfy min.insync.replicas
- * after the changes in `records`. The high watermark of such a partition can advance again, so its
- * ELR members may no longer have all committed records. */
-void elr_clear_unsafe(struct controller *controller, struct record_list *records);
+ * in `next_image`, which is the result of `records`. The high watermark of such a partition can
+ * advance again, so its ELR members may no longer have all committed records. */
+void elr_clear_unsafe(struct controller *controller, const struct image *next_image,
+                      struct record_list *records);
 /* Adds the config records that ELR requires: min.insync.replicas is set cluster-wide, and
  * per-broker overrides are removed. */
 void elr_add_required_configs(struct controller *controller, struct record_list *records);
@@ -320,22 +360,36 @@ bool topic_name_valid(struct wire_str name, struct err_text *text);
 
 /* A set of byte strings, used to detect duplicates in requests. Zero-initialise it. */
 struct name_set {
-    struct pmap members;
+    struct name_set_member *members;
+    struct arena arena;
 };
 /* Adds a copy of the name. Returns false if it was already in the set. */
 bool name_set_add(struct name_set *set, const void *data, size_t size);
 bool name_set_add_partition(struct name_set *set, const struct uuid *topic_id, int32_t partition);
-/* Adds the name to `seen`, or to `repeated` if `seen` already contains it. */
-void name_set_count(struct name_set *seen, struct name_set *repeated, const void *data,
-                    size_t size);
 bool name_set_has(const struct name_set *set, const void *data, size_t size);
 void name_set_free(struct name_set *set);
+
+/* Finds the names that a request repeats, in a first pass over it. Zero-initialise it. */
+struct duplicates {
+    struct name_set seen;
+    struct name_set repeated;
+    struct name_set reported; /* The repeated names that have a result in the response. */
+};
+void duplicates_count(struct duplicates *duplicates, struct wire_str name);
+bool duplicates_contain(const struct duplicates *duplicates, struct wire_str name);
+/* Returns false for the second and later occurrences of a name. */
+bool duplicates_take_first(struct duplicates *duplicates, struct wire_str name);
+/* Suits task_state() if the state begins with a struct duplicates. */
+void duplicates_free(void *duplicates);
 
 /* Adds a ConfigRecord. A null `value` deletes the config. */
 void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
                        struct wire_str key, struct wire_str value);
 /* Returns 0, or INVALID_CONFIG with a message in `text` if the config name is empty. */
 int16_t config_check_name(struct wire_str key, struct err_text *text);
+/* One resource is handled in one turn. Returns 0, or POLICY_VIOLATION with a message in `text` if a
+ * request has too many configs or quotas for it. */
+int16_t config_check_size(int32_t count, size_t bytes, struct err_text *text);
 /* Checks that a resource's configs would be consistent with each other after applying `records`
  * from index `from` onwards. Returns 0, or a Kafka error code with a message in `text`. */
 int16_t configs_check_combination(const struct controller *controller, enum image_resource type,

@@ -222,6 +222,8 @@ static int16_t add_partitions(struct growth *growth,
         return KAFKA_POLICY_VIOLATION;
     }
     *growth->allowance -= requested->count - first;
+    /* Placement also counts the existing partitions, which is much faster. */
+    task_count_items(controller, requested->count - first + first / 64);
     if (requested->assignments.count >= 0) {
         return add_assigned_partitions(growth, topic, requested);
     }
@@ -236,57 +238,65 @@ static int16_t add_partitions(struct growth *growth,
     return 0;
 }
 
-/* Collects the topic names that appear more than once in the request. */
-static void find_repeated(const struct create_partitions_request *request,
-                          struct name_set *repeated)
+struct progress {
+    struct duplicates duplicates;
+    int32_t allowance;
+    int32_t counted;
+    int32_t handled;
+};
+
+static void grow_topic(struct growth *growth, const struct duplicates *duplicates,
+                       const struct create_partitions_request_topic *requested)
 {
-    struct name_set seen = {0};
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        struct wire_str name = request->topics.items[i].name;
-        name_set_count(&seen, repeated, name.data, (size_t)name.size);
+    struct api_call *call = growth->call;
+    const struct create_partitions_request *request = call->request;
+    size_t before = growth->records->count;
+    int16_t error = KAFKA_INVALID_REQUEST;
+    if (duplicates_contain(duplicates, requested->name)) {
+        err_set(&growth->text, "the request contains this topic more than once");
+    } else {
+        error = add_partitions(growth, requested);
     }
-    name_set_free(&seen);
+    if (error == 0 && !request->validate_only) {
+        error =
+            mutation_quota_charge(call, (int32_t)(growth->records->count - before), &growth->text);
+    }
+    if (error != 0 || request->validate_only) {
+        record_list_truncate(growth->records, before);
+    }
+    if (error != 0) {
+        logger_info(controller_logger(growth->controller),
+                    "controller: cannot add partitions to topic %.*s: %s",
+                    (int)requested->name.size, requested->name.data, growth->text.text);
+    } else if (!request->validate_only) {
+        controller_audit(growth->controller, call,
+                         "increased the partitions of topic %.*s to %" PRId32,
+                         (int)requested->name.size, requested->name.data, requested->count);
+    }
+    add_result(call->response, requested->name, error,
+               arena_strdup(call->arena, growth->text.text));
 }
 
 void create_partitions_handle(struct controller *controller, struct api_call *call,
                               struct record_list *records)
 {
     const struct create_partitions_request *request = call->request;
-    allocate_results(call);
-    struct name_set repeated = {0};
-    struct name_set reported = {0};
-    int32_t allowance = controller->config.max_partitions_per_request;
-    find_repeated(request, &repeated);
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        const struct create_partitions_request_topic *requested = &request->topics.items[i];
-        if (!name_set_add(&reported, requested->name.data, (size_t)requested->name.size)) {
-            continue;
-        }
-        struct growth growth = {controller, call, records, &allowance, {{0}}};
-        size_t before = records->count;
-        int16_t error = KAFKA_INVALID_REQUEST;
-        if (name_set_has(&repeated, requested->name.data, (size_t)requested->name.size)) {
-            err_set(&growth.text, "the request contains this topic more than once");
-        } else {
-            error = add_partitions(&growth, requested);
-        }
-        if (error == 0 && !request->validate_only) {
-            error = mutation_quota_charge(call, (int32_t)(records->count - before), &growth.text);
-        }
-        if (error != 0 || request->validate_only) {
-            record_list_truncate(records, before);
-        }
-        if (error != 0) {
-            logger_info(controller_logger(controller),
-                        "controller: cannot add partitions to topic %.*s: %s",
-                        (int)requested->name.size, requested->name.data, growth.text.text);
-        } else if (!request->validate_only) {
-            controller_audit(controller, call, "increased the partitions of topic %.*s to %" PRId32,
-                             (int)requested->name.size, requested->name.data, requested->count);
-        }
-        add_result(call->response, requested->name, error,
-                   arena_strdup(call->arena, growth.text.text));
+    const struct create_partitions_request_topic *topics = request->topics.items;
+    struct progress *p = task_state(controller, sizeof *p, duplicates_free);
+    if (p->counted == 0) {
+        allocate_results(call);
+        p->allowance = controller->config.max_partitions_per_request;
     }
-    name_set_free(&reported);
-    name_set_free(&repeated);
+    while (p->counted < request->topics.count &&
+           task_may_continue(controller, (size_t)topics[p->counted].name.size)) {
+        duplicates_count(&p->duplicates, topics[p->counted++].name);
+    }
+    while (p->handled < request->topics.count &&
+           task_may_continue(controller, (size_t)topics[p->handled].name.size)) {
+        const struct create_partitions_request_topic *requested = &topics[p->handled++];
+        if (duplicates_take_first(&p->duplicates, requested->name)) {
+            struct growth growth = {controller, call, records, &p->allowance, {{0}}};
+            grow_topic(&growth, &p->duplicates, requested);
+        }
+    }
 }

@@ -124,12 +124,27 @@ static int16_t assign_by_placement(struct creation *creation)
     return 0;
 }
 
+static size_t config_bytes(const struct create_topics_request_topic *requested)
+{
+    size_t bytes = 0;
+    for (int32_t i = 0; i < requested->configs.count; i++) {
+        struct wire_str value = requested->configs.items[i].value;
+        bytes += value.size > 0 ? (size_t)value.size : 0;
+    }
+    return bytes;
+}
+
 static int16_t add_configs(struct creation *creation)
 {
-    for (int32_t i = 0; i < creation->requested->configs.count; i++) {
+    int32_t count = creation->requested->configs.count;
+    int16_t error = config_check_size(count, config_bytes(creation->requested), &creation->text);
+    if (error != 0) {
+        return error;
+    }
+    for (int32_t i = 0; i < count; i++) {
         struct wire_str key = creation->requested->configs.items[i].name;
         struct wire_str value = creation->requested->configs.items[i].value;
-        int16_t error = config_check_name(key, &creation->text);
+        error = config_check_name(key, &creation->text);
         if (error != 0) {
             return error;
         }
@@ -147,11 +162,10 @@ static int16_t add_configs(struct creation *creation)
         add_config_record(creation->records, IMAGE_RESOURCE_TOPIC, creation->requested->name, key,
                           value);
     }
-    return creation->requested->configs.count == 0
-               ? 0
-               : configs_check_combination(creation->controller, IMAGE_RESOURCE_TOPIC,
-                                           creation->name, creation->records,
-                                           creation->first_record, &creation->text);
+    return count == 0 ? 0
+                      : configs_check_combination(creation->controller, IMAGE_RESOURCE_TOPIC,
+                                                  creation->name, creation->records,
+                                                  creation->first_record, &creation->text);
 }
 
 /* Returns the default topic configs and their sources. They are computed once and shared by all
@@ -283,17 +297,19 @@ static void log_result(const struct creation *creation, int16_t error)
     }
 }
 
-static void create_one(struct creation *creation, const struct name_set *repeated)
+static void create_one(struct creation *creation, const struct duplicates *duplicates)
 {
     const struct create_topics_request *request = creation->call->request;
     creation->first_record = creation->records->count;
     struct wire_str name = creation->requested->name;
     int16_t error = KAFKA_INVALID_REQUEST;
-    if (name_set_has(repeated, name.data, (size_t)name.size)) {
+    if (duplicates_contain(duplicates, name)) {
         err_set(&creation->text, "the request contains this topic more than once");
     } else {
         error = create(creation);
     }
+    task_count_items(creation->controller,
+                     (int64_t)(creation->records->count - creation->first_record));
     if (error == 0 && !request->validate_only) {
         error = mutation_quota_charge(creation->call, creation->result->num_partitions,
                                       &creation->text);
@@ -316,40 +332,45 @@ static void create_one(struct creation *creation, const struct name_set *repeate
     fill_response_configs(creation);
 }
 
+struct progress {
+    struct duplicates duplicates;
+    response_configs defaults;
+    int32_t counted;
+    int32_t handled;
+};
+
 void create_topics_handle(struct controller *controller, struct api_call *call,
                           struct record_list *records)
 {
     const struct create_topics_request *request = call->request;
-    if (exceeds_partition_limit(controller, request)) {
-        create_topics_reject(call, KAFKA_POLICY_VIOLATION,
-                             "too many partitions in one request; split it into smaller requests");
-        return;
-    }
-    allocate_results(call);
-    response_configs defaults = default_configs(controller, call);
-    struct name_set seen = {0};
-    struct name_set repeated = {0};
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        struct wire_str name = request->topics.items[i].name;
-        name_set_count(&seen, &repeated, name.data, (size_t)name.size);
-    }
-    struct name_set reported = {0};
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        struct wire_str name = request->topics.items[i].name;
-        if (!name_set_add(&reported, name.data, (size_t)name.size)) {
-            continue;
+    const struct create_topics_request_topic *topics = request->topics.items;
+    struct progress *p = task_state(controller, sizeof *p, duplicates_free);
+    if (p->counted == 0) {
+        if (exceeds_partition_limit(controller, request)) {
+            create_topics_reject(
+                call, KAFKA_POLICY_VIOLATION,
+                "too many partitions in one request; split it into smaller requests");
+            return;
         }
-        struct creation creation = {
-            .controller = controller,
-            .call = call,
-            .requested = &request->topics.items[i],
-            .records = records,
-            .result = add_result(call, name),
-            .defaults = &defaults,
-        };
-        create_one(&creation, &repeated);
+        allocate_results(call);
+        p->defaults = default_configs(controller, call);
     }
-    name_set_free(&reported);
-    name_set_free(&seen);
-    name_set_free(&repeated);
+    while (p->counted < request->topics.count &&
+           task_may_continue(controller, (size_t)topics[p->counted].name.size)) {
+        duplicates_count(&p->duplicates, topics[p->counted++].name);
+    }
+    while (p->handled < request->topics.count &&
+           task_may_continue(controller, (size_t)topics[p->handled].name.size +
+                                             config_bytes(&topics[p->handled]))) {
+        const struct create_topics_request_topic *requested = &topics[p->handled++];
+        if (duplicates_take_first(&p->duplicates, requested->name)) {
+            struct creation creation = {.controller = controller,
+                                        .call = call,
+                                        .requested = requested,
+                                        .records = records,
+                                        .result = add_result(call, requested->name),
+                                        .defaults = &p->defaults};
+            create_one(&creation, &p->duplicates);
+        }
+    }
 }

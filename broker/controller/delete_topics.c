@@ -70,37 +70,32 @@ static const struct image_topic *find_topic(const struct controller *controller,
                                      : image_topic_by_id(controller->image, &requested->id);
 }
 
-/* Tracks duplicates among the topic names, or the topic ids, of one request. */
-struct references {
-    struct name_set seen;
-    struct name_set repeated;
-    struct name_set reported;
-};
-
 struct deletion {
-    struct references names;
-    struct references ids;
+    struct duplicates names;
+    struct duplicates ids;
+    int32_t counted;
+    int32_t handled;
 };
 
-static void references_free(struct references *references)
+static void release_deletion(void *state)
 {
-    name_set_free(&references->seen);
-    name_set_free(&references->repeated);
-    name_set_free(&references->reported);
+    struct deletion *deletion = state;
+    duplicates_free(&deletion->names);
+    duplicates_free(&deletion->ids);
 }
 
-/* Returns the duplicate tracker for topic names or for topic ids, depending on how the request
- * specifies this topic. Sets `key` to that name or id. */
-static struct references *references_of(struct deletion *deletion,
-                                        const struct requested_topic *requested,
-                                        struct pmap_key *key)
+/* Returns the topic's name or id, whichever the request specifies. */
+static struct wire_str key_of(const struct requested_topic *requested)
 {
-    if (requested->name.size >= 0) {
-        *key = (struct pmap_key){requested->name.data, (size_t)requested->name.size};
-        return &deletion->names;
-    }
-    *key = (struct pmap_key){&requested->id, sizeof requested->id};
-    return &deletion->ids;
+    return requested->name.size >= 0
+               ? requested->name
+               : (struct wire_str){(const char *)&requested->id, sizeof requested->id};
+}
+
+static struct duplicates *duplicates_of(struct deletion *deletion,
+                                        const struct requested_topic *requested)
+{
+    return requested->name.size >= 0 ? &deletion->names : &deletion->ids;
 }
 
 static void delete_one(struct controller *controller, struct api_call *call, int32_t index,
@@ -115,10 +110,9 @@ static void delete_one(struct controller *controller, struct api_call *call, int
                    "specify exactly one of the topic name and the topic id");
         return;
     }
-    struct pmap_key key;
-    struct references *references = references_of(deletion, &requested, &key);
-    if (name_set_has(&references->repeated, key.data, key.size)) {
-        if (name_set_add(&references->reported, key.data, key.size)) {
+    struct duplicates *duplicates = duplicates_of(deletion, &requested);
+    if (duplicates_contain(duplicates, key_of(&requested))) {
+        if (duplicates_take_first(duplicates, key_of(&requested))) {
             add_result(call, requested.name, &requested.id, KAFKA_INVALID_REQUEST, repeated);
         }
         return;
@@ -162,19 +156,20 @@ void delete_topics_handle(struct controller *controller, struct api_call *call,
             "topic deletion is disabled: delete.topic.enable is false");
         return;
     }
-    allocate_results(call);
-    struct deletion deletion = {0};
-    for (int32_t i = 0; i < requested_count(call); i++) {
-        struct requested_topic requested = requested_at(call, i);
+    struct deletion *deletion = task_state(controller, sizeof *deletion, release_deletion);
+    if (deletion->counted == 0) {
+        allocate_results(call);
+    }
+    for (; deletion->counted < requested_count(call); deletion->counted++) {
+        struct requested_topic requested = requested_at(call, deletion->counted);
+        if (!task_may_continue(controller, (size_t)key_of(&requested).size)) {
+            return;
+        }
         if (is_valid(&requested)) {
-            struct pmap_key key;
-            struct references *references = references_of(&deletion, &requested, &key);
-            name_set_count(&references->seen, &references->repeated, key.data, key.size);
+            duplicates_count(duplicates_of(deletion, &requested), key_of(&requested));
         }
     }
-    for (int32_t i = 0; i < requested_count(call); i++) {
-        delete_one(controller, call, i, &deletion, records);
+    while (deletion->handled < requested_count(call) && task_may_continue(controller, 0)) {
+        delete_one(controller, call, deletion->handled++, deletion, records);
     }
-    references_free(&deletion.names);
-    references_free(&deletion.ids);
 }

@@ -72,9 +72,26 @@ struct election_request {
     bool unclean;
     struct name_set moved; /* partitions for which this request has already elected a leader */
     const char *reason;    /* the error message of the latest failed election */
-    const struct image_topic *last;
-    size_t topics;
+    /* The position in the request, or in `candidates`. */
+    int32_t topic_index;
+    int32_t partition_index;
+    /* In a request for all partitions, those that need an election. */
+    struct candidate {
+        const struct image_topic *topic;
+        int32_t partition;
+    } * candidates;
+    size_t candidate_count;
+    size_t candidate_capacity;
+    size_t topic_count;
+    const struct image_topic *last; /* The topic of the last result. */
 };
+
+static void release_election(void *state)
+{
+    struct election_request *election = state;
+    name_set_free(&election->moved);
+    mem_free(election->candidates);
+}
 
 static int16_t elect(struct election_request *election, const struct image_topic *topic, int32_t id)
 {
@@ -119,52 +136,42 @@ static int16_t elect(struct election_request *election, const struct image_topic
     return 0;
 }
 
+static struct elect_leaders_response_replica_election_result *last_topic(struct api_call *call)
+{
+    struct elect_leaders_response *response = call->response;
+    return &response->replica_election_results.items[response->replica_election_results.count - 1];
+}
+
 static void elect_named(struct election_request *election)
 {
     const struct elect_leaders_request *request = election->call->request;
-    ASSERT(request->topic_partitions.count >= 0);
-    allocate_results(election->call, (size_t)request->topic_partitions.count);
-    for (int32_t i = 0; i < request->topic_partitions.count; i++) {
+    const struct elect_leaders_response *response = election->call->response;
+    while (election->topic_index < request->topic_partitions.count &&
+           task_may_continue(election->controller, 0)) {
         const struct elect_leaders_request_topic_partition *requested =
-            &request->topic_partitions.items[i];
-        const struct image_topic *topic =
-            topic_lookup(election->controller->image, requested->topic);
-        struct elect_leaders_response_replica_election_result *out =
+            &request->topic_partitions.items[election->topic_index];
+        if (response->replica_election_results.count == election->topic_index) {
             add_topic(election->call, requested->topic, requested->partitions.count);
-        for (int32_t k = 0; k < requested->partitions.count; k++) {
-            int16_t error = elect(election, topic, requested->partitions.items[k]);
-            add_result(out, requested->partitions.items[k], error, election->reason);
+            election->last = topic_lookup(election->controller->image, requested->topic);
+            election->partition_index = 0;
         }
+        if (election->partition_index < requested->partitions.count) {
+            int32_t id = requested->partitions.items[election->partition_index++];
+            int16_t error = elect(election, election->last, id);
+            add_result(last_topic(election->call), id, error, election->reason);
+        }
+        election->topic_index += election->partition_index >= requested->partitions.count;
     }
 }
 
-static bool count_topic(void *ctx, const struct image_topic *topic,
-                        const struct image_partition *partition)
+static bool add_candidate(void *ctx, const struct image_topic *topic,
+                          const struct image_partition *partition)
 {
     struct election_request *election = ctx;
-    ASSERT(partition != NULL);
-    election->topics += election->last != topic;
-    election->last = topic;
-    return true;
-}
-
-static bool elect_partition(void *ctx, const struct image_topic *topic,
-                            const struct image_partition *partition)
-{
-    struct election_request *election = ctx;
-    struct elect_leaders_response *response = election->call->response;
-    int16_t error = elect(election, topic, partition->partition);
-    if (error == KAFKA_ELECTION_NOT_NEEDED) {
-        return true;
-    }
-    if (election->last != topic) {
-        const char *name = arena_strdup(election->call->arena, topic->name);
-        add_topic(election->call, wire_str(name), topic->partition_count);
-        election->last = topic;
-    }
-    add_result(
-        &response->replica_election_results.items[response->replica_election_results.count - 1],
-        partition->partition, error, election->reason);
+    size_t count = election->candidate_count;
+    election->topic_count += count == 0 || election->candidates[count - 1].topic != topic;
+    *MEM_PUSH(election->candidates, election->candidate_count, election->candidate_capacity) =
+        (struct candidate){topic, partition->partition};
     return true;
 }
 
@@ -172,13 +179,20 @@ static bool elect_partition(void *ctx, const struct image_topic *topic,
  * listed in the response, which keeps the request cheap in a large cluster. */
 static void elect_all(struct election_request *election)
 {
-    const struct image *image = election->controller->image;
-    void (*each)(const struct image *, image_partition_fn *, void *) =
-        election->unclean ? image_each_leaderless : image_each_imbalanced;
-    each(image, count_topic, election);
-    allocate_results(election->call, election->topics);
-    election->last = NULL;
-    each(image, elect_partition, election);
+    while ((size_t)election->partition_index < election->candidate_count &&
+           task_may_continue(election->controller, 0)) {
+        struct candidate candidate = election->candidates[election->partition_index++];
+        int16_t error = elect(election, candidate.topic, candidate.partition);
+        if (error == KAFKA_ELECTION_NOT_NEEDED) {
+            continue;
+        }
+        if (election->last != candidate.topic) {
+            const char *name = arena_strdup(election->call->arena, candidate.topic->name);
+            add_topic(election->call, wire_str(name), candidate.topic->partition_count);
+            election->last = candidate.topic;
+        }
+        add_result(last_topic(election->call), candidate.partition, error, election->reason);
+    }
 }
 
 void elect_leaders_handle(struct controller *controller, struct api_call *call,
@@ -192,15 +206,24 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
         elect_leaders_reject(call, KAFKA_INVALID_REQUEST, "unknown election type");
         return;
     }
-    struct election_request election = {.controller = controller,
-                                        .call = call,
-                                        .records = records,
-                                        .unclean = request->election_type == TYPE_UNCLEAN};
+    struct election_request *election = task_state(controller, sizeof *election, release_election);
     bool all = request->topic_partitions.count < 0;
-    if (all) {
-        elect_all(&election);
-    } else {
-        elect_named(&election);
+    if (election->call == NULL) {
+        *election = (struct election_request){.controller = controller,
+                                              .call = call,
+                                              .records = records,
+                                              .unclean = request->election_type == TYPE_UNCLEAN};
+        if (all && election->unclean) {
+            image_each_leaderless(controller->image, add_candidate, election);
+        } else if (all) {
+            image_each_imbalanced(controller->image, add_candidate, election);
+        }
+        allocate_results(call,
+                         all ? election->topic_count : (size_t)request->topic_partitions.count);
     }
-    name_set_free(&election.moved);
+    if (all) {
+        elect_all(election);
+    } else {
+        elect_named(election);
+    }
 }

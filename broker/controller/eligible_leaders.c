@@ -163,25 +163,14 @@ static bool clear_where_unsafe(void *ctx, const struct image_topic *topic,
     return true;
 }
 
-static bool stop_at_first(void *ctx, const struct image_topic *topic,
-                          const struct image_partition *partition)
+void elr_clear_unsafe(struct controller *controller, const struct image *next_image,
+                      struct record_list *records)
 {
-    ASSERT(topic != NULL && partition->elr.count > 0);
-    *(bool *)ctx = true;
-    return false;
-}
-
-void elr_clear_unsafe(struct controller *controller, struct record_list *records)
-{
-    bool any = false;
-    image_each_with_elr(controller->image, stop_at_first, &any);
-    if (!any || records->count == 0) {
+    if (records->count == 0) {
         return;
     }
-    struct image *next_image = controller_image_with(controller, records, 0);
     struct clearing clearing = {controller, next_image, records, 0};
     image_each_with_elr(controller->image, clear_where_unsafe, &clearing);
-    image_free(next_image);
     if (clearing.cleared > 0) {
         logger_info(controller_logger(controller),
                     "controller: cleared the eligible leader replicas of %" PRId32

@@ -136,20 +136,33 @@ static bool fence(struct controller *controller, const struct image_broker *brok
     return ok;
 }
 
+static bool must_be_fenced(const struct controller *controller, const struct session *session)
+{
+    const struct image_broker *broker = image_broker(controller->image, session->broker_id);
+    return broker != NULL && !broker->fenced &&
+           env_now_ms(controller->env) - session->last_heartbeat_ms >=
+               controller->config.session_timeout_ms;
+}
+
 static void expire_sessions(struct env_timer *timer)
 {
     struct controller *controller = CONTAINER_OF(timer, struct controller, session_timer);
     ASSERT(controller->epoch != -1);
-    int64_t now_ms = env_now_ms(controller->env);
-    struct session *session = NULL;
+    struct session *session = controller->sessions;
+    while (session != NULL && !must_be_fenced(controller, session)) {
+        session = session->hh.next;
+    }
+    if (session != NULL) {
+        tasks_finish(controller); /* The broker's heartbeat may be among them. */
+    }
     struct session *next = NULL;
     HASH_ITER(hh, controller->sessions, session, next)
     {
-        const struct image_broker *broker = image_broker(controller->image, session->broker_id);
-        int64_t silent_ms = now_ms - session->last_heartbeat_ms;
-        if (broker == NULL || broker->fenced || silent_ms < controller->config.session_timeout_ms) {
+        if (!must_be_fenced(controller, session)) {
             continue;
         }
+        const struct image_broker *broker = image_broker(controller->image, session->broker_id);
+        int64_t silent_ms = env_now_ms(controller->env) - session->last_heartbeat_ms;
         struct err_text reason;
         err_set(&reason, "session expired; no heartbeat for %" PRId64 " ms", silent_ms);
         if (!fence(controller, broker, reason.text)) {
@@ -162,6 +175,7 @@ static void expire_sessions(struct env_timer *timer)
 bool controller_broker_died(struct controller *controller, int32_t broker_id, int64_t broker_epoch,
                             int64_t since_ms, const char *reason)
 {
+    tasks_finish(controller);
     if (controller->epoch == -1 || controller->resigned) {
         return false;
     }

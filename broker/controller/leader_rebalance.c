@@ -64,6 +64,10 @@ static void on_rebalance_timer(struct env_timer *timer)
 {
     struct controller *controller = CONTAINER_OF(timer, struct controller, balance_timer);
     ASSERT(controller->epoch != -1);
+    if (controller_is_busy(controller)) {
+        env_timer_after(controller->env, timer, NEXT_BATCH_DELAY_MS);
+        return;
+    }
     int32_t moved = rebalance_leaders(controller);
     int64_t wait_ms =
         moved == MOVES_MAX ? NEXT_BATCH_DELAY_MS : controller->config.leader_rebalance_interval_ms;

@@ -29,6 +29,8 @@ struct reassign_context {
     int32_t rejected;
     struct err_text text; /* the error message for the current partition */
     struct err_text first_error;
+    int32_t topic_index; /* The position in the request. */
+    int32_t partition_index;
 };
 
 static int16_t reject_partition(struct reassign_context *context, int16_t error, const char *reason)
@@ -38,15 +40,13 @@ static int16_t reject_partition(struct reassign_context *context, int16_t error,
     return error;
 }
 
-static void fill_response(struct api_call *call,
-                          int16_t (*handle_partition)(struct reassign_context *context,
-                                                      const requested_topic *topic,
-                                                      const requested_partition *requested),
-                          struct reassign_context *context)
+/* Lists every requested partition with `error` and `message`. */
+static void fill_response(struct api_call *call, int16_t error, const char *message)
 {
     const struct alter_partition_reassignments_request *request = call->request;
     struct alter_partition_reassignments_response *response = call->response;
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
+    struct wire_str text = wire_str(message);
     response->error_message = WIRE_STR_NULL;
     /* Copy allow_replication_factor_change from the request to the response. For a request without
      * topics, return the default (true), as Kafka does. */
@@ -64,29 +64,18 @@ static void fill_response(struct api_call *call,
                                                sizeof *result->partitions.items);
         for (int32_t k = 0; k < topic->partitions.count; k++) {
             response_partition *out = &result->partitions.items[k];
-            int16_t error = handle_partition(context, topic, &topic->partitions.items[k]);
             out->partition_index = topic->partitions.items[k].partition_index;
             out->error_code = error;
-            out->error_message =
-                wire_str(error == 0 ? NULL : arena_strdup(call->arena, context->text.text));
+            out->error_message = text;
         }
     }
-}
-
-static int16_t reject_all(struct reassign_context *context, const requested_topic *topic,
-                          const requested_partition *requested)
-{
-    ASSERT(topic != NULL && requested != NULL && context->rejected != 0);
-    return (int16_t)context->rejected;
 }
 
 void alter_partition_reassignments_reject(struct api_call *call, int16_t error, const char *message)
 {
     struct alter_partition_reassignments_response *response = call->response;
-    struct reassign_context context = {.call = call, .rejected = error};
     ASSERT(error != 0 && message != NULL);
-    err_set(&context.text, "%s", message);
-    fill_response(call, reject_all, &context);
+    fill_response(call, error, message);
     response->error_code = error;
     response->error_message = wire_str(message);
 }
@@ -192,27 +181,52 @@ static int16_t alter_reassignment(struct reassign_context *context, const reques
         context, current, (struct image_ids){requested->replicas.items, requested->replicas.count});
 }
 
-static int16_t handle_partition(struct reassign_context *context, const requested_topic *topic,
-                                const requested_partition *requested)
+static void handle_partition(struct reassign_context *context, const requested_topic *topic,
+                             int32_t index, response_topic *result)
 {
-    int16_t error = alter_reassignment(context, topic, requested);
-    if (error != 0 && context->rejected++ == 0) {
+    response_partition *out = &result->partitions.items[index];
+    out->error_code = alter_reassignment(context, topic, &topic->partitions.items[index]);
+    if (out->error_code == 0) {
+        return;
+    }
+    out->error_message = wire_str(arena_strdup(context->call->arena, context->text.text));
+    if (context->rejected++ == 0) {
         context->first_error = context->text;
     }
-    return error;
+}
+
+static void release_context(void *state)
+{
+    name_set_free(&((struct reassign_context *)state)->seen);
 }
 
 void alter_partition_reassignments_handle(struct controller *controller, struct api_call *call,
                                           struct record_list *records)
 {
-    struct reassign_context context = {.controller = controller, .call = call, .records = records};
-    fill_response(call, handle_partition, &context);
-    if (context.rejected > 0) {
+    const struct alter_partition_reassignments_request *request = call->request;
+    struct alter_partition_reassignments_response *response = call->response;
+    struct reassign_context *context = task_state(controller, sizeof *context, release_context);
+    if (context->call == NULL) {
+        *context =
+            (struct reassign_context){.controller = controller, .call = call, .records = records};
+        fill_response(call, KAFKA_NONE, NULL);
+    }
+    for (; context->topic_index < request->topics.count; context->topic_index++) {
+        const requested_topic *topic = &request->topics.items[context->topic_index];
+        while (context->partition_index < topic->partitions.count) {
+            if (!task_may_continue(controller, 0)) {
+                return;
+            }
+            handle_partition(context, topic, context->partition_index++,
+                             &response->responses.items[context->topic_index]);
+        }
+        context->partition_index = 0;
+    }
+    if (context->rejected > 0) {
         logger_info(controller_logger(controller),
                     "controller: rejected %" PRId32 " reassignment(s); the first: %s",
-                    context.rejected, context.first_error.text);
+                    context->rejected, context->first_error.text);
     }
-    name_set_free(&context.seen);
 }
 
 void list_partition_reassignments_reject(struct api_call *call, int16_t error, const char *message)
@@ -232,6 +246,8 @@ struct listing {
     size_t count;
     size_t capacity;
     size_t partition_capacity; /* the capacity of the last topic's partition array */
+    struct name_set seen;
+    int32_t topic_index; /* The position in the request. */
 };
 
 static void *grow_array(struct arena *arena, const void *items, size_t count, size_t *capacity,
@@ -269,9 +285,6 @@ static bool list_partition(void *ctx, const struct image_topic *topic,
                            const struct image_partition *partition)
 {
     struct listing *listing = ctx;
-    if (!is_reassigning(partition)) {
-        return true;
-    }
     if (listing->count == 0 ||
         !wire_str_is(listing->topics[listing->count - 1].name, topic->name)) {
         list_topic(listing, topic->name);
@@ -292,20 +305,25 @@ static bool list_partition(void *ctx, const struct image_topic *topic,
 static void list_requested(struct controller *controller, struct listing *listing)
 {
     const struct list_partition_reassignments_request *request = listing->call->request;
-    struct name_set seen = {0};
-    for (int32_t i = 0; i < request->topics.count; i++) {
+    while (listing->topic_index < request->topics.count && task_may_continue(controller, 0)) {
         const struct list_partition_reassignments_request_topic *requested =
-            &request->topics.items[i];
+            &request->topics.items[listing->topic_index++];
         const struct image_topic *topic = topic_lookup(controller->image, requested->name);
         for (int32_t k = 0; topic != NULL && k < requested->partition_indexes.count; k++) {
             int32_t id = requested->partition_indexes.items[k];
             if (id >= 0 && id < topic->partition_count && topic->partitions[id] != NULL &&
-                name_set_add_partition(&seen, &topic->id, id)) {
+                is_reassigning(topic->partitions[id]) &&
+                name_set_add_partition(&listing->seen, &topic->id, id)) {
                 list_partition(listing, topic, topic->partitions[id]);
+                task_count_items(controller, 1);
             }
         }
     }
-    name_set_free(&seen);
+}
+
+static void release_listing(void *state)
+{
+    name_set_free(&((struct listing *)state)->seen);
 }
 
 void list_partition_reassignments_handle(struct controller *controller, struct api_call *call,
@@ -313,14 +331,15 @@ void list_partition_reassignments_handle(struct controller *controller, struct a
 {
     const struct list_partition_reassignments_request *request = call->request;
     struct list_partition_reassignments_response *response = call->response;
-    struct listing listing = {.call = call};
+    struct listing *listing = task_state(controller, sizeof *listing, release_listing);
     ASSERT(records->count == 0);
+    listing->call = call;
     if (request->topics.count < 0) {
-        image_each_reassigning(controller->image, list_partition, &listing);
+        image_each_reassigning(controller->image, list_partition, listing);
     } else {
-        list_requested(controller, &listing);
+        list_requested(controller, listing);
     }
     response->error_message = WIRE_STR_NULL;
-    response->topics.items = listing.topics;
-    response->topics.count = (int32_t)listing.count;
+    response->topics.items = listing->topics;
+    response->topics.count = (int32_t)listing->count;
 }

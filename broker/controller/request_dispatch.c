@@ -1,15 +1,38 @@
 /* Dispatches requests to their handlers and appends the resulting records.
  *
- * A request is handled immediately against the controller's latest image, but its response is
- * delayed until its records are committed. A request that writes no records also waits, because it
- * may have read uncommitted state. */
-#include <inttypes.h>
-
+ * A request is handled against the controller's latest image, but its response is delayed until its
+ * records are committed. A request that writes no records also waits, because it may have read
+ * uncommitted state.
+ *
+ * A client's large request is handled, and its records are applied, in slices that use the client's
+ * share of the event loop. It is still appended as one batch, and other requests wait until then.
+ * While a node's request waits, every iteration of the loop runs a slice, so that busy clients
+ * cannot delay heartbeats for long. */
 #include "broker/controller/controller_internal.h"
-#include "broker/metrics/counters.h"
+#include "broker/metadata/batch_reader.h"
 #include "common/wire/messages.h"
 
 #define NOT_ACTIVE "this node is not the active controller"
+
+enum { ATOMIC_RECORDS_MAX = 2 * CONTROLLER_RECORDS_PER_CALL_MAX };
+
+/* A request, from its submission until its records are appended. */
+struct controller_task {
+    struct controller *controller;
+    struct api_call *call;
+    const struct controller_api *api;
+    struct list node; /* Entry in one of the controller's queues. */
+    struct turn turn;
+    int64_t items_left; /* What remains of the current slice. */
+    bool is_paused;
+    bool is_handled;
+    void *state;
+    void (*release)(void *state);
+    struct record_list records;
+    /* The result of the first `applied_count` records. NULL if there are none or one is invalid. */
+    struct image *image;
+    size_t applied_count;
+};
 
 static const struct controller_api apis[] = {
     {WIRE_CREATE_TOPICS, false, create_topics_handle, create_topics_reject},
@@ -123,40 +146,122 @@ static void finish_audit(struct controller *controller, bool is_accepted, bool h
     }
 }
 
-void controller_submit(struct controller *controller, struct api_call *call)
+void *task_state(struct controller *controller, size_t size, void (*release)(void *state))
 {
-    const struct controller_api *api = api_of(call->api_key);
-    const struct wire_api *wire = wire_api_of(call->api_key);
-    ASSERT(api != NULL && wire != NULL && !call->submitted && call->done != NULL);
-    list_init(&call->node);
-    call->submitted = true;
-    call->wait_offset = -1;
-    call->error_code = 0;
-    if (controller->epoch == -1 || controller->resigned) {
-        reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
-        return;
+    struct controller_task *task = controller->task;
+    if (task->state == NULL) {
+        task->state = mem_zalloc(size);
+        task->release = release;
     }
-    wire_defaults(wire->response, call->response);
-    struct record_list records = {0};
-    api->handle(controller, call, &records);
-    bool ok = true;
-    if (!api->may_span_batches && records.count > 2 * CONTROLLER_RECORDS_PER_CALL_MAX) {
-        reject_call(
-            controller, call, KAFKA_POLICY_VIOLATION,
-            "the request would generate too many metadata records; split it into smaller requests");
-        ok = false;
-    } else if (records.count > 0) {
-        enum err error = controller_append(controller, &records, !api->may_span_batches);
-        ok = error == ERR_NONE;
-        if (!ok) {
-            reject_failed_append(controller, call, error);
+    return task->state;
+}
+
+bool task_may_continue(struct controller *controller, size_t bytes)
+{
+    struct controller_task *task = controller->task;
+    task->is_paused = task->items_left <= 0;
+    task->items_left -= image_slice_items(bytes);
+    return !task->is_paused;
+}
+
+void task_count_items(struct controller *controller, int64_t count)
+{
+    controller->task->items_left -= count;
+}
+
+bool task_is_paused(const struct controller *controller)
+{
+    return controller->task->is_paused;
+}
+
+const struct image *task_apply_records(struct controller *controller)
+{
+    struct controller_task *task = controller->task;
+    if (task->image == NULL && task->applied_count == 0) {
+        task->image = image_clone(controller->image);
+    }
+    while (task->image != NULL && task->applied_count < task->records.count) {
+        size_t index = task->applied_count;
+        if (!task_may_continue(controller, (size_t)record_list_at(&task->records, index).size)) {
+            return NULL;
+        }
+        size_t before = image_partition_count(task->image);
+        task->applied_count++;
+        if (!controller_apply_record(controller, task->image, &task->records, index)) {
+            image_free(task->image);
+            task->image = NULL;
+        } else if (image_partition_count(task->image) < before) {
+            task_count_items(controller, (int64_t)(before - image_partition_count(task->image)));
         }
     }
-    finish_audit(controller, ok, records.count > 0);
-    record_list_free(&records);
-    /* Reset the counts of offline partitions and unclean elections. If this request's records were
-     * not appended, the counts would otherwise be logged for the next request. */
+    return task->image;
+}
+
+bool controller_is_busy(const struct controller *controller)
+{
+    return controller->task != NULL || !list_empty(&controller->node_tasks);
+}
+
+/* Lets the waiting tasks start, and discards what the current one has not appended. */
+static void release_controller(struct controller *controller)
+{
+    controller->task = NULL;
     controller->failures = (struct partition_failures){0};
+    audit_discard(&controller->audit);
+    if (!list_empty(&controller->node_tasks) || !list_empty(&controller->client_tasks)) {
+        env_post(controller->env, &controller->resume);
+    }
+}
+
+static void task_free(struct controller_task *task)
+{
+    if (task->controller->task == task) {
+        release_controller(task->controller);
+    }
+    if (task->release != NULL) {
+        task->release(task->state);
+    }
+    task->call->task = NULL;
+    list_remove(&task->node);
+    scheduler_cancel_turn(&task->turn);
+    record_list_free(&task->records);
+    image_free(task->image);
+    mem_free(task->state);
+    mem_free(task);
+}
+
+/* Returns false after rejecting the request. */
+static bool append_records(struct controller_task *task)
+{
+    struct controller *controller = task->controller;
+    enum err error = ERR_NONE;
+    if (!task->api->may_span_batches && task->records.count > ATOMIC_RECORDS_MAX) {
+        reject_call(
+            controller, task->call, KAFKA_POLICY_VIOLATION,
+            "the request would generate too many metadata records; split it into smaller requests");
+        return false;
+    }
+    if (task->records.count > 0 && task->api->may_span_batches) {
+        error = controller_append(controller, &task->records, false);
+    } else if (task->records.count > 0) {
+        error = controller_append_applied(controller, &task->records, task->image);
+        task->image = NULL;
+    }
+    if (error != ERR_NONE) {
+        reject_failed_append(controller, task->call, error);
+    }
+    return error == ERR_NONE;
+}
+
+static void finish_task(struct controller_task *task)
+{
+    struct controller *controller = task->controller;
+    struct api_call *call = task->call;
+    controller->task = NULL;
+    bool ok = append_records(task);
+    finish_audit(controller, ok, task->records.count > 0);
+    release_controller(controller);
+    task_free(task);
     if (!ok) {
         return;
     }
@@ -173,12 +278,144 @@ void controller_submit(struct controller *controller, struct api_call *call)
     }
 }
 
+static void run_slice(struct controller_task *task)
+{
+    struct controller *controller = task->controller;
+    bool is_atomic = !task->api->may_span_batches;
+    int32_t slice_items = controller->config.slice_items;
+    task->items_left = is_atomic && slice_items > 0 ? slice_items : INT64_MAX;
+    task->is_paused = false;
+    if (!task->is_handled) {
+        task->api->handle(controller, task->call, &task->records);
+        task->is_handled = !task->is_paused;
+    }
+    if (task->is_handled && is_atomic && task->records.count > 0 &&
+        task->records.count <= ATOMIC_RECORDS_MAX) {
+        (void)task_apply_records(controller);
+    }
+    if (task->is_paused) {
+        scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
+    } else {
+        finish_task(task);
+    }
+}
+
+static void reject_inactive(struct controller_task *task)
+{
+    struct controller *controller = task->controller;
+    struct api_call *call = task->call;
+    task_free(task);
+    reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
+}
+
+static void start_task(struct controller_task *task)
+{
+    struct controller *controller = task->controller;
+    ASSERT(controller->task == NULL);
+    if (controller->epoch == -1 || controller->resigned) {
+        reject_inactive(task);
+        return;
+    }
+    list_remove(&task->node);
+    controller->task = task;
+    wire_defaults(wire_api_of(task->call->api_key)->response, task->call->response);
+    run_slice(task);
+}
+
+static void on_turn(struct turn *turn)
+{
+    struct controller_task *task = CONTAINER_OF(turn, struct controller_task, turn);
+    if (task->controller->task == task) {
+        run_slice(task);
+    } else if (!controller_is_busy(task->controller)) {
+        start_task(task);
+    }
+}
+
+void tasks_finish(struct controller *controller)
+{
+    while (controller->task != NULL) {
+        run_slice(controller->task);
+    }
+    LIST_FOREACH(node, &controller->node_tasks) {
+        start_task(CONTAINER_OF(node, struct controller_task, node));
+    }
+}
+
+static void on_resume(struct env_post *post)
+{
+    struct controller *controller = CONTAINER_OF(post, struct controller, resume);
+    if (controller->task == NULL) {
+        tasks_finish(controller);
+        /* The scheduler decides which client goes next. */
+        LIST_FOREACH(node, &controller->client_tasks) {
+            struct controller_task *task = CONTAINER_OF(node, struct controller_task, node);
+            scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
+        }
+    } else if (!list_empty(&controller->node_tasks)) {
+        env_post(controller->env, post);
+        run_slice(controller->task);
+    }
+}
+
+void tasks_init(struct controller *controller)
+{
+    list_init(&controller->node_tasks);
+    list_init(&controller->client_tasks);
+    env_post_init(&controller->resume, on_resume);
+}
+
+static void end_all_tasks(struct controller *controller, void (*end)(struct controller_task *task))
+{
+    if (controller->task != NULL) {
+        end(controller->task);
+    }
+    list_splice(&controller->client_tasks, &controller->node_tasks);
+    LIST_FOREACH(node, &controller->client_tasks) {
+        end(CONTAINER_OF(node, struct controller_task, node));
+    }
+    env_post_cancel(controller->env, &controller->resume);
+}
+
+void tasks_drop(struct controller *controller)
+{
+    end_all_tasks(controller, task_free);
+}
+
+void controller_submit(struct controller *controller, struct api_call *call)
+{
+    const struct controller_api *api = api_of(call->api_key);
+    ASSERT(api != NULL && !call->submitted && call->done != NULL);
+    struct controller_task *task = mem_zalloc(sizeof *task);
+    task->controller = controller;
+    task->call = call;
+    task->api = api;
+    task->turn.run = on_turn;
+    task->turn.activity = wire_api_of(call->api_key)->name;
+    list_init(&task->node);
+    list_init(&call->node);
+    call->task = task;
+    call->submitted = true;
+    call->wait_offset = -1;
+    call->error_code = 0;
+    if (!controller_is_busy(controller)) {
+        start_task(task);
+        return;
+    }
+    list_push(api->may_span_batches ? &controller->node_tasks : &controller->client_tasks,
+              &task->node);
+    env_post(controller->env, &controller->resume);
+}
+
 void controller_cancel(struct controller *controller, struct api_call *call)
 {
     if (call->submitted) {
         ASSERT(controller != NULL);
         call->submitted = false;
         list_remove(&call->node);
+        if (call->task != NULL) {
+            task_free(call->task);
+        }
     }
 }
 
@@ -201,147 +438,5 @@ void calls_reject_waiting(struct controller *controller)
         struct api_call *call = CONTAINER_OF(list_pop(&controller->waiting), struct api_call, node);
         reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
     }
-}
-
-static void resign(struct controller *controller, enum err error, const char *reason)
-{
-    /* A controller that stalled and was replaced may try to append before it learns of the new
-     * epoch. */
-    if (error == ERR_STALE) {
-        logger_warn(controller_logger(controller),
-                    "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
-                    controller->epoch, reason);
-    } else {
-        logger_error(controller_logger(controller),
-                     "controller: resigning after a failed append in epoch %" PRId32 ": %s",
-                     controller->epoch, reason);
-    }
-    ASSERT(controller->epoch != -1);
-    controller->resigned = true;
-    controller->writer.resign(controller->writer.ctx, controller->epoch, reason);
-}
-
-/* Returns a clone of the controller's image with the records applied, or NULL with a message in
- * `text` if one is invalid. */
-static struct image *image_with(const struct controller *controller,
-                                const struct controller_record *records, size_t count,
-                                int64_t first_offset, struct err_text *text)
-{
-    struct image *next_image = image_clone(controller->image);
-    for (size_t i = 0; i < count; i++) {
-        if (image_apply_record(next_image, NULL, records[i].data, records[i].size_bytes,
-                               first_offset + (int64_t)i, controller->epoch,
-                               env_wall_ms(controller->env), text) != ERR_NONE) {
-            image_free(next_image);
-            return NULL;
-        }
-    }
-    return next_image;
-}
-
-struct image *controller_image_with(const struct controller *controller,
-                                    const struct record_list *records, size_t from)
-{
-    struct image *next_image = image_clone(controller->image);
-    for (size_t i = from; i < records->count; i++) {
-        struct wire_bytes record = record_list_at(records, i);
-        struct err_text text;
-        enum err error =
-            image_apply_record(next_image, NULL, record.data, (size_t)record.size,
-                               image_offset(next_image) + 1, controller->epoch, 0, &text);
-        ASSERT(error == ERR_NONE);
-    }
-    return next_image;
-}
-
-static void track_uncommitted(struct controller *controller, struct image *next_image,
-                              int64_t last_offset)
-{
-    ASSERT(last_offset > controller->appended_offset);
-    image_free(controller->image);
-    controller->image = next_image;
-    struct uncommitted_batch *appended = mem_zalloc(sizeof *appended);
-    appended->last_offset = last_offset;
-    appended->image = image_clone(next_image);
-    list_push(&controller->uncommitted, &appended->node);
-    controller->appended_offset = last_offset;
-}
-
-/* Appends records [from, from + count) as one batch. */
-static enum err append_batch(struct controller *controller, const struct record_list *records,
-                             size_t from, size_t count)
-{
-    struct controller_record *framed = mem_array(count, sizeof *framed);
-    for (size_t i = 0; i < count; i++) {
-        struct wire_bytes bytes = record_list_at(records, from + i);
-        framed[i] = (struct controller_record){bytes.data, (size_t)bytes.size};
-    }
-    struct err_text text = {{0}};
-    int64_t first = controller->writer.next_offset(controller->writer.ctx);
-    struct image *next_image = image_with(controller, framed, count, first, &text);
-    enum err error = ERR_INVALID;
-    if (next_image == NULL) {
-        logger_error(controller_logger(controller),
-                     "controller: internal error: generated an invalid metadata record: %s",
-                     text.text);
-    } else {
-        int64_t last = -1;
-        error = controller->writer.append(controller->writer.ctx, controller->epoch, framed, count,
-                                          &last, &text);
-        if (error == ERR_NONE) {
-            ASSERT(last == first + (int64_t)count - 1);
-            track_uncommitted(controller, next_image, last);
-        } else {
-            image_free(next_image);
-            if (error != ERR_TOO_LARGE) {
-                resign(controller, error, text.text);
-            }
-        }
-    }
-    mem_free(framed);
-    return error;
-}
-
-static void log_partition_failures(const struct controller *controller)
-{
-    const struct partition_failures *failures = &controller->failures;
-    if (failures->offline_count > 0) {
-        logger_warn(controller_logger(controller),
-                    "controller: %zu partition(s) went offline because no in-sync replica is "
-                    "available (first: %s)",
-                    failures->offline_count, failures->first_offline.text);
-    }
-    if (failures->unclean_count > 0) {
-        logger_warn(
-            controller_logger(controller),
-            "controller: unclean leader election for %zu partition(s); acknowledged records "
-            "may be lost (first: %s)",
-            failures->unclean_count, failures->first_unclean.text);
-    }
-}
-
-enum err controller_append(struct controller *controller, const struct record_list *records,
-                           bool atomic)
-{
-    ASSERT(controller->epoch != -1 && records->count > 0);
-    size_t step = atomic ? records->count : CONTROLLER_RECORDS_PER_CALL_MAX;
-    enum err error = ERR_NONE;
-    for (size_t from = 0; from < records->count && error == ERR_NONE;) {
-        size_t left = records->count - from;
-        size_t count = left < step ? left : step;
-        error = append_batch(controller, records, from, count);
-        if (error == ERR_TOO_LARGE && !atomic && count > 1) {
-            step = count / 2;
-            error = ERR_NONE;
-        } else {
-            from += count;
-        }
-    }
-    if (error == ERR_NONE) {
-        log_partition_failures(controller);
-        counters_add(controller->env->counters, COUNTER_UNCLEAN_ELECTIONS,
-                     (int64_t)controller->failures.unclean_count);
-    }
-    controller->failures = (struct partition_failures){0};
-    return error;
+    end_all_tasks(controller, reject_inactive);
 }

@@ -126,6 +126,11 @@ static int16_t check_change(const struct image *image, const struct user_change 
     return KAFKA_NONE;
 }
 
+struct progress {
+    const struct user_change *changes;
+    int32_t handled;
+};
+
 void alter_user_scram_credentials_handle(struct controller *controller, struct api_call *call,
                                          struct record_list *records)
 {
@@ -135,10 +140,17 @@ void alter_user_scram_credentials_handle(struct controller *controller, struct a
         group_by_user(call, KAFKA_POLICY_VIOLATION, "too many changes; split the request");
         return;
     }
-    const struct user_change *changes = group_by_user(call, KAFKA_NONE, NULL);
-    for (int32_t i = 0; i < response->results.count; i++) {
-        const struct user_change *change = &changes[i];
-        struct alter_user_scram_credentials_response_result *result = &response->results.items[i];
+    struct progress *p = task_state(controller, sizeof *p, NULL);
+    if (p->changes == NULL) {
+        p->changes = group_by_user(call, KAFKA_NONE, NULL);
+    }
+    for (; p->handled < response->results.count; p->handled++) {
+        const struct user_change *change = &p->changes[p->handled];
+        struct alter_user_scram_credentials_response_result *result =
+            &response->results.items[p->handled];
+        if (!task_may_continue(controller, (size_t)result->user.size)) {
+            return;
+        }
         const char *message;
         result->error_code = check_change(controller->image, change, &message);
         result->error_message = wire_str(message);

@@ -41,29 +41,21 @@ bool topic_name_valid(struct wire_str name, struct err_text *text)
     return true;
 }
 
-static void member_free(struct pmap_value *value)
-{
-    mem_free(value);
-}
+struct name_set_member {
+    UT_hash_handle hh;
+    char name[];
+};
 
 bool name_set_add(struct name_set *set, const void *data, size_t size)
 {
     ASSERT(data != NULL);
-    struct pmap_key key = {data, size};
-    if (pmap_get(&set->members, key) != NULL) {
+    if (name_set_has(set, data, size)) {
         return false;
     }
-    struct pmap_value *member = mem_alloc(sizeof *member);
-    *member = (struct pmap_value){1, member_free};
-    pmap_put(&set->members, key, member);
+    struct name_set_member *member = arena_alloc(&set->arena, sizeof *member + size);
+    memcpy(member->name, data, size);
+    HASH_ADD_KEYPTR(hh, set->members, member->name, (unsigned)size, member);
     return true;
-}
-
-void name_set_count(struct name_set *seen, struct name_set *repeated, const void *data, size_t size)
-{
-    if (!name_set_add(seen, data, size)) {
-        name_set_add(repeated, data, size);
-    }
 }
 
 bool name_set_add_partition(struct name_set *set, const struct uuid *topic_id, int32_t partition)
@@ -76,10 +68,39 @@ bool name_set_add_partition(struct name_set *set, const struct uuid *topic_id, i
 
 bool name_set_has(const struct name_set *set, const void *data, size_t size)
 {
-    return pmap_get(&set->members, (struct pmap_key){data, size}) != NULL;
+    struct name_set_member *member = NULL;
+    HASH_FIND(hh, set->members, data, (unsigned)size, member);
+    return member != NULL;
 }
 
 void name_set_free(struct name_set *set)
 {
-    pmap_clear(&set->members);
+    HASH_CLEAR(hh, set->members);
+    arena_free(&set->arena);
+}
+
+void duplicates_count(struct duplicates *duplicates, struct wire_str name)
+{
+    if (!name_set_add(&duplicates->seen, name.data, (size_t)name.size)) {
+        name_set_add(&duplicates->repeated, name.data, (size_t)name.size);
+    }
+}
+
+bool duplicates_contain(const struct duplicates *duplicates, struct wire_str name)
+{
+    return name_set_has(&duplicates->repeated, name.data, (size_t)name.size);
+}
+
+bool duplicates_take_first(struct duplicates *duplicates, struct wire_str name)
+{
+    return !duplicates_contain(duplicates, name) ||
+           name_set_add(&duplicates->reported, name.data, (size_t)name.size);
+}
+
+void duplicates_free(void *duplicates)
+{
+    struct duplicates *sets = duplicates;
+    name_set_free(&sets->seen);
+    name_set_free(&sets->repeated);
+    name_set_free(&sets->reported);
 }

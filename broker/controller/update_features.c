@@ -351,7 +351,11 @@ void update_features_handle(struct controller *controller, struct api_call *call
     if (error != 0 || request->validate_only) {
         record_list_truncate(records, 0);
     } else {
-        elr_clear_unsafe(controller, records);
+        struct image *next_image = controller_image_with(controller, records, 0);
+        if (next_image != NULL) { /* Otherwise the append fails. */
+            elr_clear_unsafe(controller, next_image, records);
+        }
+        image_free(next_image);
     }
     name_set_free(&seen);
 }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "broker/metadata/batch_reader.h"
 #include "broker/metadata/image_internal.h"
 #include "broker/metadata/record_serde.h"
 #include "common/base/crc32c.h"
@@ -166,18 +167,7 @@ enum err image_apply_record(struct image *image, struct image_delta *delta, cons
     return ERR_NONE;
 }
 
-struct batch {
-    int64_t base_offset;
-    int32_t epoch;
-    int16_t attributes;
-    int32_t last_delta;
-    int64_t base_timestamp_ms;
-    int64_t max_timestamp_ms;
-    int32_t count;
-    struct wire_in records;
-};
-
-static enum err get_batch(struct wire_in *in, struct batch *batch, struct err_text *text)
+static enum err get_batch(struct wire_in *in, struct image_batch *batch, struct err_text *text)
 {
     const uint8_t *start = in->at;
     batch->base_offset = wire_get_i64(in);
@@ -222,7 +212,7 @@ static enum err get_batch(struct wire_in *in, struct batch *batch, struct err_te
 }
 
 /* Reads the value, offset and timestamp of the next record in the batch. */
-static enum err get_record(struct batch *batch, struct wire_bytes *value, int64_t *offset,
+static enum err get_record(struct image_batch *batch, struct wire_bytes *value, int64_t *offset,
                            int64_t *timestamp_ms)
 {
     struct wire_in *in = &batch->records;
@@ -253,44 +243,61 @@ static enum err get_record(struct batch *batch, struct wire_bytes *value, int64_
     return body.error;
 }
 
-static enum err apply_batch(struct image *image, struct image_delta *delta, struct batch *batch,
-                            struct err_text *text)
+static enum err apply_next_record(struct image *image, struct image_delta *delta,
+                                  struct image_batch_reader *reader, int64_t *items_left,
+                                  struct err_text *text)
 {
-    for (int32_t i = 0; i < batch->count; i++) {
-        struct wire_bytes value = {NULL, 0};
-        int64_t offset = 0;
-        int64_t timestamp_ms = 0;
-        enum err error = get_record(batch, &value, &offset, &timestamp_ms);
-        if (error != ERR_NONE) {
-            err_set(text,
-                    "record %" PRId32 " of the metadata batch at offset %" PRId64 " is malformed",
-                    i, batch->base_offset);
-            return error;
-        }
-        error = image_apply_record(image, delta, value.data, (size_t)value.size, offset,
-                                   batch->epoch, timestamp_ms, text);
-        if (error != ERR_NONE) {
-            return error;
+    struct image_batch *batch = &reader->batch;
+    struct wire_bytes value = {NULL, 0};
+    int64_t offset = 0;
+    int64_t timestamp_ms = 0;
+    enum err error = get_record(batch, &value, &offset, &timestamp_ms);
+    if (error != ERR_NONE) {
+        err_set(text, "record %" PRId32 " of the metadata batch at offset %" PRId64 " is malformed",
+                reader->next_record, batch->base_offset);
+        return error;
+    }
+    size_t before = image->partition_count;
+    reader->next_record++;
+    error = image_apply_record(image, delta, value.data, (size_t)value.size, offset, batch->epoch,
+                               timestamp_ms, text);
+    *items_left -= image_slice_items((size_t)value.size);
+    if (image->partition_count < before) {
+        *items_left -= (int64_t)(before - image->partition_count);
+    }
+    return error;
+}
+
+bool image_batch_reader_at_end(const struct image_batch_reader *reader)
+{
+    return !reader->has_batch && wire_in_left(&reader->in) == 0;
+}
+
+enum err image_apply_slice(struct image *image, struct image_delta *delta,
+                           struct image_batch_reader *reader, int64_t *items_left,
+                           struct err_text *text)
+{
+    struct image_batch *batch = &reader->batch;
+    enum err error = ERR_NONE;
+    while (error == ERR_NONE && *items_left > 0 && !image_batch_reader_at_end(reader)) {
+        if (!reader->has_batch) {
+            reader->has_batch = true;
+            reader->next_record = 0;
+            error = get_batch(&reader->in, batch, text);
+        } else if (reader->next_record < batch->count && !(batch->attributes & ATTRIBUTE_CONTROL)) {
+            error = apply_next_record(image, delta, reader, items_left, text);
+        } else {
+            reader->has_batch = false;
+            image_set_position(image, batch->base_offset + batch->last_delta, batch->epoch,
+                               batch->max_timestamp_ms);
         }
     }
-    return ERR_NONE;
+    return error;
 }
 
 enum err image_apply_batches(struct image *image, struct image_delta *delta, const void *batches,
                              size_t size_bytes, struct err_text *text)
 {
-    struct wire_in in = wire_in_of(batches, size_bytes);
-    while (wire_in_left(&in) > 0) {
-        struct batch batch;
-        enum err error = get_batch(&in, &batch, text);
-        if (error == ERR_NONE && (batch.attributes & ATTRIBUTE_CONTROL) == 0) {
-            error = apply_batch(image, delta, &batch, text);
-        }
-        if (error != ERR_NONE) {
-            return error;
-        }
-        image_set_position(image, batch.base_offset + batch.last_delta, batch.epoch,
-                           batch.max_timestamp_ms);
-    }
-    return ERR_NONE;
+    struct image_batch_reader reader = {.in = wire_in_of(batches, size_bytes)};
+    return image_apply_slice(image, delta, &reader, &(int64_t){INT64_MAX}, text);
 }

@@ -181,7 +181,11 @@ const struct image_configs *image_configs(const struct image *image, enum image_
 const char *image_config_value(const struct image *image, enum image_resource type,
                                const char *name, const char *key)
 {
-    const struct image_configs *configs = image_configs(image, type, name);
+    return image_configs_value(image_configs(image, type, name), key);
+}
+
+const char *image_configs_value(const struct image_configs *configs, const char *key)
+{
     bool found = false;
     int32_t at = configs == NULL ? 0 : configs_find(configs, key, strlen(key), &found);
     return found ? configs->items[at].value : NULL;

@@ -165,6 +165,8 @@ const struct image_configs *image_configs(const struct image *image, enum image_
                                           const char *name);
 const char *image_config_value(const struct image *image, enum image_resource type,
                                const char *name, const char *key);
+/* `configs` may be NULL. */
+const char *image_configs_value(const struct image_configs *configs, const char *key);
 /* Returns the finalized level of a feature, or 0 if it is not finalized. */
 int16_t image_feature_level(const struct image *image, const char *name);
 int64_t image_next_producer_id(const struct image *image);

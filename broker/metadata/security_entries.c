@@ -276,3 +276,9 @@ void image_each_entry(const struct image *image, enum image_entry_kind kind,
 {
     pmap_each(&image->entries[kind], KEY_TEXT("", 0), visit, &(struct visitor){each, ctx});
 }
+
+void image_each_acl_from(const struct image *image, const struct uuid *from,
+                         bool (*each)(void *ctx, const struct image_entry *entry), void *ctx)
+{
+    pmap_each(&image->entries[IMAGE_ACL], KEY_UUID(from), visit, &(struct visitor){each, ctx});
+}

@@ -91,6 +91,9 @@ size_t image_entry_count(const struct image *image, enum image_entry_kind kind);
 /* Visits ACLs by id, credentials by user and then mechanism, or quotas by entity and then key. */
 void image_each_entry(const struct image *image, enum image_entry_kind kind,
                       bool (*each)(void *ctx, const struct image_entry *entry), void *ctx);
+/* Visits the ACLs whose id is `from` or follows it in byte order. */
+void image_each_acl_from(const struct image *image, const struct uuid *from,
+                         bool (*each)(void *ctx, const struct image_entry *entry), void *ctx);
 
 /* A reference keeps an entry alive independently of any image, for example in an index. Both
  * functions accept NULL, and may be called only on the event-loop thread. */

@@ -20,6 +20,12 @@ void quorum_wake_listener(struct quorum *quorum)
     }
 }
 
+void quorum_pause_delivery(struct quorum *quorum, bool is_paused)
+{
+    quorum->listener.is_paused = is_paused;
+    quorum_wake_listener(quorum);
+}
+
 void quorum_clear_batch_cache(struct quorum *quorum)
 {
     struct list *node;
@@ -255,6 +261,12 @@ static bool notify_activated(struct quorum *quorum)
     return true;
 }
 
+static bool notify_progress(struct quorum *quorum)
+{
+    return (quorum->load.active ? quorum_deliver_snapshot(quorum) : notify_committed(quorum)) ||
+           notify_activated(quorum) || notify_snapshot_due(quorum);
+}
+
 static void notify_next(struct env_post *post)
 {
     struct quorum *quorum = CONTAINER_OF(post, struct quorum, listener.notify);
@@ -263,10 +275,9 @@ static void notify_next(struct env_post *post)
     if (quorum->failed) {
         notified = notify_deactivated(quorum) || notify_failed(quorum);
     } else if (quorum->listener.state != LISTENER_WAITING) {
-        notified =
-            notify_opened(quorum) || notify_deactivated(quorum) || notify_leader_changed(quorum) ||
-            (quorum->load.active ? quorum_deliver_snapshot(quorum) : notify_committed(quorum)) ||
-            notify_activated(quorum) || notify_snapshot_due(quorum);
+        notified = notify_opened(quorum) || notify_deactivated(quorum) ||
+                   notify_leader_changed(quorum) ||
+                   (!quorum->listener.is_paused && notify_progress(quorum));
     }
     if (notified && quorum->repair.has_gap) {
         quorum_poll(quorum); /* The delivered records may have closed the gap. */

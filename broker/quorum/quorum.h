@@ -303,6 +303,9 @@ enum quorum_role quorum_role(const struct quorum *quorum);
 int32_t quorum_epoch(const struct quorum *quorum);
 int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown */
 int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
+/* Lets the server apply delivered batches over several turns. While it is paused, the quorum
+ * reports only failures, leader changes and deactivation. */
+void quorum_pause_delivery(struct quorum *quorum, bool is_paused);
 /* Returns the offset of the next committed record to deliver to the server. */
 int64_t quorum_delivered_offset(const struct quorum *quorum);
 /* Returns true if all records up to the leader's last reported high watermark have been delivered

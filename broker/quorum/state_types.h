@@ -310,6 +310,7 @@ struct quorum_listener {
     /* The epoch in which the server was told that this node is the active leader, or -1. */
     int32_t active_epoch;
     int64_t next_offset; /* the next offset to deliver */
+    bool is_paused;      /* the server is still applying the batches that were last delivered */
     /* batches that this leader appended and has not delivered yet (struct quorum_cached_batch), in
      * offset order */
     struct list cache;

@@ -30,9 +30,9 @@ void replica_load_config(struct replica *replica, const char *topic, struct conf
         intern_replace(&replica->manager->shared, replica->settings, &settings, sizeof settings);
 }
 
-static void reload_config(struct replica *replica, struct config_cache *cache)
+void replica_reload_config(struct replica *replica, const char *topic, struct config_cache *cache)
 {
-    replica_load_config(replica, replica->topic, cache);
+    replica_load_config(replica, topic, cache);
     if (replica->state == REPLICA_ONLINE) {
         log_configure(replica->log, &replica->settings->log);
         if (replica->following != NULL) {
@@ -46,23 +46,11 @@ static void reload_config(struct replica *replica, struct config_cache *cache)
     env_post(replica->manager->env, &replica->advance_post);
 }
 
-void replicas_reconfigure_topic(struct replica_manager *manager, const struct image_topic *topic)
-{
-    struct config_cache cache = {0};
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        struct replica *replica = replicas_find(manager, &topic->id, i);
-        if (replica != NULL) {
-            reload_config(replica, &cache);
-        }
-    }
-    config_cache_free(&cache);
-}
-
 void replicas_reconfigure(struct replica_manager *manager)
 {
     struct config_cache cache = {0};
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
-        reload_config(replica, &cache);
+        replica_reload_config(replica, replica->topic, &cache);
     }
     config_cache_free(&cache);
 }

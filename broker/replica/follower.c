@@ -104,8 +104,7 @@ static void truncate_log(struct replica *replica, int64_t offset)
 /* Returns true if an unclean election explains why the leader lacks committed records. */
 static bool loss_is_accepted(const struct replica *replica)
 {
-    const struct image_partition *partition =
-        image_partition_of(replica->manager->image, &replica->key.topic_id, replica->key.partition);
+    const struct image_partition *partition = replica_metadata(replica);
     return replica->settings->unclean_election ||
            log_epoch_at(replica->log, replica->high_watermark - 1) < partition->clean_since_epoch;
 }

@@ -70,8 +70,7 @@ void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
  * check and treats a follower with a failed directory as a slow one. */
 static bool has_online_dir(const struct replica *replica, const struct image_broker *broker)
 {
-    const struct image_partition *partition =
-        image_partition_of(replica->manager->image, &replica->key.topic_id, replica->key.partition);
+    const struct image_partition *partition = replica_metadata(replica);
     for (int32_t i = 0; partition != NULL && i < partition->replicas.count; i++) {
         if (partition->replicas.ids[i] == broker->id) {
             return image_has_directory(broker, &partition->directories[i]);

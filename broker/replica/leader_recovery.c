@@ -31,8 +31,7 @@ enum { OPENING_TIMEOUTS = 30 };
 
 static const struct image_partition *partition_of(const struct replica *replica)
 {
-    const struct image_partition *partition =
-        image_partition_of(replica->manager->image, &replica->key.topic_id, replica->key.partition);
+    const struct image_partition *partition = replica_metadata(replica);
     ASSERT(partition != NULL);
     return partition;
 }

@@ -86,6 +86,12 @@ void replicas_reconfigure(struct replica_manager *manager);
  * are examined. The caller keeps ownership of both arguments. Logs open asynchronously. */
 void replicas_apply(struct replica_manager *manager, const struct image *image,
                     const struct image_delta *delta);
+/* These do the same in slices. The second handles up to *items_left partitions, subtracts them, and
+ * returns true at the end. Until then no other update may begin. An update must not be continued
+ * after replicas_close(). */
+void replicas_begin_update(struct replica_manager *manager, const struct image *image,
+                           const struct image_delta *delta);
+bool replicas_continue_update(struct replica_manager *manager, int64_t *items_left);
 /* Fails waiting appends with NOT_LEADER_OR_FOLLOWER and closes every log. `done` runs later, when
  * all logs are closed. */
 void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), void *ctx);

@@ -105,6 +105,7 @@ struct replica {
     struct dir_move *move; /* NULL unless the replica is moving to another log directory. */
     struct repair *repair; /* NULL unless the log has damaged ranges. */
     bool deleting;         /* The metadata no longer assigns the partition to this broker. */
+    bool awaits_update;    /* A change of the partition is pending in the manager's update. */
     bool throttled_leader;
     bool throttled_follower;
     const struct replica_settings *settings;
@@ -153,6 +154,16 @@ struct dir_preference {
     UT_hash_handle hh;
 };
 
+/* The changes that remain of a metadata update (metadata_update.c). */
+struct metadata_update {
+    struct image *image; /* NULL unless an update is in progress. */
+    struct image *previous;
+    struct replica_change *changes;
+    size_t count;
+    size_t capacity;
+    size_t next;
+};
+
 struct replica_manager {
     struct env *env;
     struct log_dir **dirs;
@@ -162,6 +173,7 @@ struct replica_manager {
     struct list removed;    /* Replicas removed from by_key whose logs are still being deleted. */
     /* The latest metadata image; NULL if replication is disabled (config.transport is NULL). */
     struct image *image;
+    struct metadata_update update;
     struct intern_table shared; /* The topic names, configs, replica lists and ISRs. */
     struct change_table changes;
     struct list fetchers;
@@ -231,8 +243,18 @@ struct config_cache {
 };
 void config_cache_free(struct config_cache *cache);
 void replica_load_config(struct replica *replica, const char *topic, struct config_cache *cache);
-/* Applies a changed topic config to the topic's local replicas. */
-void replicas_reconfigure_topic(struct replica_manager *manager, const struct image_topic *topic);
+/* Applies a changed config. `topic` is the replica's topic name, and must outlive the cache. */
+void replica_reload_config(struct replica *replica, const char *topic, struct config_cache *cache);
+/* Creates, updates or removes the partition's replica on this broker. */
+void replicas_apply_partition(struct replica_manager *manager, const struct image_topic *topic,
+                              const struct image_partition *partition, struct config_cache *cache);
+/* Removes the replica and fails its waiting appends with `error`. The struct is freed once the log
+ * has been deleted. */
+void replica_drop(struct replica *replica, int16_t error);
+/* Returns the partition's metadata as this replica has last applied it, or NULL if the replica has
+ * been removed with its topic. Requires manager->image. */
+const struct image_partition *replica_metadata(const struct replica *replica);
+void metadata_update_free(struct metadata_update *update);
 void replication_set_defaults(struct replication_settings *settings);
 
 void dir_assignment_init(struct replica_manager *manager);

@@ -271,9 +271,7 @@ static void start_delete(struct replica *replica)
     log_delete(replica->log, on_deleted, replica);
 }
 
-/* Removes the replica and fails its waiting appends with `error`. The struct is freed once the log
- * has been deleted. */
-static void replica_drop(struct replica *replica, int16_t error)
+void replica_drop(struct replica *replica, int16_t error)
 {
     struct replica_manager *manager = replica->manager;
     HASH_DEL(manager->by_key, replica);
@@ -374,9 +372,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
         /* The log failed to open, so check now whether it can be replaced by an empty one. A
          * metadata update normally triggers that check, but none will come if the replica was
          * already reported as lost before this broker restarted. */
-        replica_handle_open_failure(
-            replica,
-            image_partition_of(manager->image, &replica->key.topic_id, replica->key.partition));
+        replica_handle_open_failure(replica, replica_metadata(replica));
     }
     replicas_opening_ended(manager);
 }
@@ -419,8 +415,8 @@ static void open_replica(struct replica_manager *manager, const struct image_top
     replica_apply_role(replica, partition);
 }
 
-static void apply_partition(struct replica_manager *manager, const struct image_topic *topic,
-                            const struct image_partition *partition, struct config_cache *cache)
+void replicas_apply_partition(struct replica_manager *manager, const struct image_topic *topic,
+                              const struct image_partition *partition, struct config_cache *cache)
 {
     struct replica *replica = replicas_find(manager, &topic->id, partition->partition);
     int32_t index = local_replica_index(manager, partition);
@@ -434,65 +430,6 @@ static void apply_partition(struct replica_manager *manager, const struct image_
         bool allow_empty = dir_assignment_apply(replica, partition, index);
         replica_apply_role(replica, partition);
         replica_try_recover(replica, partition, allow_empty);
-    }
-}
-
-static void drop_topic(struct replica_manager *manager, const struct image_delta_topic *deleted)
-{
-    for (int32_t i = 0; i < deleted->deleted_count; i++) {
-        struct replica *replica = replicas_find(manager, &deleted->id, i);
-        dir_preference_remove(manager, &deleted->id, i);
-        if (replica != NULL) {
-            replica_drop(replica, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-        }
-    }
-}
-
-static void apply_config_changes(struct replica_manager *manager, const struct image *image,
-                                 const struct image_delta *delta)
-{
-    bool has_broker_change = false;
-    for (size_t i = 0; i < delta->configs_count; i++) {
-        if (delta->configs[i]->type == IMAGE_RESOURCE_TOPIC) {
-            const struct image_topic *topic = image_topic_by_name(image, delta->configs[i]->name);
-            if (topic != NULL) {
-                replicas_reconfigure_topic(manager, topic);
-            }
-        }
-        has_broker_change |= delta->configs[i]->type == IMAGE_RESOURCE_BROKER;
-    }
-    if (has_broker_change) {
-        throttle_load_rates(manager);
-        replicas_reconfigure(manager); /* Topics inherit the broker's defaults. */
-    }
-}
-
-void replicas_apply(struct replica_manager *manager, const struct image *image,
-                    const struct image_delta *delta)
-{
-    if (manager->config.transport != NULL) {
-        image_free(manager->image);
-        manager->image = image_clone(image);
-    }
-    /* Apply topic deletions first, because a recreated topic reuses the directory names. */
-    for (size_t i = 0; i < delta->topic_count; i++) {
-        if (delta->topics[i]->deleted) {
-            drop_topic(manager, delta->topics[i]);
-        }
-    }
-    /* Apply configs before roles, so that a new leader does not advance its high watermark under an
-     * outdated min.insync.replicas. */
-    apply_config_changes(manager, image, delta);
-    for (size_t i = 0; i < delta->topic_count; i++) {
-        const struct image_delta_topic *changed = delta->topics[i];
-        const struct image_topic *topic =
-            changed->deleted ? NULL : image_topic_by_id(image, &changed->id);
-        struct config_cache cache = {0};
-        for (int32_t j = 0; topic != NULL && j < changed->partition_count; j++) {
-            ASSERT(changed->partitions[j] < topic->partition_count);
-            apply_partition(manager, topic, topic->partitions[changed->partitions[j]], &cache);
-        }
-        config_cache_free(&cache);
     }
 }
 
@@ -640,6 +577,7 @@ void replicas_free(struct replica_manager *manager)
     full_followers_stop(manager);
     dir_moves_stop(manager);
     image_free(manager->image);
+    metadata_update_free(&manager->update);
     env_timer_cancel(manager->env, &manager->maintenance);
     env_timer_cancel(manager->env, &manager->isolation.timer);
     env_post_cancel(manager->env, &manager->opened_post);

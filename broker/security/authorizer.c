@@ -64,20 +64,17 @@ void authorizer_free(struct authorizer *authorizer)
     }
 }
 
-void authorizer_apply(struct authorizer *authorizer, const struct image_delta *delta)
+void authorizer_apply(struct authorizer *authorizer, const struct image_entry_change *change)
 {
-    for (size_t i = 0; i < delta->entry_count; i++) {
-        const struct image_entry_change *change = &delta->entries[i];
-        if (change->kind != IMAGE_ACL) {
-            continue;
-        }
-        authorizer->version++;
-        if (change->before != NULL) {
-            acl_index_remove(authorizer->acls, &change->before->acl);
-        }
-        if (change->after != NULL) {
-            acl_index_add(authorizer->acls, &change->after->acl);
-        }
+    if (change->kind != IMAGE_ACL) {
+        return;
+    }
+    authorizer->version++;
+    if (change->before != NULL) {
+        acl_index_remove(authorizer->acls, &change->before->acl);
+    }
+    if (change->after != NULL) {
+        acl_index_add(authorizer->acls, &change->after->acl);
     }
 }
 

@@ -14,8 +14,8 @@ struct authorizer;
 struct authorizer *authorizer_new(const struct broker_settings *settings);
 /* Does nothing if `authorizer` is NULL. */
 void authorizer_free(struct authorizer *authorizer);
-/* Applies the ACL changes in a delta. The authorizer must see every delta since the empty image. */
-void authorizer_apply(struct authorizer *authorizer, const struct image_delta *delta);
+/* Applies a change if it is to an ACL. The authorizer must see every one since the empty image. */
+void authorizer_apply(struct authorizer *authorizer, const struct image_entry_change *change);
 /* Returns a number that changes whenever the ACLs do, or 0 if `authorizer` is NULL. */
 uint64_t authorizer_version(const struct authorizer *authorizer);
 

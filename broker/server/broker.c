@@ -133,6 +133,7 @@ void broker_free(struct broker *broker)
     request_memory_free(broker->request_memory);
     client_backlog_free(broker);
     node_cancel_tasks(broker);
+    node_publication_free(broker);
     if (broker->groups != NULL) {
         transactions_free(broker->transactions);
         groups_free(broker->groups);

@@ -469,7 +469,7 @@ static void send_heartbeat(struct broker *broker)
     }
     request->broker_id = broker->node_id;
     request->broker_epoch = self->broker_epoch;
-    request->current_metadata_offset = image_offset(broker->image);
+    request->current_metadata_offset = node_published_offset(broker);
     bool opening =
         !self->replicas_opened && env_now_ms(broker->env) - self->opening_since_ms < OPENING_MS;
     self->metadata_stalled = is_metadata_stalled(broker);

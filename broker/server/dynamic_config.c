@@ -25,10 +25,10 @@ static void warn_not_applied(const struct broker *broker, const struct image_con
                 configs->name[0] == '\0' ? "default" : "name ", configs->name, key);
 }
 
-static void check_overrides(const struct broker *broker, enum image_resource type, const char *name)
+void node_check_overrides(const struct broker *broker, const struct image_configs *configs)
 {
-    const struct image_configs *configs = image_configs(broker->image, type, name);
-    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
+    enum image_resource type = configs->type;
+    for (int32_t i = 0; i < configs->count; i++) {
         const struct image_config *config = &configs->items[i];
         struct err_text text = {""};
         enum err error =
@@ -121,9 +121,7 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
     for (size_t i = 0; i < delta->configs_count; i++) {
         const char *name = delta->configs[i]->name;
         enum image_resource type = delta->configs[i]->type;
-        if (type == IMAGE_RESOURCE_TOPIC || type == IMAGE_RESOURCE_GROUP) {
-            check_overrides(broker, type, name);
-        } else if (type == IMAGE_RESOURCE_BROKER && (name[0] == '\0' || strcmp(name, id) == 0)) {
+        if (type == IMAGE_RESOURCE_BROKER && (name[0] == '\0' || strcmp(name, id) == 0)) {
             apply_layer(broker, name,
                         name[0] == '\0' ? SETTING_LAYER_CLUSTER : SETTING_LAYER_BROKER);
             changed = true;

@@ -1,8 +1,17 @@
 /* Applies committed metadata records to the image and publishes the changes to other modules.
  *
  * During the replay at startup, changes are not published. When the replay reaches this broker's
- * registration, the whole image is published, and after that each committed batch. */
+ * registration, the whole image is published, and after that each committed batch.
+ *
+ * Once the node has caught up, a large batch takes several iterations of the event loop, during
+ * which the quorum delivers nothing else. Its records are applied to a clone, so requests see all
+ * of them or none. As in Kafka, ACLs take effect one at a time in log order, and the replicas
+ * follow the image. The controller responds only after the last step. */
 
+#include <string.h>
+
+#include "broker/metadata/batch_reader.h"
+#include "broker/metadata/security_entries.h"
 #include "broker/metrics/counters.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/internal_topics.h"
@@ -13,23 +22,25 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-static void publish_to_groups(struct broker *broker, const struct image_delta *delta)
-{
-    groups_set_image(broker->groups, broker->image, delta);
-    const char **deleted = mem_array(delta->topic_count, sizeof *deleted);
-    int count = 0;
-    for (size_t i = 0; i < delta->topic_count; i++) {
-        if (delta->topics[i]->deleted) {
-            deleted[count++] = delta->topics[i]->name;
-        }
-    }
-    if (count > 0) {
-        groups_topics_deleted(broker->groups, deleted, count);
-    }
-    mem_free(deleted);
-}
+struct publication {
+    struct broker *broker;
+    const struct image_delta *delta;
+    struct image *next_image; /* NULL once it has become the broker's image. */
+    bool is_published;        /* The coordinators and the replicas take part. */
+    size_t step;
+    size_t position; /* The progress within the step. */
+    int64_t items_left;
+    /* The remaining fields are for committed batches. */
+    void *batches;
+    struct image_batch_reader reader;
+    struct image_delta changes;
+    int64_t previous_offset;
+    int64_t base_offset;
+    int64_t last_offset;
+    struct env_post resume;
+};
 
-static void publish(struct broker *broker, const struct image_delta *delta)
+static void publish_image(struct broker *broker, const struct image_delta *delta)
 {
     transactions_set_image(
         broker->transactions, broker->image,
@@ -37,8 +48,7 @@ static void publish(struct broker *broker, const struct image_delta *delta)
         settings_int(broker->settings->values, "producer.id.expiration.ms"));
     counters_remove_deleted(broker->env->counters, delta);
     internal_topics_check_replication(broker, delta);
-    publish_to_groups(broker, delta);
-    replicas_apply(broker->replicas, broker->image, delta);
+    groups_set_image(broker->groups, broker->image, delta);
 }
 
 void node_publish_all(struct broker *broker)
@@ -48,7 +58,8 @@ void node_publish_all(struct broker *broker)
     broker->api.acls_loaded = true; /* The image includes this process's registration. */
     struct image_delta everything = {0};
     image_delta_all(&everything, broker->image);
-    publish(broker, &everything);
+    publish_image(broker, &everything);
+    replicas_apply(broker->replicas, broker->image, &everything);
     image_delta_clear(&everything);
     replicas_rename_strays(broker->replicas);
 }
@@ -89,28 +100,124 @@ static bool require_no_tiered_topics(struct broker *broker, const struct image_d
     return !broker->may_have_tiered_topics;
 }
 
-void node_image_changed(struct broker *broker, const struct image_delta *delta)
+/* A step returns PAUSED only if it has used up the slice. */
+enum outcome { DONE, PAUSED, FAILED };
+
+static enum outcome apply_records(struct publication *p)
 {
-    client_quotas_apply(broker->api.quotas, delta);
-    api_statistics_apply(&broker->api, delta);
-    if (broker->api.authorizer != NULL) {
-        authorizer_apply(broker->api.authorizer, delta);
-        broker->api.acls_loaded |= quorum_caught_up(broker->quorum);
+    struct err_text text = {""};
+    enum err error =
+        image_apply_slice(p->next_image, &p->changes, &p->reader, &p->items_left, &text);
+    if (error == ERR_UNSUPPORTED) {
+        metadata_reject_record(p->broker, "the cluster's metadata log", text.text);
+    } else if (error != ERR_NONE) {
+        node_fail(p->broker, BROKER_EXIT_FAILED, "cannot apply metadata records %lld to %lld: %s",
+                  (long long)p->base_offset, (long long)p->last_offset, text.text);
     }
+    return error != ERR_NONE ? FAILED : image_batch_reader_at_end(&p->reader) ? DONE : PAUSED;
+}
+
+static enum outcome check_overrides(struct publication *p)
+{
+    const struct image *image = p->next_image != NULL ? p->next_image : p->broker->image;
+    for (; p->position < p->delta->configs_count && p->items_left > 0; p->position++) {
+        const struct image_delta_configs *changed = p->delta->configs[p->position];
+        const struct image_configs *configs = image_configs(image, changed->type, changed->name);
+        if (configs != NULL &&
+            (changed->type == IMAGE_RESOURCE_TOPIC || changed->type == IMAGE_RESOURCE_GROUP)) {
+            node_check_overrides(p->broker, configs);
+            for (int32_t i = 0; i < configs->count; i++) {
+                p->items_left -= image_slice_items(strlen(configs->items[i].value));
+            }
+        }
+    }
+    return p->position < p->delta->configs_count ? PAUSED : DONE;
+}
+
+static enum outcome apply_acls(struct publication *p)
+{
+    struct authorizer *authorizer = p->broker->api.authorizer;
+    size_t count = authorizer != NULL ? p->delta->entry_count : 0;
+    for (; p->position < count && p->items_left > 0; p->position++, p->items_left--) {
+        authorizer_apply(authorizer, &p->delta->entries[p->position]);
+    }
+    return p->position < count ? PAUSED : DONE;
+}
+
+static enum outcome switch_image(struct publication *p)
+{
+    struct broker *broker = p->broker;
+    if (p->next_image != NULL) {
+        image_replace(broker->image, p->next_image);
+        p->next_image = NULL;
+    }
+    client_quotas_apply(broker->api.quotas, p->delta);
+    api_statistics_apply(&broker->api, p->delta);
+    broker->has_caught_up |= quorum_caught_up(broker->quorum);
+    broker->api.acls_loaded |= broker->has_caught_up;
     /* Check the feature levels only once the node has caught up with the metadata log, because a
      * later record may disable an unsupported feature. */
     if (quorum_caught_up(broker->quorum) &&
         !metadata_require_features(broker, broker->image, "the cluster")) {
-        return;
+        return FAILED;
     }
-    if (!require_no_tiered_topics(broker, delta)) {
-        return;
+    if (!require_no_tiered_topics(broker, p->delta)) {
+        return FAILED;
     }
     retire_startup_credentials(broker);
-    node_apply_dynamic_settings(broker, delta);
-    if (broker->publishing && broker->phase < BROKER_STOPPING) {
-        publish(broker, delta);
+    node_apply_dynamic_settings(broker, p->delta);
+    p->is_published = broker->publishing && broker->phase < BROKER_STOPPING;
+    if (p->is_published) {
+        publish_image(broker, p->delta);
+        replicas_begin_update(broker->replicas, broker->image, p->delta);
     }
+    return DONE;
+}
+
+static enum outcome delete_offsets(struct publication *p)
+{
+    enum { ITEMS_PER_TOPIC = 4 }; /* Every partition of __consumer_offsets notes the name. */
+    size_t end = p->is_published && p->broker->phase < BROKER_STOPPING ? p->delta->topic_count : 0;
+    const char **deleted = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    for (; p->position < end && p->items_left > 0; p->position++) {
+        if (p->delta->topics[p->position]->deleted) {
+            *MEM_PUSH(deleted, count, capacity) = p->delta->topics[p->position]->name;
+            p->items_left -= ITEMS_PER_TOPIC;
+        }
+    }
+    if (count > 0) {
+        groups_topics_deleted(p->broker->groups, deleted, (int)count);
+    }
+    mem_free((void *)deleted);
+    return p->position < end ? PAUSED : DONE;
+}
+
+static enum outcome update_replicas(struct publication *p)
+{
+    return !p->is_published || p->broker->phase >= BROKER_STOPPING ||
+                   replicas_continue_update(p->broker->replicas, &p->items_left)
+               ? DONE
+               : PAUSED;
+}
+
+static enum outcome (*const steps[])(struct publication *p) = {
+    apply_records, check_overrides, apply_acls, switch_image, delete_offsets, update_replicas};
+
+static enum outcome run_steps(struct publication *p)
+{
+    for (; p->step < sizeof steps / sizeof steps[0]; p->step++, p->position = 0) {
+        enum outcome outcome = steps[p->step](p);
+        if (outcome != DONE) {
+            return outcome;
+        }
+    }
+    return DONE;
+}
+
+static void update_registration(struct broker *broker, const struct image_delta *delta)
+{
     if (broker->phase < BROKER_STOPPING) {
         endpoint_verifier_update(broker, delta);
         node_registration_image_changed(broker);
@@ -118,27 +225,77 @@ void node_image_changed(struct broker *broker, const struct image_delta *delta)
     }
 }
 
+void node_image_changed(struct broker *broker, const struct image_delta *delta)
+{
+    ASSERT(broker->publication == NULL);
+    struct publication p = {.broker = broker, .delta = delta, .items_left = INT64_MAX};
+    if (run_steps(&p) == DONE) {
+        update_registration(broker, delta);
+    }
+}
+
+int64_t node_published_offset(const struct broker *broker)
+{
+    return broker->publication != NULL ? broker->publication->previous_offset
+                                       : image_offset(broker->image);
+}
+
+static void publication_free(struct publication *p)
+{
+    env_post_cancel(p->broker->env, &p->resume);
+    image_delta_clear(&p->changes);
+    image_free(p->next_image);
+    mem_free(p->batches);
+    mem_free(p);
+}
+
+void node_publication_free(struct broker *broker)
+{
+    if (broker->publication != NULL) {
+        publication_free(broker->publication);
+        broker->publication = NULL;
+    }
+}
+
+static void run_slice(struct env_post *post)
+{
+    struct publication *p = CONTAINER_OF(post, struct publication, resume);
+    struct broker *broker = p->broker;
+    p->items_left = broker->has_caught_up
+                        ? settings_int(broker->settings->values, "metadata.slice.max.items")
+                        : INT64_MAX;
+    enum outcome outcome = run_steps(p);
+    quorum_pause_delivery(broker->quorum, outcome == PAUSED);
+    if (outcome == PAUSED) {
+        env_post(broker->env, post);
+        return;
+    }
+    broker->publication = NULL;
+    if (p->next_image == NULL) {
+        controller_committed(broker->controller, broker->image, p->last_offset);
+    }
+    if (outcome == DONE) {
+        update_registration(broker, p->delta);
+    }
+    publication_free(p);
+}
+
 static void on_committed(void *ctx, const struct quorum_committed *committed)
 {
     struct broker *broker = ctx;
-    struct err_text text = {""};
-    struct image_delta delta = {0};
-    enum err error = controller_committed(broker->controller, committed->batches,
-                                          committed->size_bytes, committed->last_offset, &text);
-    if (error == ERR_NONE) {
-        error = image_apply_batches(broker->image, &delta, committed->batches,
-                                    committed->size_bytes, &text);
-    }
-    if (error == ERR_UNSUPPORTED) {
-        metadata_reject_record(broker, "the cluster's metadata log", text.text);
-    } else if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_FAILED, "cannot apply metadata records %lld to %lld: %s",
-                  (long long)committed->base_offset, (long long)committed->last_offset, text.text);
-    } else {
-        controller_share_image(broker->controller, broker->image);
-        node_image_changed(broker, &delta);
-    }
-    image_delta_clear(&delta);
+    struct publication *p = mem_alloc(sizeof *p);
+    *p = (struct publication){.broker = broker,
+                              .delta = &p->changes,
+                              .next_image = image_clone(broker->image),
+                              .batches = mem_dup(committed->batches, committed->size_bytes),
+                              .previous_offset = image_offset(broker->image),
+                              .base_offset = committed->base_offset,
+                              .last_offset = committed->last_offset};
+    p->reader.in = wire_in_of(p->batches, committed->size_bytes);
+    env_post_init(&p->resume, run_slice);
+    ASSERT(broker->publication == NULL);
+    broker->publication = p;
+    run_slice(&p->resume);
 }
 
 static void warn_no_leader(struct env_timer *timer)

@@ -7,15 +7,12 @@
 #include "broker/server/server_internal.h"
 
 struct override {
-    const struct image *image;
-    enum image_resource type;
-    const char *resource;
+    const struct image_configs *configs; /* NULL if the resource has none. */
 };
 
 static const char *override_of(void *ctx, const char *name)
 {
-    const struct override *from = ctx;
-    return image_config_value(from->image, from->type, from->resource, name);
+    return image_configs_value(((const struct override *)ctx)->configs, name);
 }
 
 static void set_compression(const struct topic_settings *topic, struct log_config *log)
@@ -47,7 +44,7 @@ static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_byte
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out)
 {
     struct broker *broker = ctx;
-    struct override from = {broker->image, IMAGE_RESOURCE_TOPIC, topic};
+    struct override from = {image_configs(broker->image, IMAGE_RESOURCE_TOPIC, topic)};
     struct topic_settings topic_settings =
         topic_settings_resolve(broker->settings, override_of, &from);
     out->min_insync_replicas = topic_settings.min_insync_replicas;
@@ -193,7 +190,7 @@ struct transactions_config node_transactions_config(struct broker *broker)
 static struct consumer_timing consumer_timing_of(void *ctx, const char *group_id)
 {
     const struct broker *broker = ctx;
-    struct override from = {broker->image, IMAGE_RESOURCE_GROUP, group_id};
+    struct override from = {image_configs(broker->image, IMAGE_RESOURCE_GROUP, group_id)};
     struct group_settings group = group_settings_resolve(broker->settings, override_of, &from);
     return (struct consumer_timing){.session_timeout_ms = group.session_timeout_ms,
                                     .heartbeat_interval_ms = group.heartbeat_interval_ms,
@@ -275,7 +272,7 @@ static int16_t check_combination(void *ctx, const struct image *image, enum imag
                                  const char *name, struct err_text *text)
 {
     const struct broker *broker = ctx;
-    struct override from = {image, type, name};
+    struct override from = {image_configs(image, type, name)};
     if (type == IMAGE_RESOURCE_GROUP) {
         struct group_settings group = group_settings_resolve(broker->settings, override_of, &from);
         return group_settings_check(&group, text) == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
@@ -323,6 +320,7 @@ struct controller_config node_controller_config(struct broker *broker)
     config.default_replication_factor = settings_int(values, "default.replication.factor");
     config.min_insync_replicas = settings_int(values, "min.insync.replicas");
     config.session_timeout_ms = settings_int(values, "broker.session.timeout.ms");
+    config.slice_items = settings_int(values, "metadata.slice.max.items");
     config.has_authorizer = broker_settings_has_authorizer(broker->settings);
     config.delete_topic_enable = settings_bool(values, "delete.topic.enable");
     int64_t balance_s = settings_long(values, "leader.imbalance.check.interval.seconds");

@@ -293,7 +293,9 @@ struct broker {
     struct image *loading; /* The partial image of a snapshot being loaded, or NULL. */
     /* The initial replay is over, and metadata changes are published as they commit. */
     bool publishing;
-    bool may_have_tiered_topics; /* A topic became tiered since the image was last checked. */
+    bool has_caught_up;              /* The image has been current at least once. */
+    struct publication *publication; /* The committed batches that are being applied, or NULL. */
+    bool may_have_tiered_topics;     /* A topic became tiered since the image was last checked. */
     /* The replication factor that the log last advised for each internal topic, or 0. */
     int32_t advised_replication_factors[NODE_INTERNAL_TOPICS];
 
@@ -398,6 +400,9 @@ struct controller_writer node_controller_writer(struct broker *broker);
 /* Publishes the whole image to the replica manager and the group coordinator, and enables
  * incremental publishing. */
 void node_publish_all(struct broker *broker);
+/* Returns the metadata offset up to which the replicas have applied every change. */
+int64_t node_published_offset(const struct broker *broker);
+void node_publication_free(struct broker *broker);
 
 /* Checks at startup that this build supports the metadata in log directory `dir`, without modifying
  * the directory. On success, sets broker->features and calls `then` asynchronously. Otherwise stops
@@ -481,6 +486,8 @@ int64_t node_flush_messages(struct broker *broker, int64_t wanted);
 
 /* Applies the dynamic broker configs that `delta` changed. */
 void node_apply_dynamic_settings(struct broker *broker, const struct image_delta *delta);
+/* Warns about the values of a topic or group that this node cannot apply. */
+void node_check_overrides(const struct broker *broker, const struct image_configs *configs);
 
 /* The following functions build each module's configuration from the broker and topic settings. */
 void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);

@@ -11,6 +11,7 @@
 struct arena;
 struct buf;
 struct request;
+struct scheduler_client;
 
 /* A request and its response, passed between modules of the same process. The caller owns this
  * struct, zeroes the fields that it does not set, and keeps it at the same address until `done`
@@ -25,6 +26,7 @@ struct api_call {
     const char *listener;  /* The listener that received the request. May be NULL. */
     /* The client request to forward in an Envelope, or NULL if the broker created the request. */
     struct request *client;
+    struct scheduler_client *scheduler_client; /* Pays for the request's turns. May be NULL. */
     /* Charges partitions that are created or deleted to the quota of `client`, and returns false if
      * the operation must be rejected. May be NULL. */
     bool (*admit_mutation)(struct request *client, int32_t partitions);
@@ -46,6 +48,7 @@ struct api_call {
     void *waiting; /* Used internally by the KRaft quorum while it delays the response. */
     /* The remaining fields are private to the controller. */
     struct list node;
+    struct controller_task *task;
     int64_t wait_offset;
     bool submitted;
 };

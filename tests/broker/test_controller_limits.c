@@ -1,5 +1,7 @@
 /* Tests the limits on the work that one request can give the controller. */
+#include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
+#include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
 
 struct fixture {
@@ -141,6 +143,121 @@ static void test_auto_created_partitions(void **state)
     assert_int_equal(creations, 3);
 }
 
+static void test_values_of_one_resource(void **state)
+{
+    struct fixture *f = *state;
+    for (int32_t count = 1000; count <= 1001; count++) {
+        bool is_over = count > 1000;
+        void *request =
+            generate(f, WIRE_INCREMENTAL_ALTER_CONFIGS, "resources.configs", VARY_REPEATED, count);
+        assert_int_equal(first_config_error(f, request) == KAFKA_POLICY_VIOLATION, is_over);
+        const struct create_topics_response *topics =
+            call(f, generate(f, WIRE_CREATE_TOPICS, "topics.configs", VARY_UNKNOWN, count));
+        assert_int_equal(topics->topics.items[0].error_code == KAFKA_POLICY_VIOLATION, is_over);
+        const struct alter_client_quotas_response *quotas =
+            call(f, generate(f, WIRE_ALTER_CLIENT_QUOTAS, "entries.ops", VARY_REPEATED, count));
+        assert_int_equal(quotas->entries.items[0].error_code == KAFKA_POLICY_VIOLATION, is_over);
+    }
+}
+
+static void use_smallest_slices(struct populated_broker *b)
+{
+    assert_int_equal(broker_settings_set(b->node->settings, "metadata.slice.max.items=1", NULL),
+                     ERR_NONE);
+    b->node->broker->controller->config.slice_items = 1;
+}
+
+struct outcome {
+    int64_t errors[200];
+    int64_t response_items;
+    int64_t records;
+};
+
+static struct outcome outcome_of(struct populated_broker *b, const struct recipe *recipe)
+{
+    struct arena arena = {0};
+    const struct wire_message *message = wire_api_of(recipe->key)->response;
+    struct outcome outcome = {.records = -image_offset(b->node->broker->image)};
+    void *response =
+        populated_broker_call(b, recipe, request_generate(b, recipe, &arena), 60000, &arena);
+    assert_non_null(response);
+    wire_count_errors(message, recipe->version, response, outcome.errors, 200);
+    outcome.response_items =
+        wire_value_count_nested(wire_value_of(message, recipe->version, response), 1000);
+    outcome.records += image_offset(b->node->broker->image);
+    one_broker_run(b->node, 500);
+    arena_free(&arena);
+    return outcome;
+}
+
+/* Every array of every request that the controller takes from clients is interrupted. */
+static void test_slices_change_no_result(void **state)
+{
+    struct fixture *f = *state;
+    struct populated_broker *sliced = populated_broker_new(3);
+    use_smallest_slices(sliced);
+    int count = 0;
+    int64_t records = 0;
+    const struct api_row *rows = api_table(&count);
+    for (int i = count - 1; i >= 0; i--) { /* Topics are deleted late. */
+        if (!controller_handles(rows[i].key) || !route_serves(ROUTE_BROKER, &rows[i])) {
+            continue;
+        }
+        struct recipe recipe = {.key = rows[i].key, .count = 5};
+        struct request_fields fields;
+        recipe.version = wire_api_advertised_max(wire_api_of(recipe.key));
+        request_fields_list(recipe.key, recipe.version, &fields);
+        for (int k = 0; k < 3 * fields.count; k++) {
+            recipe.field = fields.fields[k / 3];
+            recipe.variation = (enum variation)(VARY_EXISTING + k % 3);
+            if (recipe.field->flags & WIRE_ARRAY) {
+                struct outcome expected = outcome_of(f->broker, &recipe);
+                struct outcome actual = outcome_of(sliced, &recipe);
+                if (memcmp(&expected, &actual, sizeof actual) != 0) {
+                    fail_msg("%s %s", wire_api_of(recipe.key)->name, fields.paths[k / 3]);
+                }
+                records += actual.records;
+            }
+        }
+    }
+    assert_true(records > 40);
+    populated_broker_free(sliced);
+}
+
+static void count_replica(void *ctx, struct replica *replica)
+{
+    (void)replica;
+    ++*(size_t *)ctx;
+}
+
+static void test_a_batch_becomes_visible_at_once(void **state)
+{
+    enum { TOPICS = 10 };
+    struct fixture *f = *state;
+    struct broker *broker = f->broker->node->broker;
+    struct raw_conn *c = raw_conn_new(f->broker->node);
+    size_t before = image_partition_count(broker->image);
+    int64_t offset = image_offset(broker->image);
+    use_smallest_slices(f->broker);
+    raw_conn_send(c, WIRE_CREATE_TOPICS, 7,
+                  generate(f, WIRE_CREATE_TOPICS, "topics", VARY_EXISTING, TOPICS));
+    size_t replicas = before;
+    while (replicas < before + TOPICS) {
+        assert_int_equal(node_published_offset(broker), offset);
+        assert_int_equal(c->received, 0);
+        assert_true(sim_step(f->broker->node->sim));
+        size_t partitions = image_partition_count(broker->image);
+        assert_true(partitions == before || partitions == before + TOPICS);
+        size_t previous = replicas;
+        replicas = 0;
+        replicas_each(broker->replicas, count_replica, &replicas);
+        assert_true(replicas < previous + TOPICS);
+    }
+    one_broker_run(f->broker->node, 1000);
+    assert_int_equal(c->received, 1);
+    raw_conn_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -150,6 +267,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_acl_filters_without_names, setup, teardown),
         cmocka_unit_test_setup_teardown(test_auto_creation, setup, teardown),
         cmocka_unit_test_setup_teardown(test_auto_created_partitions, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_values_of_one_resource, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_slices_change_no_result, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_batch_becomes_visible_at_once, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -308,9 +308,12 @@ static void a_node_rejoins_after_the_cluster_turned_tiering_off(void **state)
 static void commit_at_controller_only(void *ctx, const struct quorum_committed *committed)
 {
     struct broker *broker = ctx;
-    assert_int_equal(controller_committed(broker->controller, committed->batches,
-                                          committed->size_bytes, committed->last_offset, NULL),
-                     ERR_NONE);
+    struct image *image = image_clone(broker->controller->committed);
+    assert_int_equal(
+        image_apply_batches(image, NULL, committed->batches, committed->size_bytes, NULL),
+        ERR_NONE);
+    controller_committed(broker->controller, image, committed->last_offset);
+    image_free(image);
 }
 
 /* Makes the topic "t" tiered. Nodes 1 and 2 keep serving as controllers, as Apache Kafka would. */

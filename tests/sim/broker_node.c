@@ -193,6 +193,7 @@ void server_configure(struct server *server, const char *voters)
     /* The assignments are computed always, sometimes or never on a worker. */
     set_number(server, "group.consumer.assignor.inline.max.cost",
                40 * (int64_t)(run->seed / 3 % 4));
+    set_number(server, "metadata.slice.max.items", (int64_t[]){500, 1, 500, 4, 16}[run->seed % 5]);
     set_number(server, "group.consumer.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.heartbeat.interval.ms", 250);

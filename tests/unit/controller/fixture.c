@@ -77,10 +77,13 @@ void fixture_commit(struct fixture *fixture)
     struct err_text text = {{0}};
     while (fixture->committed < fixture->count) {
         struct fixture_batch *batch = &fixture->batches[fixture->committed++];
-        if (controller_committed(fixture->controller, batch->bytes.data, batch->bytes.size,
-                                 batch->last_offset, &text) != ERR_NONE) {
+        struct image *image = image_clone(controller_committed_image(fixture->controller));
+        if (image_apply_batches(image, NULL, batch->bytes.data, batch->bytes.size, &text) !=
+            ERR_NONE) {
             fail_msg("%s", text.text);
         }
+        controller_committed(fixture->controller, image, batch->last_offset);
+        image_free(image);
     }
     fixture_run_pending(fixture);
     assert_null(broker_index_find_mismatch(controller_image(fixture->controller), FIXTURE_BROKERS));

@@ -82,12 +82,12 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
     record_committed(fixture, committed);
     struct err_text text = {{0}};
     if (image_apply_batches(fixture->image, NULL, committed->batches, committed->size_bytes,
-                            &text) != ERR_NONE ||
-        controller_committed(fixture->controller, committed->batches, committed->size_bytes,
-                             committed->last_offset, &text) != ERR_NONE) {
+                            &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
-    assert_true(image_equal(fixture->image, controller_committed_image(fixture->controller)));
+    const struct image *own = controller_image(fixture->controller);
+    assert_true(image_offset(own) != committed->last_offset || image_equal(fixture->image, own));
+    controller_committed(fixture->controller, fixture->image, committed->last_offset);
 }
 
 static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)

@@ -40,6 +40,8 @@ public class SettingsTable {
         intend("extra", "client.memory.max.bytes", "client.memory.max.bytes.per.principal", "max.request.entries");
         // Kafka does not choose the assignor's thread by the size of the group.
         intend("extra", "group.consumer.assignor.inline.max.cost");
+        // Kafka applies metadata on threads of its own.
+        intend("extra", "metadata.slice.max.items");
         // Kafka's leaders do not compare their logs with the other replicas.
         intend("extra", "leader.recovery.timeout.ms");
         // Kafka has no cache of recent batches.

@@ -1,0 +1,159 @@
+/* Applies metadata records to the controller's image and appends them to the metadata log. */
+#include <inttypes.h>
+
+#include "broker/controller/controller_internal.h"
+#include "broker/metrics/counters.h"
+
+static void resign(struct controller *controller, enum err error, const char *reason)
+{
+    /* A controller that stalled and was replaced may try to append before it learns of the new
+     * epoch. */
+    if (error == ERR_STALE) {
+        logger_warn(controller_logger(controller),
+                    "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
+                    controller->epoch, reason);
+    } else {
+        logger_error(controller_logger(controller),
+                     "controller: resigning after a failed append in epoch %" PRId32 ": %s",
+                     controller->epoch, reason);
+    }
+    ASSERT(controller->epoch != -1);
+    controller->resigned = true;
+    controller->writer.resign(controller->writer.ctx, controller->epoch, reason);
+}
+
+bool controller_apply_record(const struct controller *controller, struct image *image,
+                             const struct record_list *records, size_t index)
+{
+    struct wire_bytes record = record_list_at(records, index);
+    struct err_text text;
+    if (image_apply_record(image, NULL, record.data, (size_t)record.size, image_offset(image) + 1,
+                           controller->epoch, env_wall_ms(controller->env), &text) == ERR_NONE) {
+        return true;
+    }
+    logger_error(controller_logger(controller),
+                 "controller: internal error: generated an invalid metadata record: %s", text.text);
+    return false;
+}
+
+/* Returns a clone of the controller's image with records [from, to) applied, or NULL. */
+static struct image *image_with(const struct controller *controller,
+                                const struct record_list *records, size_t from, size_t to)
+{
+    struct image *image = image_clone(controller->image);
+    for (size_t i = from; i < to; i++) {
+        if (!controller_apply_record(controller, image, records, i)) {
+            image_free(image);
+            return NULL;
+        }
+    }
+    return image;
+}
+
+struct image *controller_image_with(const struct controller *controller,
+                                    const struct record_list *records, size_t from)
+{
+    return image_with(controller, records, from, records->count);
+}
+
+static void track_uncommitted(struct controller *controller, struct image *image,
+                              int64_t last_offset)
+{
+    ASSERT(last_offset > controller->appended_offset);
+    /* The log also has control records, which the controller's image has not counted. */
+    image_set_position(image, last_offset, controller->epoch, env_wall_ms(controller->env));
+    image_free(controller->image);
+    controller->image = image;
+    struct uncommitted_batch *appended = mem_zalloc(sizeof *appended);
+    appended->last_offset = last_offset;
+    list_push(&controller->uncommitted, &appended->node);
+    controller->appended_offset = last_offset;
+}
+
+/* Appends records [from, from + count) as one batch. Takes over `image`, which is their result, or
+ * NULL if one is invalid. */
+static enum err append_batch(struct controller *controller, const struct record_list *records,
+                             size_t from, size_t count, struct image *image)
+{
+    ASSERT(controller->epoch != -1 && controller->task == NULL && count > 0);
+    if (image == NULL) {
+        return ERR_INVALID;
+    }
+    struct controller_record *framed = mem_array(count, sizeof *framed);
+    for (size_t i = 0; i < count; i++) {
+        struct wire_bytes bytes = record_list_at(records, from + i);
+        framed[i] = (struct controller_record){bytes.data, (size_t)bytes.size};
+    }
+    struct err_text text = {{0}};
+    int64_t first = controller->writer.next_offset(controller->writer.ctx);
+    int64_t last = -1;
+    enum err error = controller->writer.append(controller->writer.ctx, controller->epoch, framed,
+                                               count, &last, &text);
+    mem_free(framed);
+    if (error == ERR_NONE) {
+        ASSERT(last == first + (int64_t)count - 1);
+        track_uncommitted(controller, image, last);
+        return ERR_NONE;
+    }
+    image_free(image);
+    if (error != ERR_TOO_LARGE) {
+        resign(controller, error, text.text);
+    }
+    return error;
+}
+
+static void log_partition_failures(const struct controller *controller)
+{
+    const struct partition_failures *failures = &controller->failures;
+    if (failures->offline_count > 0) {
+        logger_warn(controller_logger(controller),
+                    "controller: %zu partition(s) went offline because no in-sync replica is "
+                    "available (first: %s)",
+                    failures->offline_count, failures->first_offline.text);
+    }
+    if (failures->unclean_count > 0) {
+        logger_warn(
+            controller_logger(controller),
+            "controller: unclean leader election for %zu partition(s); acknowledged records "
+            "may be lost (first: %s)",
+            failures->unclean_count, failures->first_unclean.text);
+    }
+}
+
+static enum err finish_append(struct controller *controller, enum err error)
+{
+    if (error == ERR_NONE) {
+        log_partition_failures(controller);
+        counters_add(controller->env->counters, COUNTER_UNCLEAN_ELECTIONS,
+                     (int64_t)controller->failures.unclean_count);
+    }
+    controller->failures = (struct partition_failures){0};
+    return error;
+}
+
+enum err controller_append_applied(struct controller *controller, const struct record_list *records,
+                                   struct image *image)
+{
+    return finish_append(controller, append_batch(controller, records, 0, records->count, image));
+}
+
+enum err controller_append(struct controller *controller, const struct record_list *records,
+                           bool atomic)
+{
+    ASSERT(records->count > 0);
+    size_t step = atomic ? records->count : CONTROLLER_RECORDS_PER_CALL_MAX;
+    enum err error = ERR_NONE;
+    for (size_t from = 0; from < records->count && error == ERR_NONE;) {
+        size_t left = records->count - from;
+        size_t count = left < step ? left : step;
+        error = append_batch(controller, records, from, count,
+                             image_with(controller, records, from, from + count));
+        if (error == ERR_TOO_LARGE && !atomic && count > 1) {
+            step = count / 2;
+            error = ERR_NONE;
+        } else {
+            from += count;
+        }
+    }
+    return finish_append(controller, error);
+}
