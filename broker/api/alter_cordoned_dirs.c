@@ -9,6 +9,13 @@
 #define KEY "cordoned.log.dirs"
 
 enum { SET = 0, APPEND = 2 };
+enum { REQUEST_BYTES_MAX = 256 << 10 };
+
+struct validation {
+    struct request *request;
+    size_t bytes; /* The size of the new and stored values so far. */
+    struct err_text text;
+};
 
 /* Splits a comma-separated list, and drops the spaces around its items. */
 static struct setting_list split(struct arena *arena, struct wire_str value)
@@ -33,11 +40,18 @@ static struct setting_list split(struct arena *arena, struct wire_str value)
     return list;
 }
 
-static int16_t check_paths(struct request *request, struct arena *arena, struct wire_str broker,
-                           struct wire_str value, bool appends, struct err_text *text)
+static int16_t check_paths(struct validation *validation, struct arena *arena,
+                           struct wire_str broker, struct wire_str value, bool appends)
 {
+    struct request *request = validation->request;
+    struct err_text *text = &validation->text;
     const char *stored = image_config_value(request->api->image, IMAGE_RESOURCE_BROKER,
                                             wire_str_dup(arena, broker), KEY);
+    validation->bytes += (size_t)value.size + (stored != NULL ? strlen(stored) : 0);
+    if (validation->bytes > REQUEST_BYTES_MAX) {
+        err_set(text, "the current and new values of " KEY " exceed 256 KiB; split the request");
+        return KAFKA_POLICY_VIOLATION;
+    }
     if (stored != NULL && wire_str_is(value, stored)) {
         return KAFKA_NONE;
     }
@@ -60,9 +74,10 @@ static int16_t check_paths(struct request *request, struct arena *arena, struct 
     return on_controller ? KAFKA_INVALID_CONFIG : KAFKA_INVALID_REQUEST;
 }
 
-static int16_t check_value(struct request *request, struct wire_str broker, struct wire_str value,
-                           bool appends, struct err_text *text)
+static int16_t check_value(struct validation *validation, struct wire_str broker,
+                           struct wire_str value, bool appends)
 {
+    const struct request *request = validation->request;
     /* The result reveals this node's paths, so only a client that may make the change gets it. The
      * controller rejects the other clients, and a cluster-wide or oversized value. */
     if (request->envelope != NULL ||
@@ -71,7 +86,7 @@ static int16_t check_value(struct request *request, struct wire_str broker, stru
         return KAFKA_NONE;
     }
     struct arena arena = {0};
-    int16_t error = check_paths(request, &arena, broker, value, appends, text);
+    int16_t error = check_paths(validation, &arena, broker, value, appends);
     arena_free(&arena);
     return error;
 }
@@ -95,7 +110,7 @@ static int16_t check_value(struct request *request, struct wire_str broker, stru
 bool api_reject_invalid_cordon(struct request *request)
 {
     const struct incremental_alter_configs_request *body = request->body;
-    struct err_text text = {""};
+    struct validation validation = {.request = request};
     int16_t error = KAFKA_NONE;
     for (int32_t i = 0; i < body->resources.count; i++) {
         const struct incremental_alter_configs_request_resource *resource =
@@ -105,14 +120,14 @@ bool api_reject_invalid_cordon(struct request *request)
             if (resource->resource_type == IMAGE_RESOURCE_BROKER &&
                 (operation == SET || operation == APPEND) &&
                 wire_str_is(resource->configs.items[k].name, KEY)) {
-                error = check_value(request, resource->resource_name,
-                                    resource->configs.items[k].value, operation == APPEND, &text);
+                error = check_value(&validation, resource->resource_name,
+                                    resource->configs.items[k].value, operation == APPEND);
             }
         }
     }
     if (error != KAFKA_NONE) {
         struct incremental_alter_configs_response *response = api_response(request);
-        REJECT_ALL(request, body, response, error, text.text);
+        REJECT_ALL(request, body, response, error, validation.text.text);
     }
     return error != KAFKA_NONE;
 }
@@ -120,15 +135,15 @@ bool api_reject_invalid_cordon(struct request *request)
 void api_alter_configs(struct request *request)
 {
     const struct alter_configs_request *body = request->body;
-    struct err_text text = {""};
+    struct validation validation = {.request = request};
     int16_t error = KAFKA_NONE;
     for (int32_t i = 0; i < body->resources.count; i++) {
         const struct alter_configs_request_resource *resource = &body->resources.items[i];
         for (int32_t k = 0; error == KAFKA_NONE && k < resource->configs.count; k++) {
             if (resource->resource_type == IMAGE_RESOURCE_BROKER &&
                 wire_str_is(resource->configs.items[k].name, KEY)) {
-                error = check_value(request, resource->resource_name,
-                                    resource->configs.items[k].value, false, &text);
+                error = check_value(&validation, resource->resource_name,
+                                    resource->configs.items[k].value, false);
             }
         }
     }
@@ -136,6 +151,6 @@ void api_alter_configs(struct request *request)
         api_controller_call(request);
     } else {
         struct alter_configs_response *response = api_response(request);
-        REJECT_ALL(request, body, response, error, text.text);
+        REJECT_ALL(request, body, response, error, validation.text.text);
     }
 }

@@ -1,7 +1,10 @@
 /* Matches cordoned.log.dirs against the log directories. */
 #include "broker/config/cordoned_dirs.h"
 
+#include <stdlib.h>
 #include <string.h>
+
+#include "common/base/mem.h"
 
 static size_t length_without_slashes(const char *path)
 {
@@ -12,12 +15,20 @@ static size_t length_without_slashes(const char *path)
     return length;
 }
 
+static int compare_paths(const void *left, const void *right)
+{
+    const char *a = *(const char *const *)left;
+    const char *b = *(const char *const *)right;
+    size_t a_length = length_without_slashes(a);
+    size_t b_length = length_without_slashes(b);
+    return a_length != b_length ? (a_length > b_length) - (a_length < b_length)
+                                : memcmp(a, b, a_length);
+}
+
 static bool has_path(struct setting_list list, const char *path)
 {
-    size_t length = length_without_slashes(path);
     for (size_t i = 0; i < list.count; i++) {
-        if (length_without_slashes(list.items[i]) == length &&
-            strncmp(list.items[i], path, length) == 0) {
+        if (compare_paths(&list.items[i], &path) == 0) {
             return true;
         }
     }
@@ -33,15 +44,21 @@ bool cordoned_dirs_contain(const struct broker_settings *bs, const char *path)
 enum err cordoned_dirs_check(struct setting_list cordoned, struct setting_list log_dirs,
                              struct err_text *text)
 {
-    for (size_t i = 0; i < cordoned.count; i++) {
+    const char **sorted = mem_dup(log_dirs.items, log_dirs.count * sizeof *sorted);
+    qsort(sorted, log_dirs.count, sizeof *sorted, compare_paths);
+    enum err error = ERR_NONE;
+    for (size_t i = 0; i < cordoned.count && error == ERR_NONE; i++) {
         const char *path = cordoned.items[i];
-        if (strcmp(path, "*") == 0 ? cordoned.count > 1 : !has_path(log_dirs, path)) {
+        if (strcmp(path, "*") == 0
+                ? cordoned.count > 1
+                : bsearch(&path, sorted, log_dirs.count, sizeof *sorted, compare_paths) == NULL) {
             err_set(
                 text,
                 "cannot cordon '%.200s': list entries of log.dirs, or give * alone for all of them",
                 path);
-            return ERR_INVALID;
+            error = ERR_INVALID;
         }
     }
-    return ERR_NONE;
+    mem_free((void *)sorted);
+    return error;
 }

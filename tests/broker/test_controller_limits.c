@@ -160,6 +160,29 @@ static void test_values_of_one_resource(void **state)
     }
 }
 
+static void test_cordoned_dirs(void **state)
+{
+    enum { COPIES = 2000, RESOURCES = 20 };
+    struct fixture *f = *state;
+    struct bytes paths = {0};
+    for (int i = 0; i < COPIES; i++) {
+        bytes_printf(&paths, "%s/data/logs/", i > 0 ? "," : "");
+    }
+    struct incremental_alter_configs_request_config config = {wire_str("cordoned.log.dirs"), 0,
+                                                              wire_str((const char *)paths.data)};
+    for (int32_t count = 1; count <= RESOURCES; count += RESOURCES - 1) {
+        struct incremental_alter_configs_request *request =
+            generate(f, WIRE_INCREMENTAL_ALTER_CONFIGS, "resources", VARY_REPEATED, count);
+        for (int32_t i = 0; i < count; i++) {
+            request->resources.items[i] = (struct incremental_alter_configs_request_resource){
+                IMAGE_RESOURCE_BROKER, wire_str("1"), {&config, 1}};
+        }
+        assert_int_equal(first_config_error(f, request),
+                         count == 1 ? KAFKA_NONE : KAFKA_POLICY_VIOLATION);
+    }
+    bytes_free(&paths);
+}
+
 static void use_smallest_slices(struct populated_broker *b)
 {
     assert_int_equal(broker_settings_set(b->node->settings, "metadata.slice.max.items=1", NULL),
@@ -268,6 +291,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_auto_creation, setup, teardown),
         cmocka_unit_test_setup_teardown(test_auto_created_partitions, setup, teardown),
         cmocka_unit_test_setup_teardown(test_values_of_one_resource, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_cordoned_dirs, setup, teardown),
         cmocka_unit_test_setup_teardown(test_slices_change_no_result, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_batch_becomes_visible_at_once, setup, teardown),
     };
