@@ -323,6 +323,29 @@ static void test_list_transactions(void **state)
     txn_fixture_free(f);
 }
 
+/* Kafka 4.3.1 rejects a change while another is pending (TransactionCoordinator). */
+static void test_one_change_of_a_transaction_per_request(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
+    struct add_partitions_to_txn_request_topic topic = {wire_str("t"), {&(int32_t){0}, 1}};
+    struct add_partitions_to_txn_request_transaction entry = {
+        .transactional_id = wire_str("x"), .producer_id = f->id, .topics = {&topic, 1}};
+    struct add_partitions_to_txn_request_transaction entries[] = {entry, entry};
+    struct add_partitions_to_txn_request request = {.transactions = {entries, 2}};
+    for (int attempt = 0; attempt < 2; attempt++) {
+        const struct add_partitions_to_txn_response *out =
+            call_leader(f, "__transaction_state", WIRE_ADD_PARTITIONS_TO_TXN, 4, &request);
+        for (int i = 0; i < 2; i++) {
+            assert_int_equal(
+                out->results_by_transaction.items[i]
+                    .topic_results.items->results_by_partition.items->partition_error_code,
+                attempt == 0 && i == 1 ? KAFKA_CONCURRENT_TRANSACTIONS : KAFKA_NONE);
+        }
+    }
+    txn_fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -339,6 +362,7 @@ int main(void)
         cmocka_unit_test(test_marker_fencing),
         cmocka_unit_test(test_memory_share),
         cmocka_unit_test(test_list_transactions),
+        cmocka_unit_test(test_one_change_of_a_transaction_per_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
  *
  * A partition is confirmed only once the record that adds it is committed. Otherwise the next
  * coordinator might not send it a marker. */
+#include "broker/coordinator/runtime/coordinator_audit.h"
+#include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "common/base/assert.h"
 
@@ -137,7 +139,10 @@ static void fail_transaction(void *result, int16_t error)
     fail_partitions(result, error, (struct txn_partitions){0});
 }
 
+/* `written` has the transactions that the request has already changed. Each change rewrites all of
+ * a transaction's partitions, so a second one has to be retried, as in Kafka. */
 static void add_or_verify(struct transactions *service, struct coordinator_call *call,
+                          struct string_set *written,
                           const struct add_partitions_to_txn_request_transaction *in,
                           struct add_partitions_to_txn_response_transaction *out)
 {
@@ -153,10 +158,17 @@ static void add_or_verify(struct transactions *service, struct coordinator_call 
     error = check_producer(txn, in->producer_id, in->producer_epoch);
     if (error == KAFKA_NONE && in->verify_only) {
         fail_partitions(out, KAFKA_TRANSACTION_ABORTABLE, txn->partitions);
+    } else if (error == KAFKA_NONE && string_set_contains(written, in->transactional_id)) {
+        error = KAFKA_CONCURRENT_TRANSACTIONS;
     } else if (error == KAFKA_NONE) {
         bool from_broker = call->api_version >= BROKER_VERSION;
+        int64_t end_offset = coordinator_end_offset(&shard->base);
         error = add_topics(txn, from_broker ? NULL : call->account, in->topics.items,
                            in->topics.count, from_broker ? TXN_VERSION_2 : 0);
+        if (from_broker &&
+            (error != KAFKA_NONE || coordinator_end_offset(&shard->base) != end_offset)) {
+            string_set_add(written, in->transactional_id);
+        }
     }
     if (error != KAFKA_NONE) {
         fail_transaction(out, txn_client_error(call, 2, error));
@@ -179,19 +191,24 @@ void txn_add_partitions(struct transactions *service, struct coordinator_call *c
     const struct add_partitions_to_txn_request_transaction *in =
         batched ? request->transactions.items : &single;
     int32_t count = batched ? request->transactions.count : 1;
-    for (int32_t i = 0; i < count; i++) {
+    /* Until there are results, their count is the position at which a delayed call continues. */
+    int32_t *next = &response->results_by_transaction.count;
+    for (; *next < count; ++*next) {
         int16_t error;
-        struct txn_shard *shard = txn_find_shard(service, in[i].transactional_id, &error);
-        if (txn_await_completion(txn_find(shard, in[i].transactional_id), call,
+        struct wire_str id = in[*next].transactional_id;
+        if (txn_await_completion(txn_find(txn_find_shard(service, id, &error), id), call,
                                  txn_add_partitions)) {
             return;
         }
     }
+    *next = 0;
     struct add_partitions_to_txn_response_transaction *out =
         arena_array(call->arena, (size_t)count, sizeof *out);
+    struct string_set written = {0};
     for (int32_t i = 0; i < count; i++) {
-        add_or_verify(service, call, &in[i], &out[i]);
+        add_or_verify(service, call, &written, &in[i], &out[i]);
     }
+    string_set_free(&written);
     if (batched) {
         response->results_by_transaction.items = out;
         response->results_by_transaction.count = count;
