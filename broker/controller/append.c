@@ -27,8 +27,12 @@ bool controller_apply_record(const struct controller *controller, struct image *
 {
     struct wire_bytes record = record_list_at(records, index);
     struct err_text text;
-    if (image_apply_record(image, NULL, record.data, (size_t)record.size, image_offset(image) + 1,
-                           controller->epoch, env_wall_ms(controller->env), &text) == ERR_NONE) {
+    if (record.size == 0) {
+        err_set(&text, "cannot encode the field %s of a %s", records->invalid_field,
+                records->invalid_type);
+    } else if (image_apply_record(image, NULL, record.data, (size_t)record.size,
+                                  image_offset(image) + 1, controller->epoch,
+                                  env_wall_ms(controller->env), &text) == ERR_NONE) {
         return true;
     }
     logger_error(controller_logger(controller),

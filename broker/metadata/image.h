@@ -283,7 +283,7 @@ enum err image_apply_record(struct image *image, struct image_delta *delta, cons
 typedef enum err image_put_fn(void *ctx, const void *record, size_t size_bytes);
 /* Serialises the image as snapshot records (KIP-630), in Kafka's order. No metadata transaction may
  * be open. May run on a worker thread, on a clone that the event loop keeps alive. Returns the
- * first error from `each`. */
+ * first error from `each`, or ERR_UNSUPPORTED if a record cannot be encoded. */
 enum err image_write(const struct image *image, image_put_fn *each, void *ctx);
 /* Sets the offset, epoch and timestamp of the last log record that the image covers. Call it after
  * applying a snapshot's records. */

@@ -39,7 +39,7 @@ static bool put(struct writer *w, enum record_key key, int16_t version, const vo
     ASSERT(w->error == ERR_NONE && w->records.count == 0);
     record_list_add(&w->records, key, version, msg);
     struct wire_bytes record = record_list_at(&w->records, 0);
-    w->error = w->put(w->ctx, record.data, (size_t)record.size);
+    w->error = record.size > 0 ? w->put(w->ctx, record.data, (size_t)record.size) : ERR_UNSUPPORTED;
     record_list_truncate(&w->records, 0);
     arena_free(&w->arena);
     return w->error == ERR_NONE;

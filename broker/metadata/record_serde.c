@@ -62,12 +62,16 @@ void record_list_add(struct record_list *list, enum record_key key, int16_t vers
     ASSERT(type != NULL && type->key == key);
     ASSERT(version >= wire_message_min(type->message) &&
            version <= wire_message_max(type->message));
+    size_t start = list->out.bytes.size;
     wire_put_uvarint(&list->out, RECORD_FRAME_VERSION);
     wire_put_uvarint(&list->out, (uint64_t)key);
     wire_put_uvarint(&list->out, (uint64_t)version);
-    enum err error = wire_encode(type->message, version, msg, &list->out);
-    /* Encoding cannot fail, because callers set only fields that exist in this record version. */
-    ASSERT(error == ERR_NONE);
+    const char *invalid_field = wire_encode_fields(type->message, version, msg, &list->out);
+    if (invalid_field != NULL) {
+        list->out.bytes.size = start;
+        list->invalid_type = type->name;
+        list->invalid_field = invalid_field;
+    }
     *MEM_PUSH(list->ends, list->count, list->capacity) = list->out.bytes.size;
 }
 

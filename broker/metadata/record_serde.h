@@ -57,10 +57,14 @@ struct record_list {
     size_t *ends; /* the end position of each record in out.bytes */
     size_t count;
     size_t capacity;
+    /* The names of the last record type and field that could not be encoded, or NULL. */
+    const char *invalid_type;
+    const char *invalid_field;
 };
 
 /* Appends `msg`, the generated struct for record type `key`. Asserts that `version` is
- * supported. */
+ * supported. If that version cannot represent `msg`, the record is empty, so no image accepts it.
+ */
 void record_list_add(struct record_list *list, enum record_key key, int16_t version,
                      const void *msg);
 void record_list_add_framed(struct record_list *list, struct wire_bytes record);

@@ -36,6 +36,7 @@ struct peer {
     struct wire_out encoded;
     struct arena arena;
     void *body;
+    struct env_post failure; /* Reports a request that could not be copied. */
 };
 
 struct quorum_client {
@@ -55,6 +56,9 @@ struct quorum_client {
 
 static void clear_request(struct peer *peer)
 {
+    if (peer->token != 0) {
+        env_post_cancel(peer->peers->env, &peer->failure);
+    }
     peer->token = 0;
     wire_out_free(&peer->encoded);
     arena_free(&peer->arena);
@@ -174,6 +178,14 @@ static void on_response(void *ctx, const struct client_result *reply)
     }
 }
 
+static void on_copy_failed(struct env_post *post)
+{
+    on_response(
+        CONTAINER_OF(post, struct peer, failure),
+        &(struct client_result){.error = ERR_INVALID,
+                                .error_message = "internal error: the request cannot be encoded"});
+}
+
 /* Copies the request into peer->body. Returns false if the request cannot be encoded. */
 static bool copy_request(struct peer *peer, const struct quorum_outbound_request *send)
 {
@@ -259,10 +271,13 @@ static void send_to(void *ctx, const struct quorum_outbound_request *send)
         node_client_cancel(peer->client, peer);
         clear_request(peer);
     }
-    bool copied = copy_request(peer, send);
-    ASSERT(copied);
     peer->token = send->token;
     peer->api_key = send->api_key;
+    env_post_init(&peer->failure, on_copy_failed);
+    if (!copy_request(peer, send)) {
+        env_post(peers->env, &peer->failure);
+        return;
+    }
     struct client_request request =
         client_request_of(send->api_key, peer->body, send->timeout_ms, on_response, peer);
     request.min_version = send->min_version;

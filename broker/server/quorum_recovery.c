@@ -319,7 +319,8 @@ static enum err put_message(const struct snapshot_output *out, enum record_key k
     struct record_list list = {0};
     record_list_add(&list, key, version, message);
     struct wire_bytes record = record_list_at(&list, 0);
-    enum err error = out->put(out->to, record.data, (size_t)record.size);
+    enum err error =
+        record.size > 0 ? out->put(out->to, record.data, (size_t)record.size) : ERR_UNSUPPORTED;
     record_list_free(&list);
     return error;
 }

@@ -1,5 +1,7 @@
 /* Tests the controller listener: Envelope requests that brokers forward for clients (KIP-590), and
  * controller endpoints in DescribeCluster (KIP-919). */
+#include "broker/server/quorum_client.h"
+#include "broker/server/server_internal.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "broker/api/api.h"
 
@@ -263,6 +265,31 @@ static void test_envelope_decode_limit(void **state)
     one_broker_free(b);
 }
 
+static void note_encoding_failure(void *ctx, const struct logger_record *record)
+{
+    *(bool *)ctx |= strstr(record->message, "the request cannot be encoded") != NULL;
+}
+
+static void test_quorum_request_that_cannot_be_encoded(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(1, NULL);
+    bool is_logged = false;
+    *b->broker->env->logger = (struct logger){LOGGER_INFO, note_encoding_failure, &is_logged};
+    struct quorum_transport transport = quorum_client_sender(b->broker->peers);
+    struct vote_request request = {.topics.count = -1};
+    transport.send(transport.ctx, &(struct quorum_outbound_request){.token = UINT64_MAX,
+                                                                    .to = 2,
+                                                                    .host = "10.0.0.2",
+                                                                    .port = 9093,
+                                                                    .api_key = WIRE_VOTE,
+                                                                    .body = &request,
+                                                                    .timeout_ms = 1000});
+    one_broker_run(b, 100);
+    assert_true(is_logged);
+    one_broker_free(b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -273,6 +300,7 @@ int main(void)
         cmocka_unit_test(test_envelope_decode_limit),
         cmocka_unit_test(test_envelope_on_client_listener),
         cmocka_unit_test(test_describe_controller_endpoints),
+        cmocka_unit_test(test_quorum_request_that_cannot_be_encoded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -200,6 +200,30 @@ static void failed_bootstrap_resigns_and_rejects_requests(void **state)
     fixture_stop(&fixture);
 }
 
+/* The decoder rejects such a string in every version, so this request is submitted directly. */
+static void test_record_that_cannot_be_encoded(void **state)
+{
+    (void)state;
+    static char name[INT16_MAX + 2];
+    memset(name, 'g', sizeof name - 1);
+    struct fixture fixture;
+    struct fixture_call call;
+    fixture_start(&fixture, NULL, true);
+    size_t batches = fixture.count;
+    struct incremental_alter_configs_request_config config = {wire_str("key"), 0, wire_str("1")};
+    struct incremental_alter_configs_request_resource resources[] = {
+        {IMAGE_RESOURCE_GROUP, wire_str("g"), {&config, 1}},
+        {IMAGE_RESOURCE_GROUP, wire_str(name), {&config, 1}}};
+    fixture_submit(&fixture, &call, WIRE_INCREMENTAL_ALTER_CONFIGS, 1,
+                   &(struct incremental_alter_configs_request){.resources = {resources, 2}});
+    fixture_commit(&fixture);
+    assert_int_equal(call.call.error_code, KAFKA_UNKNOWN_SERVER_ERROR);
+    assert_int_equal(fixture.count, batches);
+    fixture_configure(&fixture, IMAGE_RESOURCE_GROUP, "g", "key", "1");
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -211,6 +235,7 @@ int main(void)
         cmocka_unit_test(old_metadata_version_omits_directories),
         cmocka_unit_test(resigned_controller_rejects_requests),
         cmocka_unit_test(failed_bootstrap_resigns_and_rejects_requests),
+        cmocka_unit_test(test_record_that_cannot_be_encoded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
