@@ -566,8 +566,7 @@ static bool is_full(struct classic_group *group, const struct coordinator_call *
            (needs_id && HASH_COUNT(group->pending_members) >= (unsigned)max_size);
 }
 
-/* Returns GROUP_MAX_SIZE_REACHED if a new member's client has no memory left. An existing member
- * gets an error that it retries. `group` may be NULL. */
+/* Returns an error that the client retries if it has no memory left. `group` may be NULL. */
 static int16_t admit_member(struct group_shard *shard, struct classic_group *group,
                             const struct coordinator_call *call)
 {
@@ -587,7 +586,7 @@ static int16_t admit_member(struct group_shard *shard, struct classic_group *gro
                     member != NULL ? ADMIT_GROWTH : ADMIT_NEW)) {
         return KAFKA_NONE;
     }
-    return member != NULL ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_GROUP_MAX_SIZE_REACHED;
+    return member != NULL ? KAFKA_COORDINATOR_NOT_AVAILABLE : GROUP_NO_MEMORY_FOR_MEMBER;
 }
 
 /* Creates a classic group in place of an empty group of another type, or of none. */
@@ -614,9 +613,10 @@ static int16_t create_group(struct group_shard *shard, const struct coordinator_
     return error;
 }
 
-/* Rejects a JoinGroup request with GROUP_MAX_SIZE_REACHED. A member ID already issued to the client
+/* Rejects a JoinGroup request from a new member. A member ID already issued to the client
  * is revoked, so that no rebalance waits for it. */
-static void reject_from_full_group(struct classic_group *group, struct coordinator_call *call)
+static void reject_new_member(struct classic_group *group, struct coordinator_call *call,
+                              int16_t error)
 {
     const struct join_group_request *request = call->request;
     struct pending_member *pending = group != NULL ? pending_find(group, request->member_id) : NULL;
@@ -625,7 +625,7 @@ static void reject_from_full_group(struct classic_group *group, struct coordinat
         group_try_complete_join(group);
         classic_group_free_if_unused(group);
     }
-    group_fill_join_error(call, KAFKA_GROUP_MAX_SIZE_REACHED, "");
+    group_fill_join_error(call, error, "");
     coordinator_call_done(call);
 }
 
@@ -651,7 +651,7 @@ void group_join(struct groups *service, struct coordinator_call *call)
         return;
     }
     if (group != NULL && is_full(group, call)) {
-        reject_from_full_group(group, call);
+        reject_new_member(group, call, KAFKA_GROUP_MAX_SIZE_REACHED);
         return;
     }
     if (request->protocol_type.size <= 0 || request->protocols.count <= 0 ||
@@ -663,8 +663,8 @@ void group_join(struct groups *service, struct coordinator_call *call)
     if (error == KAFKA_NONE && group == NULL) {
         error = create_group(shard, call, &group);
     }
-    if (error == KAFKA_GROUP_MAX_SIZE_REACHED) {
-        reject_from_full_group(group, call);
+    if (error == GROUP_NO_MEMORY_FOR_MEMBER) {
+        reject_new_member(group, call, error);
     } else if (error != KAFKA_NONE) {
         reject_join(call, error);
     } else if (unknown) {

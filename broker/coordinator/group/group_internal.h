@@ -14,6 +14,10 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
+/* The error for a new member whose client has no memory left. The Java client (4.3.1) and
+ * librdkafka (2.15) retry it after a backoff, whereas GROUP_MAX_SIZE_REACHED is fatal to them. */
+#define GROUP_NO_MEMORY_FOR_MEMBER KAFKA_COORDINATOR_LOAD_IN_PROGRESS
+
 enum group_record_type {
     RECORD_LEGACY_OFFSET_COMMIT = 0, /* Used before Kafka 0.9, with the same key layout. */
     RECORD_OFFSET_COMMIT = 1,

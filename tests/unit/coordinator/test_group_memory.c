@@ -132,7 +132,8 @@ static struct heartbeat_result consumer_heartbeat(struct fixture *f, const char 
          i++) {
         result.partitions += out->assignment->topic_partitions.items[i].partitions.count;
     }
-    assert_true(out->error_code != KAFKA_GROUP_MAX_SIZE_REACHED || out->error_message.size > 0);
+    assert_true(out->error_code != KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+                out->error_message.size > 0);
     call_free(a);
     return result;
 }
@@ -257,9 +258,9 @@ static void test_classic_members_at_the_share(void **state)
     const char *id = join_as_only_member(f, (struct member_spec){.group = "g"});
     exceed_share(f);
     assert_int_equal(join_error(f, (struct member_spec){.group = "g"}),
-                     KAFKA_GROUP_MAX_SIZE_REACHED);
+                     KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     assert_int_equal(join_error(f, (struct member_spec){.group = "new", .instance = "i"}),
-                     KAFKA_GROUP_MAX_SIZE_REACHED);
+                     KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     assert_string_equal(state_of(f, "new"), "Dead");
     assert_int_equal(heartbeat(f, "g", id, 1), KAFKA_NONE);
 
@@ -292,10 +293,12 @@ static void test_consumer_members_at_the_share(void **state)
     struct member_spec classic = {.group = "classic", .topic = "t", .version = 3};
     assert_int_equal(join_error(f, classic), KAFKA_NONE);
     exceed_share(f);
-    assert_int_equal(consumer_heartbeat(f, "g", "n", 0, "t").error, KAFKA_GROUP_MAX_SIZE_REACHED);
-    assert_int_equal(consumer_heartbeat(f, "new", "n", 0, "t").error, KAFKA_GROUP_MAX_SIZE_REACHED);
+    assert_int_equal(consumer_heartbeat(f, "g", "n", 0, "t").error,
+                     KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_int_equal(consumer_heartbeat(f, "new", "n", 0, "t").error,
+                     KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     assert_int_equal(consumer_heartbeat(f, "classic", "n", 0, "t").error,
-                     KAFKA_GROUP_MAX_SIZE_REACHED);
+                     KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     assert_string_equal(state_of(f, "classic"), "CompletingRebalance");
 
     /* Without any room for growth, the member stays, but its new assignment has to wait. */

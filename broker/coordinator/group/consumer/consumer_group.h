@@ -252,7 +252,8 @@ int64_t consumer_partitions_bytes(int64_t count);
 /* Brings the group's memory charge up to date. */
 void consumer_group_recharge(struct consumer_group *group);
 /* Asks for the memory to store a member, in place of `old` unless that is NULL. Errors:
- * GROUP_MAX_SIZE_REACHED for a new member, and COORDINATOR_NOT_AVAILABLE for an existing one. */
+ * GROUP_NO_MEMORY_FOR_MEMBER for a new member, and COORDINATOR_NOT_AVAILABLE for an existing one.
+ */
 int16_t consumer_admit_member(struct group_shard *shard, struct wire_str group_id,
                               struct memory_account *account, const struct consumer_member *old,
                               const char *id, const member_metadata *metadata);

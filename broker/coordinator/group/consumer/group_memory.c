@@ -107,7 +107,7 @@ int16_t consumer_admit_member(struct group_shard *shard, struct wire_str group_i
                     old != NULL ? ADMIT_GROWTH : ADMIT_NEW)) {
         return KAFKA_NONE;
     }
-    return old != NULL ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_GROUP_MAX_SIZE_REACHED;
+    return old != NULL ? KAFKA_COORDINATOR_NOT_AVAILABLE : GROUP_NO_MEMORY_FOR_MEMBER;
 }
 
 static bool admit_growth(struct consumer_group *group, int64_t bytes)

@@ -278,7 +278,7 @@ static int16_t execute(struct heartbeat *h)
         error = store_member(h);
     }
     group_unpin(pinned);
-    if (error == KAFKA_GROUP_MAX_SIZE_REACHED && h->message == NULL) {
+    if (error == GROUP_NO_MEMORY_FOR_MEMBER && h->message == NULL) {
         h->message =
             "the broker has no memory left for this client's groups; delete unused groups, "
             "or raise client.memory.max.bytes.per.principal or client.memory.max.bytes";

@@ -175,7 +175,7 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
     if (*message != NULL ||
         !group_admit(shard, group_id, account, MEMORY_MEMBERS, bytes, ADMIT_NEW)) {
         coordinator_batch_discard(&batch.records);
-        return *message != NULL ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_GROUP_MAX_SIZE_REACHED;
+        return *message != NULL ? KAFKA_GROUP_ID_NOT_FOUND : GROUP_NO_MEMORY_FOR_MEMBER;
     }
     batch.records.account = classic->base->membership_charge.owned.account;
     int16_t error = consumer_append(&batch);

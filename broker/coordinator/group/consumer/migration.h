@@ -11,7 +11,7 @@
 /* Makes way for a member of the consumer protocol: converts a classic group that has members, and
  * deletes the membership of an empty one. If the group cannot be converted, returns
  * GROUP_ID_NOT_FOUND, as Kafka does, and sets *message to a static explanation. If
- * `account` has no memory for the conversion, returns GROUP_MAX_SIZE_REACHED. */
+ * `account` has no memory for the conversion, returns GROUP_NO_MEMORY_FOR_MEMBER. */
 int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
                                struct memory_account *account, const char **message);
 /* Converts the group to a classic one without the members in `leaving`, if all others are classic
