@@ -14,6 +14,9 @@ enum {
     /* While others wait for its memory, a request must advance this much between two checks. */
     CHECK_INTERVAL_MS = 2000,
     PROGRESS_MIN_BYTES = 32 << 10,
+    /* An overdraft that another account waits for must arrive within this many checks, which is
+     * well within the request timeout of that account's client. */
+    SHARED_OVERDRAFT_CHECKS = 5,
     /* How often retained frames are checked, with and without a connection waiting for them. */
     SWEEP_BUSY_MS = 5,
     SWEEP_IDLE_MS = 1000
@@ -265,6 +268,21 @@ static bool blocks_others(const struct conn *conn)
            (holds_much && !list_empty(&conn->broker->request_memory->uses[queue->use].blocked));
 }
 
+/* Returns the bytes that must arrive between two checks while the request blocks others. */
+static size_t progress_min_bytes(const struct conn *conn)
+{
+    const struct conn_memory *state = &conn->memory;
+    size_t fraction = state->size / SHARED_OVERDRAFT_CHECKS;
+    if (state->charge.use == MEMORY_OVERDRAFTS && fraction > PROGRESS_MIN_BYTES) {
+        LIST_FOREACH(node, &conn->broker->request_memory->uses[state->queue->use].blocked) {
+            if (node != &state->queue->node) {
+                return fraction;
+            }
+        }
+    }
+    return PROGRESS_MIN_BYTES;
+}
+
 static void check_progress(struct env_timer *timer)
 {
     struct conn *conn = CONTAINER_OF(timer, struct conn, memory.check_timer);
@@ -275,8 +293,8 @@ static void check_progress(struct env_timer *timer)
         return;
     }
     bool expired = env_now_ms(conn->broker->env) >= state->deadline_ms;
-    bool stalled = state->received - state->received_at_check < PROGRESS_MIN_BYTES;
-    if (!expired && !(stalled && blocks_others(conn))) {
+    if (!expired && !(blocks_others(conn) &&
+                      state->received - state->received_at_check < progress_min_bytes(conn))) {
         schedule_check(conn);
         return;
     }
@@ -284,7 +302,7 @@ static void check_progress(struct env_timer *timer)
     err_set(&why, "the client sent only %zu of a request's %u bytes %s", state->received,
             state->size,
             expired ? "within socket.request.receive.timeout.ms"
-                    : "and stalled while other requests were waiting for memory");
+                    : "and was too slow while other requests were waiting for memory");
     node_conn_close(conn, node_warning_level(conn->broker, &memory->timeout_warning, KAFKA_NONE),
                     why.text);
 }
@@ -454,8 +472,12 @@ void request_memory_on_delay(struct conn *conn)
     ASSERT(state->frame_count > 0);
     struct held_frame *held = CONTAINER_OF(state->frames.prev, struct held_frame, node);
     const struct request *request = CONTAINER_OF(conn->requests.prev, struct request, node);
+    /* A client chooses how long it is throttled, and other accounts may need this overdraft. */
+    bool is_throttled_overdraft =
+        held->overdrawn != NULL && conn->deferred == request && env_timer_armed(&conn->throttle) &&
+        held->charge.bytes > memory_budget_usage(conn->broker->env, MEMORY_OVERDRAFTS).share_bytes;
     if (!held->is_delayed && !authentication_is_incomplete(conn) &&
-        !waits_only_for_broker(conn, request)) {
+        (is_throttled_overdraft || !waits_only_for_broker(conn, request))) {
         held->is_delayed = true;
         held->blocked = NULL;
         state->unblocker = NULL;

@@ -108,6 +108,59 @@ static void stalled_requests_delay_only_their_own_queue_and_only_briefly(void **
     one_broker_free(b);
 }
 
+static void a_slow_overdraft_delays_other_principals_only_briefly(void **state)
+{
+    (void)state;
+    static const uint8_t part[25000];
+    struct one_broker *b = one_broker_new(8, BUDGET);
+    struct arena arena = {0};
+    struct raw_conn *bob = raw_conn_new_as(b, 9092, "bob");
+    struct raw_conn *slow = begin_produce(b, 1000000, 400000);
+    for (int second = 0; second < 10 && !slow->closed; second++) {
+        if (second == 5) {
+            raw_conn_send(bob, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 900000));
+        }
+        send_bytes(slow, part, sizeof part);
+        one_broker_run(b, 1000);
+        assert_true(second >= 5 || !slow->closed);
+    }
+    one_broker_run(b, 500);
+    assert_true(slow->closed);
+    assert_int_equal(bob->received - bob->consumed, 1);
+    raw_conn_free(slow);
+    raw_conn_free(bob);
+    arena_free(&arena);
+    one_broker_free(b);
+}
+
+static void a_throttled_overdraft_does_not_delay_other_principals(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(9, BUDGET);
+    struct arena arena = {0};
+    struct raw_conn *bob = raw_conn_new_as(b, 9092, "bob");
+    struct raw_conn *alice = raw_conn_new_as(b, 9092, "alice");
+    struct raw_conn *throttled = raw_conn_new_as(b, 9092, "alice");
+    struct alter_client_quotas_request_entity entity = {wire_str("user"), wire_str("alice")};
+    struct alter_client_quotas_request_op op = {wire_str("producer_byte_rate"), 100, false};
+    struct alter_client_quotas_request_entry entry = {{&entity, 1}, {&op, 1}};
+    raw_conn_call(bob, WIRE_ALTER_CLIENT_QUOTAS, 1,
+                  &(struct alter_client_quotas_request){.entries = {&entry, 1}}, &arena);
+    raw_conn_call(alice, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 20000), &arena);
+    raw_conn_send(throttled, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 900000));
+    one_broker_run(b, 1000);
+    raw_conn_send(bob, WIRE_PRODUCE, 9, new_produce_request(&arena, -1, 900000));
+    one_broker_run(b, 2000);
+    assert_int_equal(bob->received - bob->consumed, 1);
+    assert_int_equal(throttled->received - throttled->consumed, 0);
+    assert_false(throttled->closed);
+    raw_conn_free(throttled);
+    raw_conn_free(alice);
+    raw_conn_free(bob);
+    arena_free(&arena);
+    one_broker_free(b);
+}
+
 static void half_read_requests_do_not_deadlock(void **state)
 {
     (void)state;
@@ -250,6 +303,8 @@ int main(void)
         cmocka_unit_test(a_trickling_request_ends_at_the_deadline),
         cmocka_unit_test(announced_requests_delay_nobody),
         cmocka_unit_test(stalled_requests_delay_only_their_own_queue_and_only_briefly),
+        cmocka_unit_test(a_slow_overdraft_delays_other_principals_only_briefly),
+        cmocka_unit_test(a_throttled_overdraft_does_not_delay_other_principals),
         cmocka_unit_test(half_read_requests_do_not_deadlock),
         cmocka_unit_test(only_the_principal_beyond_its_backlog_share_is_disconnected),
         cmocka_unit_test(an_address_beyond_its_share_cannot_connect),
