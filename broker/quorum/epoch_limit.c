@@ -7,8 +7,8 @@
  *   - A response, which comes from a node that this one chose to ask, may name any epoch in the
  *     lower half of the range.
  *   - A node starts with a larger allowance than the nodes that have a leader can keep.
- *   - The allowance has no upper limit while the node has no leader, so a node catches up in the
- * end. */
+ *   - The allowance has no upper limit while the node has no leader, so a node that is behind
+ *     catches up in the end. An observer that is too far ahead needs an operator. */
 #include <inttypes.h>
 
 #include "broker/quorum/quorum_internal.h"
@@ -62,4 +62,19 @@ bool quorum_admit_epoch(struct quorum *quorum, int32_t epoch, enum quorum_epoch_
                     quorum->election.epoch);
     }
     return false;
+}
+
+void quorum_warn_if_stranded(struct quorum *quorum, int32_t leader_epoch)
+{
+    if (!quorum_is_voter(quorum, quorum->config.node_id) && leader_epoch >= 0 &&
+        quorum->election.epoch - leader_epoch > ALLOWANCE_WITH_LEADER &&
+        logger_limit_is_first(&quorum->epoch_limit.stranded_error, env_now_ms(quorum->env),
+                              WARNING_INTERVAL_MS)) {
+        logger_error(env_logger(quorum->env),
+                     "quorum: this node cannot fetch metadata, because its epoch %" PRId32
+                     " is implausibly far above the controllers' epoch %" PRId32 ". If they are "
+                     "the right controllers, stop this node, move " QUORUM_TOPIC "-0 out of its "
+                     "metadata log directory, and start it again",
+                     quorum->election.epoch, leader_epoch);
+    }
 }

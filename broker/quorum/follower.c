@@ -290,6 +290,9 @@ void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer, c
         quorum, partition->error_code, partition->current_leader.leader_id,
         partition->current_leader.leader_epoch,
         QUORUM_FIND_ENDPOINT(fetch->node_endpoints, partition->current_leader.leader_id, &at));
+    if (partition->error_code == KAFKA_UNKNOWN_LEADER_EPOCH) {
+        quorum_warn_if_stranded(quorum, partition->current_leader.leader_epoch);
+    }
     /* The epoch is known only if this node has adopted it. */
     struct quorum_peer *voter = quorum_find_voter(quorum, peer_id);
     if (voter != NULL && reports_epoch(partition->error_code) &&

@@ -21,6 +21,7 @@
 struct quorum_epoch_limit {
     int64_t empty_at_ms; /* The allowance is what has accrued since this time. */
     struct logger_limit warning;
+    struct logger_limit stranded_error;
 };
 
 enum quorum_epoch_source { EPOCH_IN_REQUEST, EPOCH_IN_RESPONSE };
@@ -83,6 +84,8 @@ void quorum_try_finish_close(struct quorum *quorum);
 
 void quorum_epoch_limit_init(struct quorum *quorum);
 void quorum_epoch_limit_poll(struct quorum *quorum);
+/* Logs the remedy if this observer's epoch is further above the leader's than a leader accepts. */
+void quorum_warn_if_stranded(struct quorum *quorum, int32_t leader_epoch);
 /* Returns false, and logs a warning, if a message with this epoch must be ignored. Otherwise the
  * increase, if any, is deducted from the allowance. */
 bool quorum_admit_epoch(struct quorum *quorum, int32_t epoch, enum quorum_epoch_source source);

@@ -101,11 +101,35 @@ static void responses_may_name_the_lower_half(void **state)
     fake_stop(&fake);
 }
 
+static void count_remedies(void *ctx, const struct logger_record *record)
+{
+    *(int *)ctx += strstr(record->message, "move __cluster_metadata-0 out of") != NULL;
+}
+
+static void a_stranded_observer_logs_the_remedy(void **state)
+{
+    (void)state;
+    struct fake_peers fake;
+    int remedies = 0;
+    fake_start(&fake);
+    *fake.env->logger = (struct logger){LOGGER_INFO, count_remedies, &remedies};
+    struct fetch_response_partition partition = fake_empty_partition();
+    partition.error_code = KAFKA_UNKNOWN_LEADER_EPOCH;
+    for (int gap = ALLOWANCE; gap <= ALLOWANCE + 2; gap++) {
+        assert_true(response_raises_epoch(&fake, EPOCH + gap));
+        fake.quorum->config.node_id = PEERS - 1; /* This node is not a voter. */
+        fake_respond(&fake, &partition);
+        assert_int_equal(remedies, gap > ALLOWANCE);
+    }
+    fake_stop(&fake);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_share_one_allowance),
         cmocka_unit_test(responses_may_name_the_lower_half),
+        cmocka_unit_test(a_stranded_observer_logs_the_remedy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
