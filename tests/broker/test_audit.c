@@ -168,6 +168,126 @@ static void test_change_without_a_majority_is_unconfirmed(void **state)
     three_brokers_free(t);
 }
 
+static void set_config(struct raw_conn *c)
+{
+    struct incremental_alter_configs_request_config configs[] = {
+        {wire_str("retention.ms"), 0, wire_str("86400000")},
+        {wire_str("segment.ms"), 1, WIRE_STR_NULL}};
+    struct incremental_alter_configs_request_resource resource = {
+        IMAGE_RESOURCE_TOPIC, wire_str("t"), {configs, 2}};
+    raw_conn_call(c, WIRE_INCREMENTAL_ALTER_CONFIGS, 1,
+                  &(struct incremental_alter_configs_request){.resources = {&resource, 1}}, &arena);
+}
+
+static void set_quota(struct raw_conn *c)
+{
+    struct alter_client_quotas_request_entity entity = {wire_str("user"), wire_str("bob")};
+    struct alter_client_quotas_request_op op = {wire_str("producer_byte_rate"), 1024, false};
+    struct alter_client_quotas_request_entry entry = {{&entity, 1}, {&op, 1}};
+    raw_conn_call(c, WIRE_ALTER_CLIENT_QUOTAS, 1,
+                  &(struct alter_client_quotas_request){.entries = {&entry, 1}}, &arena);
+}
+
+static void set_credential(struct raw_conn *c)
+{
+    static const uint8_t zeros[32];
+    struct alter_user_scram_credentials_request_upsertion user = {
+        wire_str("bob"), 1, 4096, {zeros, 8}, {zeros, sizeof zeros}};
+    raw_conn_call(c, WIRE_ALTER_USER_SCRAM_CREDENTIALS, 0,
+                  &(struct alter_user_scram_credentials_request){.upsertions = {&user, 1}}, &arena);
+}
+
+static void reassign(struct raw_conn *c)
+{
+    struct alter_partition_reassignments_request_partition partition = {
+        .replicas = {(int32_t[]){2, 1}, 2}};
+    struct alter_partition_reassignments_request_topic topic = {wire_str("t"), {&partition, 1}};
+    raw_conn_call(c, WIRE_ALTER_PARTITION_REASSIGNMENTS, 1,
+                  &(struct alter_partition_reassignments_request){
+                      .allow_replication_factor_change = true, .topics = {&topic, 1}},
+                  &arena);
+}
+
+static void elect_preferred(struct raw_conn *c)
+{
+    raw_conn_call(c, WIRE_ELECT_LEADERS, 2,
+                  &(struct elect_leaders_request){.topic_partitions.count = -1}, &arena);
+}
+
+static void move_to_dir(struct raw_conn *c)
+{
+    struct alter_replica_log_dirs_request_topic topic = {wire_str("t"), {&(int32_t){0}, 1}};
+    struct alter_replica_log_dirs_request_dir dir = {wire_str("/data/b"), {&topic, 1}};
+    raw_conn_call(c, WIRE_ALTER_REPLICA_LOG_DIRS, 2,
+                  &(struct alter_replica_log_dirs_request){{&dir, 1}}, &arena);
+}
+
+static struct uuid voter_directory_id;
+
+static void remove_voter(struct raw_conn *c)
+{
+    raw_conn_call(c, WIRE_REMOVE_RAFT_VOTER, 0,
+                  &(struct remove_raft_voter_request){WIRE_STR_NULL, 3, voter_directory_id},
+                  &arena);
+}
+
+static void add_voter(struct raw_conn *c)
+{
+    struct add_raft_voter_request *request = request_new(WIRE_ADD_RAFT_VOTER, &arena);
+    request->cluster_id = WIRE_STR_NULL;
+    request->timeout_ms = 5000;
+    request->voter_id = 3;
+    request->voter_directory_id = voter_directory_id;
+    ALLOC_ITEMS(&arena, request->listeners, 1);
+    request->listeners.items[0] = (struct add_raft_voter_request_listener){
+        wire_str("CONTROLLER"), wire_str("10.0.0.3"), 9093};
+    raw_conn_call(c, WIRE_ADD_RAFT_VOTER, 0, request, &arena);
+}
+
+/* Each change has one line in the whole cluster, and the line has no value or secret. */
+static void test_administrative_changes(void **state)
+{
+    (void)state;
+    static const struct {
+        void (*change)(struct raw_conn *c);
+        const char *line;
+    } cases[] = {
+        {set_config, "changed the configs of topic \"t\": set retention.ms"},
+        {set_quota, "set the quota producer_byte_rate=1024 of user 'bob'"},
+        {set_credential, "set the SCRAM-SHA-256 credential of user 'bob'"},
+        {reassign, "reassigned t-0 to brokers 2,1"},
+        {elect_preferred, "elected broker 2 as the leader of t-0 in a preferred election"},
+        {move_to_dir, "assigned t-0 to the log directory /data/b"},
+        {remove_voter, "removed voter 3"},
+        {add_voter, "added voter 3"},
+    };
+    struct three_brokers *t = three_brokers_new(6, THREE_BROKERS);
+    struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
+    struct create_topics_request_assignment assignment = {0, {(int32_t[]){1, 2}, 2}};
+    struct create_topics_request_topic topic = {wire_str("t"), -1, -1, {&assignment, 1}, {NULL, 0}};
+    raw_conn_call(c, WIRE_CREATE_TOPICS, 7, &(struct create_topics_request){.topics = {&topic, 1}},
+                  &arena);
+    brokers_run(t, 5000);
+    struct update_features_request_feature_update dynamic_voters = {
+        .feature = wire_str("kraft.version"), .max_version_level = 1, .upgrade_type = 1};
+    raw_conn_call(c, WIRE_UPDATE_FEATURES, 1,
+                  &(struct update_features_request){.feature_updates = {&dynamic_voters, 1}},
+                  &arena);
+    brokers_run(t, 5000);
+    voter_directory_id = *log_dir_id(node_metadata_dir(brokers_get(t, 3)->broker));
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+            capture(brokers_get(t, id));
+        }
+        cases[i].change(c);
+        brokers_run(t, 5000);
+        assert_string_equal(lines.data, arena_printf(&arena, "audit: User:ANONYMOUS at %s %s\n",
+                                                     sim_node_host(t->client), cases[i].line));
+    }
+    raw_conn_free(c);
+    three_brokers_free(t);
+}
+
 static size_t backlog;
 
 static void add_to_backlog(struct audit_batch batch)
@@ -223,6 +343,7 @@ int main(void)
         cmocka_unit_test(test_deleted_records),
         cmocka_unit_test(test_groups_and_a_client_that_disconnects),
         cmocka_unit_test(test_change_without_a_majority_is_unconfirmed),
+        cmocka_unit_test(test_administrative_changes),
         cmocka_unit_test(test_full_backlog_refuses_changes),
     };
     int failures = cmocka_run_group_tests(tests, NULL, NULL);
