@@ -15,7 +15,7 @@ cd "$(dirname "$0")/.." || exit 1
 # Each stage is a script under tests/ that exits with 0, or with 77 if it cannot run on this machine.
 STAGES='service/systemd_container integration/tsan integration/check_memory_leaks integration/check_demo_script lint/console_only_build'
 # These stages only compute, so they run at low priority beside the interoperability tests, which mostly wait.
-COMPUTE_STAGES='lint/compiler_warnings lint/clang_tidy sim/run_seeds broker/run_request_work'
+COMPUTE_STAGES='lint/compiler_warnings lint/clang_tidy sim/run_seeds broker/run_release_tests'
 WERROR=${BARNABAS_WERROR:-OFF}
 [ "${CI:-}" != true ] || WERROR=ON
 PASSED=0

@@ -1,0 +1,10 @@
+#!/usr/bin/env bash
+# Runs the tests that a sanitizer build cannot: test_request_work needs Valgrind, and test_group_memory needs glibc's allocator.
+set -u
+cd "$(dirname "$0")/../.." || exit 1
+if ! LOG=$({ cmake --preset release -DBARNABAS_TESTS=ON &&
+    cmake --build --preset release --target test_request_work test_group_memory; } 2>&1); then
+    tail -n 20 <<<"$LOG"
+    exit 1
+fi
+build/release/tests/unit/coordinator/test_group_memory && exec build/release/tests/broker/test_request_work
