@@ -2,7 +2,6 @@
  * forwarding, restarts, fetch sessions and the log. The nodes and the administrator are
  * User:ANONYMOUS. */
 #include "broker/server/server_internal.h"
-#include "common/base/assert.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/three_broker_fixture.h"
 
@@ -10,21 +9,6 @@
 #define SUPER_USERS "super.users= User:CN=a,O=b ; User:ANONYMOUS"
 
 static struct arena arena;
-
-/* Connects as a user, by setting the principal as authentication would. */
-static struct raw_conn *connect_as(struct one_broker *b, uint16_t port, const char *user)
-{
-    struct raw_conn *c = raw_conn_new_at(b, port);
-    raw_conn_call(c, WIRE_API_VERSIONS, 0, request_new(WIRE_API_VERSIONS, &arena), &arena);
-    struct conn *newest = NULL;
-    LIST_FOREACH(node, &b->broker->conns) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, node);
-        newest = strcmp(conn->peer.host, sim_node_host(b->client)) == 0 ? conn : newest;
-    }
-    ASSERT(newest != NULL);
-    conn_set_principal(newest, principal_new_user(user));
-    return c;
-}
 
 /* Creates an ACL for User:alice at the client's address, on the topics that start with "t". */
 static int16_t try_create_acl(struct raw_conn *c, int8_t permission, int8_t operation)
@@ -80,7 +64,7 @@ static void send_all_versions(struct one_broker *b, const char *user)
     int count = 0;
     const struct api_row *rows = api_table(&count);
     for (int listener = API_BROKER; listener <= API_CONTROLLER; listener++) {
-        struct raw_conn *c = connect_as(b, listener == API_BROKER ? 9092 : 9093, user);
+        struct raw_conn *c = raw_conn_new_as(b, listener == API_BROKER ? 9092 : 9093, user);
         for (const struct api_row *row = rows; row < rows + count; row++) {
             const struct wire_api *api = wire_api_of(row->key);
             for (int16_t version = wire_message_min(api->request);
@@ -117,7 +101,7 @@ static void test_no_rights(void **state)
 
 static int16_t skip_damage_as(struct one_broker *b, const char *user)
 {
-    struct raw_conn *c = connect_as(b, 9092, user);
+    struct raw_conn *c = raw_conn_new_as(b, 9092, user);
     struct skip_damage_request request = {
         .topic = wire_str(image_topic_by_id(b->broker->image, &b->topic_id)->name),
         .topic_id = b->topic_id};
@@ -148,7 +132,7 @@ static int16_t partition_error(const struct fetch_response *response)
 
 static int16_t fetch_as(struct one_broker *b, const char *user)
 {
-    struct raw_conn *c = connect_as(b, 9092, user);
+    struct raw_conn *c = raw_conn_new_as(b, 9092, user);
     int16_t error = partition_error(
         raw_conn_call(c, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 0, 0), &arena));
     raw_conn_free(c);
@@ -172,9 +156,9 @@ static void test_fetch_sessions_and_delayed_fetches(void **state)
     (void)state;
     struct one_broker *b = one_broker_new(3, (const char *[]){AUTHORIZER, SUPER_USERS, NULL});
     create_acl(b, ACL_ALLOW, ACL_ALL);
-    struct raw_conn *alice = connect_as(b, 9092, "alice");
-    struct raw_conn *waiting = connect_as(b, 9092, "alice");
-    struct raw_conn *bob = connect_as(b, 9092, "bob");
+    struct raw_conn *alice = raw_conn_new_as(b, 9092, "alice");
+    struct raw_conn *waiting = raw_conn_new_as(b, 9092, "alice");
+    struct raw_conn *bob = raw_conn_new_as(b, 9092, "bob");
     struct fetch_request *fetch = new_fetch_request(&arena, 0, 0, 0);
     fetch->session_epoch = 0;
     struct fetch_response *out = raw_conn_call(alice, WIRE_FETCH, 12, fetch, &arena);
@@ -258,7 +242,7 @@ static void test_forwarding(void **state)
     struct three_brokers *t = start_cluster(4);
     create_acl(brokers_get(t, 1), ACL_ALLOW, ACL_ALL);
     for (int32_t id = 1; id <= 3; id++) {
-        struct raw_conn *c = connect_as(brokers_get(t, id), 9092, "alice");
+        struct raw_conn *c = raw_conn_new_as(brokers_get(t, id), 9092, "alice");
         const char *name = arena_printf(&arena, "t%d", id);
         struct create_topics_request_topic topics[] = {
             {.name = wire_str("other"), .num_partitions = 1, .replication_factor = 1},
@@ -298,7 +282,7 @@ static void test_restart_with_outdated_acls(void **state)
     brokers_start_async(t, 1);
     brokers_run(t, 5000);
     for (uint16_t port = 9092; port <= 9093; port++) {
-        struct raw_conn *c = port == 9092 ? raw_conn_new(b) : connect_as(b, port, "alice");
+        struct raw_conn *c = port == 9092 ? raw_conn_new(b) : raw_conn_new_as(b, port, "alice");
         raw_conn_send(c, WIRE_DESCRIBE_CONFIGS, 4, request_new(WIRE_DESCRIBE_CONFIGS, &arena));
         brokers_run(t, 1000);
         assert_int_equal(c->received, c->consumed);
@@ -308,7 +292,7 @@ static void test_restart_with_outdated_acls(void **state)
     brokers_start(t, 3);
     brokers_await_isr(t, 1, "t", 3);
     assert_int_equal(fetch_as(b, "alice"), KAFKA_TOPIC_AUTHORIZATION_FAILED);
-    struct raw_conn *c = connect_as(b, 9092, "alice");
+    struct raw_conn *c = raw_conn_new_as(b, 9092, "alice");
     expect_logger_denied(c, 1, "t"); /* The older ACL still allows the change to the topic. */
     raw_conn_free(c);
     three_brokers_free(t);
