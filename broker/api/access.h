@@ -60,7 +60,7 @@ int16_t api_authorize(const struct request *request, enum acl_operation operatio
 int16_t api_authorize_idempotence(const struct request *request);
 /* Returns true if the client may write to at least one topic. Logs nothing. */
 bool api_may_write_any_topic(const struct request *request);
-/* Returns 0 if the audit log (broker/env/audit.h) has room for the client's next change, and
+/* Returns 0 if the audit log (broker/env/audit.h) can accept the client's next change, and
  * otherwise POLICY_VIOLATION, whose message is API_AUDIT_BACKLOG_MESSAGE. */
 int16_t api_admit_change(const struct request *request);
 #define API_AUDIT_BACKLOG_MESSAGE                                                                  \

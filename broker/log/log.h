@@ -268,8 +268,8 @@ void log_append_as_leader(struct log *log, struct buf *buf, size_t offset, size_
                           int32_t leader_epoch, struct log_append_result *result);
 
 /* Like log_append_as_leader, and charges the producer's state to `account`, which may be NULL. If
- * the account has no room, a new producer ID gets THROTTLING_QUOTA_EXCEEDED, as KIP-936 proposes.
- * So does a new transaction, if the client has many aborted ones in this log. */
+ * the account is at its limit, a new producer ID gets THROTTLING_QUOTA_EXCEEDED, as KIP-936
+ * proposes. So does a new transaction, if the client has many aborted ones in this log. */
 void log_append_for_client(struct log *log, struct buf *buf, size_t offset, size_t size,
                            int32_t leader_epoch, struct memory_account *account,
                            struct log_append_result *result);

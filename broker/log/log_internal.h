@@ -384,7 +384,7 @@ int64_t log_recoverable_end(const struct log *log);
  * then applies retention again. */
 void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);
 
-/* Returns false if the batch would add producer state that the account has no room for. */
+/* Returns false if the batch would add producer state beyond the account's limit. */
 bool producer_memory_admit(const struct log *log, const struct producer_append *append,
                            struct memory_account *account);
 /* Updates the producer state and its charges with a batch. `account` is NULL unless a client has

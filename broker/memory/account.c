@@ -294,7 +294,7 @@ static void set_pool_limit(struct memory_budget *budget, enum pool_id id, int64_
     struct pool *pool = &budget->pools[id];
     double fraction = (double)budget->limits.share_bytes / (double)budget->limits.budget_bytes;
     if (id < POOL_BACKLOG && fraction > 0.5) {
-        fraction = 0.5; /* The others must have room for large requests too. */
+        fraction = 0.5; /* Other accounts need memory for large requests too. */
     }
     pool->limit_bytes = larger(bytes, 2 * min_bytes);
     pool->share_bytes = larger((int64_t)((double)bytes * fraction), min_bytes);

@@ -1,5 +1,5 @@
 /* Backlogs shrink without notice as sockets drain, so their charges are upper bounds. They are
- * measured every second, and at once if an account seems to have no room. */
+ * measured every second, and at once if an account seems to be at its limit. */
 #include "broker/server/client_backlog.h"
 
 #include <stdlib.h>
@@ -167,8 +167,8 @@ static int compare_candidates(const void *left, const void *right)
     return a->position < b->position ? -1 : a->position > b->position;
 }
 
-/* Moves the connections whose accounts have no room to `out`, those of the largest account first.
- * Returns true if they all have the same account. */
+/* Moves the connections whose accounts are at their limit to `out`, those of the largest account
+ * first. Returns true if they all have the same account. */
 static bool select_candidates(struct broker *broker, struct list *out)
 {
     struct candidate *items = NULL;

@@ -1,10 +1,10 @@
 /* Limits the memory that clients occupy with delayed requests and unread responses.
  *
  * A client decides how long a Fetch or JoinGroup request waits and when it reads a response, so
- * other requests must not queue for this memory. If an account has no room for its backlog, its
+ * other requests must not queue for this memory. If an account reaches its backlog's limit, its
  * connections with the largest ones are closed instead. One backlog alone may exceed the limits
- * while that affects nobody else, and other nodes are exempt. Records that are sent from files do
- * not count.
+ * while that affects no other client, and other nodes are exempt. Records that are sent from files
+ * do not count.
  *
  * Before that point, an account that uses half of its share is slowed down, so that a busy client
  * which does read its responses keeps its connections. */
@@ -35,7 +35,7 @@ struct conn_backlog {
     size_t largest_output_bytes; /* The largest response since that queue was last empty. */
     int64_t measured_bytes;      /* The whole backlog at the last measurement. */
     bool is_postponed;           /* The next request waits for the next measurement. */
-    int64_t postponed_until_ms;  /* When requests stop waiting for room, or 0. */
+    int64_t postponed_until_ms;  /* When requests stop waiting for memory, or 0. */
 };
 
 void client_backlog_init(struct broker *broker);

@@ -30,7 +30,7 @@ static void set_compression(const struct topic_settings *topic, struct log_confi
 
 /* Limits a topic's own max.message.bytes. No request can carry a larger batch, but recompression
  * could produce one. The operator's message.max.bytes always applies in full, except that a Fetch
- * response must have room for its other fields. */
+ * response must also hold its other fields. */
 static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_bytes)
 {
     enum { BATCH_BYTES_MAX = 1900 << 20 };

@@ -117,7 +117,7 @@ static void schedule_sweep_for(struct request_memory *memory, const struct held_
 }
 
 /* Call this when memory stops being charged as a request. `overdrawn` may be NULL. */
-static void on_room(struct request_memory *memory, struct request_queue *overdrawn)
+static void on_memory_freed(struct request_memory *memory, struct request_queue *overdrawn)
 {
     if (overdrawn != NULL) {
         overdrawn->has_overdraft = false;
@@ -141,7 +141,7 @@ static void free_frame(struct request_memory *memory, struct held_frame *held)
     }
     list_remove(&held->node);
     memory_charge_release(&held->charge);
-    on_room(memory, held->overdrawn);
+    on_memory_freed(memory, held->overdrawn);
     buf_unref(held->frame);
     mem_free(held);
 }
@@ -322,7 +322,7 @@ static enum memory_use use_of(const struct conn *conn, const uint8_t *head, size
     return is_produce ? MEMORY_PRODUCE_REQUESTS : MEMORY_OTHER_REQUESTS;
 }
 
-/* The limits leave room for the requests that do arrive, however many others are only announced. */
+/* The limits keep memory free for requests that arrive, however many are only announced. */
 static void allocate_in_advance(struct conn *conn)
 {
     struct conn_memory *state = &conn->memory;
@@ -484,7 +484,7 @@ void request_memory_on_delay(struct conn *conn)
         state->delayed_count++;
         memory_charge_set(&held->charge, held->charge.account, MEMORY_DELAYED_REQUESTS,
                           held->charge.bytes);
-        on_room(conn->broker->request_memory, held->overdrawn);
+        on_memory_freed(conn->broker->request_memory, held->overdrawn);
         held->overdrawn = NULL;
     }
     int64_t growth = charge_decoded(held, request);
@@ -558,7 +558,7 @@ void request_memory_detach(struct conn *conn)
     if (!list_empty(&state->waiter)) {
         stop_waiting(memory, state);
     }
-    on_room(memory, end_receiving(conn));
+    on_memory_freed(memory, end_receiving(conn));
     memory_charge_release(&state->charge);
     sender_unref(memory, state->sender);
 }

@@ -7,7 +7,7 @@
  * keep out the Fetch requests that would complete them, and clients cannot keep out other nodes.
  *
  * Half-read requests could fill a share and then wait for each other. One request of each queue may
- * therefore exceed the limits, as an overdraft. Small requests never queue: while there is no room,
+ * therefore exceed the limits, as an overdraft. Small requests never queue: at the limit,
  * each connection is limited to one.
  *
  * Other requests must not wait for memory that is held for a time of the client's choosing, so that

@@ -47,7 +47,7 @@ static void a_trickling_request_ends_at_the_deadline(void **state)
     one_broker_free(b);
 }
 
-static void announced_requests_delay_nobody(void **state)
+static void announced_requests_delay_no_other_request(void **state)
 {
     (void)state;
     struct one_broker *b = one_broker_new(4, BUDGET);
@@ -301,7 +301,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_trickling_request_ends_at_the_deadline),
-        cmocka_unit_test(announced_requests_delay_nobody),
+        cmocka_unit_test(announced_requests_delay_no_other_request),
         cmocka_unit_test(stalled_requests_delay_only_their_own_queue_and_only_briefly),
         cmocka_unit_test(a_slow_overdraft_delays_other_principals_only_briefly),
         cmocka_unit_test(a_throttled_overdraft_does_not_delay_other_principals),

@@ -301,7 +301,7 @@ static void test_consumer_members_at_the_share(void **state)
                      KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
     assert_string_equal(state_of(f, "classic"), "CompletingRebalance");
 
-    /* Without any room for growth, the member stays, but its new assignment has to wait. */
+    /* Without any memory for growth, the member stays, but its new assignment has to wait. */
     result = consumer_heartbeat(f, "g", "m", result.epoch, "wide");
     set_share(f, 1);
     fixture_run(f, 2000);

@@ -53,8 +53,8 @@ static void downgrade_after_replacement(struct consumer_group *group, struct coo
     const struct join_group_request *request = call->request;
     struct join_group_response *response = call->response;
     struct group_shard *shard = group->base->shard;
-    const struct consumer_member_set nobody = {0};
-    consumer_group_try_downgrade(group, &nobody,
+    const struct consumer_member_set no_members = {0};
+    consumer_group_try_downgrade(group, &no_members,
                                  consumer_group_is_stable(group) ? NULL : replaced_id);
     const struct classic_group *classic = classic_group_find(shard, request->group_id);
     if (classic != NULL) {
