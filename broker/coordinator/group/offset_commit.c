@@ -159,6 +159,9 @@ static int16_t add_offset(struct commit *commit, const struct image_topic *topic
             commit->retention_ms >= 0 ? env_deadline_ms(now_ms, commit->retention_ms) : -1,
         .topic_id = topic->id};
     offset_record_add(&commit->batch, &key, &value);
+    if (commit->batch.encoding_failed && commit->error == KAFKA_NONE) {
+        commit->error = KAFKA_MESSAGE_TOO_LARGE; /* The other partitions need no more work. */
+    }
     return KAFKA_NONE;
 }
 

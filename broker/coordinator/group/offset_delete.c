@@ -7,6 +7,8 @@
 
 /* A group with no more offsets than this is always handled within one turn. */
 enum { OFFSETS_PER_CHECK = 512 };
+/* Each slice of an OffsetDelete request lists the group's subscriptions, so it is longer. */
+enum { OFFSETS_PER_SLICE = 2000 };
 
 /* Adds an offset's tombstone, and appends the batch if it is full. */
 static int16_t add_tombstone(struct coordinator_batch *batch, const struct group *group,
@@ -128,71 +130,130 @@ static bool list_subscriptions(const struct group *group, struct string_set *top
            group->type->list_subscriptions(group, topics);
 }
 
-static int16_t delete_requested(struct group *group, struct coordinator_call *call)
+/* An OffsetDelete request. Each slice looks the group up again, and has its own records. */
+struct offset_deletion {
+    struct groups *service;
+    struct coordinator_call *call;
+    int32_t topic_index;
+    int32_t partition_index;
+    /* The remaining fields are for the current slice. */
+    struct group *group; /* NULL if the group has been deleted since the first slice. */
+    struct coordinator_batch batch;
+    struct audit_batch audit;
+    const char *subject;
+    uint64_t serial;
+    int32_t examined;
+    int16_t error;
+};
+
+/* Returns false if the slice ends within the topic. */
+static bool delete_partitions(struct offset_deletion *d,
+                              const struct offset_delete_request_topic *in,
+                              struct offset_delete_response_topic *out, bool in_use)
 {
-    const struct offset_delete_request *request = call->request;
-    struct offset_delete_response *response = call->response;
-    struct groups *service = group->shard->service;
-    struct group_summary summary = group->type->summarize(group);
-    if (!summary.empty && strcmp(summary.protocol_type, "consumer") != 0) {
-        return KAFKA_NON_EMPTY_GROUP;
-    }
-    struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
-    struct string_set subscribed = {0};
-    bool subscriptions_known = list_subscriptions(group, &subscribed);
-    uint64_t serial = ++service->last_serial;
-    int64_t start_offset = coordinator_end_offset(batch.shard);
-    struct audit_batch audit = {0};
-    const char *subject = arena_printf(call->arena, "%s deleted from group %s the offset of",
-                                       coordinator_requester(call), group->id);
-    int16_t error = KAFKA_NONE;
-    ALLOC_ITEMS(call->arena, response->topics, request->topics.count);
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        const struct offset_delete_request_topic *in = &request->topics.items[i];
-        struct offset_delete_response_topic *out = &response->topics.items[i];
-        bool in_use = !subscriptions_known || string_set_contains(&subscribed, in->name);
-        const struct image_topic *topic = groups_find_topic(service, in->name);
+    const struct image_topic *topic = groups_find_topic(d->service, in->name);
+    if (d->partition_index == 0) {
         out->name = in->name;
-        ALLOC_ITEMS(call->arena, out->partitions, in->partitions.count);
-        for (int32_t j = 0; j < in->partitions.count; j++) {
-            int32_t partition = in->partitions.items[j].partition_index;
-            struct committed_offset *offset =
-                in_use ? NULL : offsets_find(&group->offsets, in->name, partition);
-            bool exists = offset != NULL ||
-                          (topic != NULL && partition >= 0 && partition < topic->partition_count);
-            out->partitions.items[j].partition_index = partition;
-            out->partitions.items[j].error_code = !exists  ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
-                                                  : in_use ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC
-                                                           : KAFKA_NONE;
-            if (error == KAFKA_NONE && offset != NULL &&
-                !mark_visited(&offset->visited_by, serial)) {
-                audit_add(&audit, subject, "%.*s-%d", (int)in->name.size, in->name.data,
-                          (int)partition);
-                error = add_tombstone(&batch, group, in->name, partition);
-            }
+        ALLOC_ITEMS(d->call->arena, out->partitions, in->partitions.count);
+    }
+    for (; d->partition_index < in->partitions.count; d->partition_index++) {
+        if (d->examined++ >= OFFSETS_PER_SLICE) {
+            return false;
+        }
+        int32_t partition = in->partitions.items[d->partition_index].partition_index;
+        struct committed_offset *offset =
+            in_use || d->group == NULL ? NULL
+                                       : offsets_find(&d->group->offsets, in->name, partition);
+        bool exists = offset != NULL ||
+                      (topic != NULL && partition >= 0 && partition < topic->partition_count);
+        out->partitions.items[d->partition_index].partition_index = partition;
+        out->partitions.items[d->partition_index].error_code =
+            !exists  ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+            : in_use ? KAFKA_GROUP_SUBSCRIBED_TO_TOPIC
+                     : KAFKA_NONE;
+        if (d->error == KAFKA_NONE && offset != NULL &&
+            !mark_visited(&offset->visited_by, d->serial)) {
+            audit_add(&d->audit, d->subject, "%.*s-%d", (int)in->name.size, in->name.data,
+                      (int)partition);
+            d->error = add_tombstone(&d->batch, d->group, in->name, partition);
+        }
+    }
+    d->partition_index = 0;
+    return true;
+}
+
+static int16_t delete_slice(struct offset_deletion *d, struct group_shard *shard)
+{
+    const struct offset_delete_request *request = d->call->request;
+    struct offset_delete_response *response = d->call->response;
+    struct string_set subscribed = {0};
+    bool subscriptions_known = true;
+    if (d->group != NULL) {
+        struct group_summary summary = d->group->type->summarize(d->group);
+        if (!summary.empty && strcmp(summary.protocol_type, "consumer") != 0) {
+            return KAFKA_NON_EMPTY_GROUP;
+        }
+        subscriptions_known = list_subscriptions(d->group, &subscribed);
+    }
+    if (d->subject == NULL) {
+        d->subject = arena_printf(d->call->arena, "%s deleted from group %s the offset of",
+                                  coordinator_requester(d->call), d->group->id);
+        ALLOC_ITEMS(d->call->arena, response->topics, request->topics.count);
+    }
+    int64_t start_offset = coordinator_end_offset(&shard->base);
+    d->batch = coordinator_batch_of(&shard->base);
+    d->serial = ++d->service->last_serial;
+    d->examined = 0;
+    for (; d->topic_index < request->topics.count && d->examined < OFFSETS_PER_SLICE;
+         d->topic_index++, d->examined++) {
+        const struct offset_delete_request_topic *in = &request->topics.items[d->topic_index];
+        if (!delete_partitions(d, in, &response->topics.items[d->topic_index],
+                               !subscriptions_known ||
+                                   string_set_contains(&subscribed, in->name))) {
+            break;
         }
     }
     string_set_free(&subscribed);
-    error = warn_if_failed(group, error != KAFKA_NONE ? error : coordinator_append(&batch));
-    coordinator_audit(batch.shard, &audit, start_offset, error);
-    return error;
+    int16_t error = d->error != KAFKA_NONE ? d->error : coordinator_append(&d->batch);
+    coordinator_audit(&shard->base, &d->audit, start_offset, error);
+    return d->group != NULL ? warn_if_failed(d->group, error) : error;
+}
+
+static void continue_offset_deletion(struct coordinator_call *call)
+{
+    struct offset_deletion *d = call->state;
+    const struct offset_delete_request *request = call->request;
+    struct offset_delete_response *response = call->response;
+    /* An earlier slice may have failed to commit. */
+    struct group_shard *shard =
+        response->error_code == KAFKA_NONE
+            ? groups_find_shard_strict(d->service, request->group_id, &response->error_code)
+            : NULL;
+    if (shard != NULL) {
+        d->group = group_find(shard, request->group_id);
+        response->error_code = d->group != NULL || d->subject != NULL ? delete_slice(d, shard)
+                                                                      : KAFKA_GROUP_ID_NOT_FOUND;
+        /* "Not found" waits too, because it may be due to a deletion that is not committed yet. */
+        coordinator_call_await(call, &shard->base, &response->error_code);
+    }
+    if (response->error_code == KAFKA_NONE && d->topic_index < request->topics.count) {
+        coordinator_call_yield(call, d->service->env, continue_offset_deletion);
+        return;
+    }
+    if (d->topic_index < response->topics.count) {
+        response->topics.count = 0; /* Only the request's error applies. */
+    }
+    coordinator_call_done(call);
 }
 
 void group_offset_delete(struct groups *service, struct coordinator_call *call)
 {
-    const struct offset_delete_request *request = call->request;
-    struct offset_delete_response *response = call->response;
-    wire_defaults(&wire_offset_delete_response, response);
-    struct group_shard *shard =
-        groups_find_shard_strict(service, request->group_id, &response->error_code);
-    if (shard != NULL) {
-        struct group *group = group_find(shard, request->group_id);
-        response->error_code =
-            group != NULL ? delete_requested(group, call) : KAFKA_GROUP_ID_NOT_FOUND;
-        /* "Not found" waits too, because it may be due to a deletion that is not committed yet. */
-        coordinator_call_await(call, &shard->base, &response->error_code);
-    }
-    coordinator_call_done(call);
+    struct offset_deletion *d = arena_alloc(call->arena, sizeof *d);
+    d->service = service;
+    d->call = call;
+    call->state = d;
+    wire_defaults(&wire_offset_delete_response, call->response);
+    continue_offset_deletion(call);
 }
 
 struct expiry {

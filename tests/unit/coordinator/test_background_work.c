@@ -431,6 +431,34 @@ static void test_deletion_in_slices(void **state)
     fixture_free(f);
 }
 
+static void test_offset_deletion_in_slices(void **state)
+{
+    (void)state;
+    for (int unloads = 0; unloads <= 1; unloads++) {
+        struct fixture *f = fixture_with_wide_group(NULL);
+        int topics = stored_topic_count(f);
+        struct test_call *a = call_new(f, WIRE_OFFSET_DELETE, 0);
+        struct offset_delete_request *r = request_of(a);
+        r->group_id = wire_str("g");
+        ALLOC_ITEMS(&a->arena, r->topics, 1);
+        r->topics.items->name = wire_str("two");
+        ALLOC_ITEMS(&a->arena, r->topics.items->partitions, WIDE_PARTITIONS);
+        for (int32_t i = 0; i < WIDE_PARTITIONS; i++) {
+            r->topics.items->partitions.items[i].partition_index = i;
+        }
+        call_submit(a);
+        assert_int_equal(stored_topic_count(f), topics);
+        if (unloads) {
+            struct coordinator *coordinator = groups_coordinator(f->groups);
+            coordinator_lead(coordinator, coordinator->shards->replica);
+        }
+        assert_int_equal(await_offset_delete(a) != KAFKA_NONE, unloads);
+        reload_coordinator(f);
+        assert_int_equal(stored_topic_count(f), topics - !unloads);
+        fixture_free(f);
+    }
+}
+
 static void test_deletion_outlives_its_request(void **state)
 {
     (void)state;
@@ -495,6 +523,7 @@ int main(void)
         cmocka_unit_test(test_topic_is_recreated_during_sweep),
         cmocka_unit_test(test_fetch_in_slices),
         cmocka_unit_test(test_deletion_in_slices),
+        cmocka_unit_test(test_offset_deletion_in_slices),
         cmocka_unit_test(test_deletion_outlives_its_request),
         cmocka_unit_test(test_shard_unloads_during_deletion),
         cmocka_unit_test(test_sweeps_in_slices),
