@@ -118,7 +118,7 @@ bool replicas_continue_update(struct replica_manager *manager, int64_t *items_le
 {
     struct metadata_update *update = &manager->update;
     struct config_cache cache = {0};
-    for (; update->next<update->count && * items_left> 0; --*items_left) {
+    for (; *items_left > 0 && update->next < update->count; --*items_left) {
         apply_change(manager, &update->changes[update->next++], &cache);
     }
     config_cache_free(&cache);
