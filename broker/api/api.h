@@ -19,6 +19,7 @@
 #include "broker/coordinator/transaction/transaction.h"
 #include "broker/memory/account.h"
 #include "broker/metadata/image.h"
+#include "broker/metrics/client_table.h"
 #include "broker/quorum/quorum.h"
 #include "broker/replica/replica.h"
 #include "broker/security/authorizer.h"
@@ -75,6 +76,7 @@ struct api_context {
     int32_t max_request_entries; /* max.request.entries */
     struct fetch_sessions *fetch_sessions;
     struct client_quotas *quotas;
+    struct client_table *clients;
     uint64_t quota_tickets;    /* The latest request->quota_ticket. */
     struct counters *counters; /* The same as env->counters. */
     bool rack_aware;           /* replica.selector.class is RackAwareReplicaSelector */
@@ -161,6 +163,8 @@ struct request {
      * asynchronously must set this. */
     void (*cancel)(struct request *request);
     struct scheduler_client *client; /* The connection's. The request holds a reference. */
+    struct client_ref counted_as;    /* Zeroed until the client has authenticated. */
+    int16_t last_error;              /* The last error code in the response, for `counted_as`. */
     /* Private to request.c: the handler's pending slice and jobs. */
     void (*resume)(struct request *request);
     struct turn turn;

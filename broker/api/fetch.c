@@ -141,7 +141,7 @@ static void on_cancel(struct request *request)
 static void respond_error(struct request *request, int16_t error)
 {
     struct fetch_response *response = api_response(request);
-    response->error_code = error;
+    response->error_code = request->last_error = error;
     request_respond(request, response);
 }
 
@@ -208,11 +208,24 @@ static void count_consumed(const struct request *request, const struct fetch_par
     }
 }
 
+static void count_for_client(struct request *request, const struct fetch_part *part)
+{
+    if (part->out.error_code != KAFKA_NONE) {
+        request->last_error = part->out.error_code;
+    } else if (part->range.size > 0) {
+        struct client_transfer transfer = {.bytes_out = part->range.size,
+                                           .records_out = part->record_count};
+        client_count_transfer(&request->counted_as, &part->topic_id, part->requested.partition,
+                              transfer, env_now_ms(request->api->env));
+    }
+}
+
 /* Returns the response entry for one partition. Ownership of the records moves to the response,
  * because `part` may belong to a fetch session and outlive the request. */
 static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
 {
     request_metrics_fetched(request, &part->topic_id, part->out.error_code, part->range.size);
+    count_for_client(request, part);
     fetch_part_mark_sent(part);
     if (part->range.size > 0 && part->follower.throttled) {
         replicas_charge_leader_quota(request->api->replicas, part->range.size);

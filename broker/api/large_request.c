@@ -93,10 +93,9 @@ static void build_response(void *self)
     if (job->fill != NULL) {
         job->fill(copy, job->response);
     }
-    if (job->counts_errors) {
+    copy->last_error =
         wire_count_errors(wire_api_of(copy->header.api_key)->response, copy->encode_version,
-                          job->response, job->errors, COUNTED_ERRORS);
-    }
+                          job->response, job->counts_errors ? job->errors : NULL, COUNTED_ERRORS);
     job->invalid_field = request_encode_frame(copy, job->response, &job->out);
     arena_free(&copy->arena);
 }
@@ -106,6 +105,7 @@ static void send_response(void *self)
     struct response_job *job = self;
     struct wire_out out = job->out;
     job->out = (struct wire_out){0};
+    job->request->last_error = job->copy.last_error;
     request_metrics_add_errors(job->request, job->errors);
     request_send_encoded(job->request, &out, job->invalid_field);
 }

@@ -136,6 +136,21 @@ static void finish(struct produce *produce)
     request_finish(request);
 }
 
+static void count_for_client(const struct produce_part *part)
+{
+    struct request *request = part->produce->request;
+    const struct wire_records *records = &part->in->records;
+    struct batch batch;
+    if (part->append.error != KAFKA_NONE) {
+        request->last_error = part->append.error;
+    } else if (batch_parse_header(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE) {
+        struct client_transfer transfer = {.bytes_in = records->size,
+                                           .records_in = batch.records_count};
+        client_count_transfer(&request->counted_as, &part->topic_id, part->in->index, transfer,
+                              env_now_ms(request->api->env));
+    }
+}
+
 static void fill_result(struct produce_part *part)
 {
     struct produce_response_partition_response *out = part->out;
@@ -145,6 +160,7 @@ static void fill_result(struct produce_part *part)
     out->log_append_time_ms = part->append.log_append_time_ms;
     out->log_start_offset = part->append.log_start_offset;
     request_metrics_produced(part->produce->request, &part->topic_id, out->error_code);
+    count_for_client(part);
 }
 
 /* KIP-467: tells the producer which records caused the rejection. */

@@ -154,6 +154,10 @@ static void complete_request(struct request *request)
     ASSERT(!request->completed);
     request->completed = true;
     request_metrics_complete(request);
+    if (request->last_error != KAFKA_NONE) {
+        client_count_error(&request->counted_as, request->header.api_key, request->last_error,
+                           env_now_ms(request->api->env));
+    }
 }
 
 void request_send_encoded(struct request *request, struct wire_out *out, const char *invalid_field)
@@ -178,6 +182,7 @@ void request_send_encoded(struct request *request, struct wire_out *out, const c
     wire_patch_i32(out, BUF_HEADER_BYTES, (int32_t)size);
     make_pieces(request, out);
     wire_out_free(out);
+    client_count_response(&request->counted_as, size, env_now_ms(request->api->env));
     complete_request(request);
     request->api->send_response(request->api->ctx, request);
 }

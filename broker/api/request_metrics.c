@@ -40,14 +40,17 @@ void request_metrics_complete(const struct request *request)
     }
 }
 
-void request_metrics_errors(const struct request *request, const void *response)
+void request_metrics_errors(struct request *request, const void *response)
 {
-    /* request_metrics_produced() counts the errors of Produce, which is cheaper than a search. */
-    if (counters_are_detailed(request->api->counters) && request->row->key != WIRE_PRODUCE) {
-        int16_t key = request->row->key;
-        wire_count_errors(wire_api_of(key)->response, request->encode_version, response,
-                          counters_of_request(request->api->counters, type_of(key))->by_error,
-                          COUNTED_ERRORS);
+    struct counters *counters = request->api->counters;
+    int16_t key = request->row->key;
+    int64_t *counts = counters_are_detailed(counters)
+                          ? counters_of_request(counters, type_of(key))->by_error
+                          : NULL;
+    /* The handlers of Produce and Fetch note their errors, which is cheaper than a search. */
+    if (key != WIRE_PRODUCE && (key != WIRE_FETCH || counts != NULL)) {
+        request->last_error = wire_count_errors(wire_api_of(key)->response, request->encode_version,
+                                                response, counts, COUNTED_ERRORS);
     }
 }
 

@@ -7,8 +7,8 @@
 
 /* Counts a finished request and records its duration. */
 void request_metrics_complete(const struct request *request);
-/* Counts the error codes in the request's response. */
-void request_metrics_errors(const struct request *request, const void *response);
+/* Counts the error codes in the request's response, and sets request->last_error. */
+void request_metrics_errors(struct request *request, const void *response);
 /* Does the same with the COUNTED_ERRORS results of wire_count_errors(). */
 void request_metrics_add_errors(const struct request *request, const int64_t *counts);
 /* These count one partition of a response. `error` is its Kafka error code. */

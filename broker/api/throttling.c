@@ -52,10 +52,12 @@ static void throttle(struct request *request, enum quota_kind kind, int32_t dela
     if (delay_ms <= 0 || until_ms <= request->throttled_until_ms) {
         return;
     }
+    int64_t added_ms = until_ms - request->throttled_until_ms;
+    added_ms = added_ms < delay_ms ? added_ms : delay_ms;
     if (request->api->counters != NULL) {
-        int64_t added_ms = until_ms - request->throttled_until_ms;
-        request->api->counters->throttled_ms[kind] += added_ms < delay_ms ? added_ms : delay_ms;
+        request->api->counters->throttled_ms[kind] += added_ms;
     }
+    client_count_throttle(&request->counted_as, added_ms, env_now_ms(request->api->env));
     request->throttled_until_ms = until_ms;
     /* An Envelope's connection belongs to the forwarding broker, which throttles the client. */
     if (request->envelope == NULL) {

@@ -91,6 +91,7 @@ void conn_close(struct conn *conn, enum logger_level level, const char *why, boo
 void conn_set_principal(struct conn *conn, struct principal *principal)
 {
     struct memory_account *previous = conn->account;
+    client_unbind(&conn->counted_as, env_now_ms(conn->broker->env));
     principal_unref(conn->principal);
     conn->principal = principal;
     conn->account = memory_account_of(conn->broker->env, principal->text, conn->peer.host);
@@ -354,17 +355,34 @@ static void track_heartbeat(struct conn *conn, const struct request *request)
     }
 }
 
-/* A connection has priority while it carries the quorum's, a broker's or a follower's own requests.
- * An Envelope carries a client's. */
-static void update_priority(const struct conn *conn, const struct request *request)
+/* Returns true for the quorum's, a broker's or a follower's own requests. An Envelope carries a
+ * client's. */
+static bool is_node_request(const struct request *request)
 {
     int16_t key = request->header.api_key;
     bool is_from_node = key == WIRE_FETCH
                             ? fetch_replica_id(request) >= 0
                             : request->row->order == API_INDEPENDENT && key != WIRE_ENVELOPE;
-    scheduler_client_set_priority(
-        conn->client,
-        is_from_node && api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME));
+    return is_from_node &&
+           api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+/* The requests of a login are not counted, because their user is not known yet. */
+static void count_request(struct conn *conn, struct request *request, bool is_from_node)
+{
+    int64_t now_ms = env_now_ms(conn->broker->env);
+    if (!authentication_is_incomplete(conn)) {
+        client_bind(conn->broker->api.clients, &conn->counted_as, conn->principal->name,
+                    conn->peer.host, request->header.client_id, now_ms);
+        request->counted_as = conn->counted_as.ref;
+        client_count_request(&request->counted_as, (int64_t)request->frame->size, is_from_node,
+                             now_ms);
+    }
+    if (request->header.api_key == WIRE_API_VERSIONS && request->encode_version >= 3) {
+        const struct api_versions_request *body = request->body;
+        client_set_software(&conn->counted_as, body->client_software_name,
+                            body->client_software_version);
+    }
 }
 
 /* Decodes a request. Returns false, and closes the connection, if it is invalid. */
@@ -382,7 +400,9 @@ static bool prepare_request(struct conn *conn, struct request *request)
         return false;
     }
     track_heartbeat(conn, request);
-    update_priority(conn, request);
+    bool is_from_node = is_node_request(request);
+    scheduler_client_set_priority(conn->client, is_from_node);
+    count_request(conn, request, is_from_node);
     return true;
 }
 
@@ -575,6 +595,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
 static void conn_free(struct conn *conn)
 {
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
+    client_unbind(&conn->counted_as, env_now_ms(conn->broker->env));
     request_memory_detach(conn);
     client_backlog_detach(conn);
     memory_charge_release(&conn->charge);
@@ -662,4 +683,6 @@ void node_conns_free(struct broker *broker)
     scheduler_set_quota_callback(broker->env, NULL, NULL);
     client_quotas_free(broker->api.quotas);
     broker->api.quotas = NULL;
+    client_table_free(broker->api.clients);
+    broker->api.clients = NULL;
 }

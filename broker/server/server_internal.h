@@ -68,6 +68,7 @@ struct conn {
     int64_t used_ms;
     struct list requests;        /* Pending requests, in order of arrival. */
     struct memory_charge charge; /* For the connection itself. */
+    struct client_binding counted_as;
     struct conn_memory memory;
     struct conn_backlog backlog;
     int request_count;

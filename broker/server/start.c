@@ -467,6 +467,7 @@ static void init_api(struct broker *broker)
     const char *selector = settings_string(values, "replica.selector.class");
     broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
     broker->api.quotas = client_quotas_new(broker->settings->values);
+    broker->api.clients = client_table_new();
     scheduler_set_quota_callback(broker->env, throttling_on_cpu_used, &broker->api);
     broker->api.throttle_connection = node_throttle_connection;
     broker->api.fetch_sessions = fetch_sessions_new(

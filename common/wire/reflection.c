@@ -198,29 +198,35 @@ void wire_value_reject(struct wire_value result, struct wire_value requested, in
     }
 }
 
-static void count_errors(const struct wire_struct *type, int16_t version, const uint8_t *from,
-                         int64_t *counts, int size)
+static int16_t count_errors(const struct wire_struct *type, int16_t version, const uint8_t *from,
+                            int64_t *counts, int size)
 {
+    int16_t last = 0;
     for (const struct wire_field *f = type->fields; f < type->fields + type->count; f++) {
         const void *at = from + f->offset;
         if (f->kind == WIRE_KIND_I16 && wire_field_exists(f, version) &&
             (strcmp(f->name, "error_code") == 0 || strcmp(f->name, "partition_error_code") == 0)) {
-            int index = *(const int16_t *)at + 1;
-            counts[index > 0 && index < size ? index : 0]++;
+            int16_t code = *(const int16_t *)at;
+            last = code != 0 ? code : last;
+            if (counts != NULL) {
+                counts[code >= 0 && code + 1 < size ? code + 1 : 0]++;
+            }
         } else if (f->kind == WIRE_KIND_STRUCT && (f->flags & WIRE_ARRAY) &&
                    wire_field_exists(f, version)) {
             const struct wire_array *array = at;
             for (int32_t i = 0; i < array->count; i++) {
                 const uint8_t *item =
                     (const uint8_t *)array->items + (size_t)i * f->type->size_bytes;
-                count_errors(f->type, version, item, counts, size);
+                int16_t code = count_errors(f->type, version, item, counts, size);
+                last = code != 0 ? code : last;
             }
         }
     }
+    return last;
 }
 
-void wire_count_errors(const struct wire_message *message, int16_t version, const void *response,
-                       int64_t *counts, int size)
+int16_t wire_count_errors(const struct wire_message *message, int16_t version, const void *response,
+                          int64_t *counts, int size)
 {
-    count_errors(&message->body, version, response, counts, size);
+    return count_errors(&message->body, version, response, counts, size);
 }

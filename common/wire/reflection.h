@@ -44,8 +44,9 @@ void wire_value_reject(struct wire_value result, struct wire_value requested, in
 int64_t wire_value_count_nested(struct wire_value value, int32_t name_bytes);
 
 /* Increments counts[code + 1] for each error code in a response, at all depths. A code that does
- * not fit into the `size` counts is treated as -1 (UNKNOWN_SERVER_ERROR). */
-void wire_count_errors(const struct wire_message *message, int16_t version, const void *response,
-                       int64_t *counts, int size);
+ * not fit into the `size` counts is treated as -1 (UNKNOWN_SERVER_ERROR). `counts` may be NULL.
+ * Returns the last code that is not 0, or 0. */
+int16_t wire_count_errors(const struct wire_message *message, int16_t version, const void *response,
+                          int64_t *counts, int size);
 
 #endif

@@ -3,6 +3,7 @@ unit_test(test_authorization SOURCES test_authorization.c sample_requests.c thre
 unit_test(test_audit SOURCES test_audit.c sample_requests.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_replica_client SOURCES test_replica_client.c USES server simenv)
 unit_test(test_client_quotas SOURCES test_client_quotas.c single_broker_fixture.c USES server simenv)
+unit_test(test_client_statistics SOURCES test_client_statistics.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_consumer_groups SOURCES test_consumer_groups.c consumer_group_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_group_migration SOURCES test_group_migration.c consumer_group_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_follower_fetch SOURCES test_follower_fetch.c single_broker_fixture.c USES server simenv)

@@ -186,10 +186,11 @@ void *request_new(int16_t key, struct arena *arena)
 int32_t raw_conn_send(struct raw_conn *c, int16_t key, int16_t version, const void *request)
 {
     struct wire_out out = {0};
-    struct wire_request_header header = {.api_key = key,
-                                         .api_version = version,
-                                         .correlation_id = c->next_id++,
-                                         .client_id = wire_str("test")};
+    struct wire_request_header header = {
+        .api_key = key,
+        .api_version = version,
+        .correlation_id = c->next_id++,
+        .client_id = wire_str(c->client_id != NULL ? c->client_id : "test")};
     wire_put_i32(&out, 0);
     wire_put_request_header(&out, &header);
     enum err error = wire_encode(wire_api_of(key)->request, version, request, &out);

@@ -37,6 +37,7 @@ struct raw_conn {
     int received;
     int consumed;
     int32_t next_id;
+    const char *client_id; /* NULL means "test". */
 };
 
 /* Starts a broker, waits until it is ready and creates topic "t". `overrides` is NULL or a

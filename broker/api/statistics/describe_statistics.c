@@ -20,6 +20,7 @@ static const struct section {
     {STATISTICS_BROKER, false, statistics_begin_broker, NULL},
     {STATISTICS_PARTITIONS, true, statistics_begin_partitions, statistics_step_partitions},
     {STATISTICS_GROUPS, true, statistics_begin_groups, statistics_step_groups},
+    {STATISTICS_CLIENTS, false, statistics_begin_clients, NULL},
 };
 
 enum { SECTION_COUNT = sizeof sections / sizeof sections[0] };

@@ -35,5 +35,6 @@ void statistics_begin_partitions(struct statistics_call *call);
 bool statistics_step_partitions(struct statistics_call *call);
 void statistics_begin_groups(struct statistics_call *call);
 bool statistics_step_groups(struct statistics_call *call);
+void statistics_begin_clients(struct statistics_call *call);
 
 #endif

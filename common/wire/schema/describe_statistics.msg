@@ -8,7 +8,7 @@ request describe_statistics_request versions 0 flexible 0- key 20001
   sections int32 0-
   cursor bytes 0-  # Opaque: the last cursor that this broker returned, or empty.
   max_entries int32 0-  # Partitions, groups and offsets in one response. 0 selects the broker's limit.
-  clients_since_ms int64 0-  # The uptime_ms of the last response with section 8, or 0 for all clients.
+  clients_since_ms int64 0-  # The last clients.uptime_ms of this incarnation, or 0 for all clients.
 response describe_statistics_response versions 0 flexible 0- key 20001
   struct client_counters  # The bytes are those of whole requests and responses.
     requests int64 0-
@@ -128,6 +128,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
   # two bounded tables, so it is not paged and ignores the cursor. An entry replaces any earlier one
   # with the same slot, and its counters start at zero at created_ms. Times are values of uptime_ms.
   clients client_section 0- null 0- default null
+    uptime_ms int64 0-  # When the section was filled.
     total client_counters 0-  # All traffic, including that of clients without an entry.
     clients []client 0-  # Those that changed at or after clients_since_ms.
       slot int32 0-
@@ -150,6 +151,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       slot int32 0-
       entry_id int64 0-
       created_ms int64 0-
+      active_ms int64 0-
       client_slot int32 0-
       client_entry_id int64 0-
       topic string 0-

@@ -1,0 +1,127 @@
+/* The clients section of DescribeStatistics. It is filled in one step, so that its counters add up;
+ * the sizes of the two tables bound that step. */
+#include "broker/api/statistics/sections.h"
+#include "common/base/mem.h"
+
+struct client_report {
+    struct request *request;
+    const struct client_table *table;
+    int64_t started_ms; /* The time at which uptime_ms is 0. */
+    int64_t since_ms;   /* An uptime. */
+};
+
+/* Returns the next entry that has changed, or NULL. */
+static const void *next_changed(const struct client_report *r, const struct heavy_hitters *table,
+                                uint32_t *position)
+{
+    const struct heavy_hitter *entry = NULL;
+    do {
+        entry = heavy_hitters_next(table, position);
+    } while (entry != NULL && entry->active_ms - r->started_ms < r->since_ms);
+    return entry;
+}
+
+static int32_t count_changed(const struct client_report *r, const struct heavy_hitters *table)
+{
+    int32_t count = 0;
+    for (uint32_t position = 0; next_changed(r, table, &position) != NULL;) {
+        count++;
+    }
+    return count;
+}
+
+static struct describe_statistics_response_client_counters counters_of(struct client_counters from)
+{
+    return (struct describe_statistics_response_client_counters){.requests = from.requests,
+                                                                 .bytes_in = from.bytes_in,
+                                                                 .bytes_out = from.bytes_out,
+                                                                 .records_in = from.records_in,
+                                                                 .records_out = from.records_out,
+                                                                 .errors = from.errors,
+                                                                 .throttle_ms = from.throttle_ms,
+                                                                 .connections_opened =
+                                                                     from.connections_opened};
+}
+
+static struct wire_str copy_text(const struct client_report *r, const char *text)
+{
+    return wire_str(arena_strdup(&r->request->arena, text));
+}
+
+static void add_clients(const struct client_report *r,
+                        struct describe_statistics_response_client_section *out)
+{
+    int32_t count = count_changed(r, &r->table->clients);
+    API_ARRAY(r->request, out->clients, count);
+    uint32_t position = 0;
+    for (int32_t i = 0; i < count; i++) {
+        const struct client_entry *c = next_changed(r, &r->table->clients, &position);
+        out->clients.items[i] = (struct describe_statistics_response_client){
+            .slot = c->base.slot,
+            .entry_id = c->base.id,
+            .created_ms = c->base.created_ms - r->started_ms,
+            .active_ms = c->base.active_ms - r->started_ms,
+            .user = copy_text(r, c->user),
+            .host = copy_text(r, c->host),
+            .client_id = c->is_shared ? WIRE_STR_NULL : copy_text(r, c->client_id),
+            .is_truncated = c->is_truncated,
+            .is_node = c->is_node,
+            .software_name = copy_text(r, c->software.name),
+            .software_version = copy_text(r, c->software.version),
+            .connections = c->connections,
+            .counters = counters_of(c->counters),
+            .last_error = c->error,
+            .last_error_api_key = c->error_api_key,
+            .last_error_ms = c->error == KAFKA_NONE ? 0 : c->error_ms - r->started_ms};
+    }
+}
+
+static void add_partitions(const struct client_report *r,
+                           struct describe_statistics_response_client_section *out)
+{
+    int32_t count = count_changed(r, &r->table->partitions);
+    API_ARRAY(r->request, out->partitions, count);
+    out->partitions.count = 0;
+    uint32_t position = 0;
+    for (int32_t i = 0; i < count; i++) {
+        const struct client_partition *p = next_changed(r, &r->table->partitions, &position);
+        const struct image_topic *topic = image_topic_by_id(r->request->api->image, &p->topic_id);
+        if (topic == NULL || p->client->base.id != p->client_entry_id ||
+            !api_is_allowed(r->request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))) {
+            continue;
+        }
+        out->partitions.items[out->partitions.count++] =
+            (struct describe_statistics_response_client_partition){
+                .slot = p->base.slot,
+                .entry_id = p->base.id,
+                .created_ms = p->base.created_ms - r->started_ms,
+                .active_ms = p->base.active_ms - r->started_ms,
+                .client_slot = p->client->base.slot,
+                .client_entry_id = p->client_entry_id,
+                .topic = copy_text(r, topic->name),
+                .partition = p->partition,
+                .bytes_in = p->counters.bytes_in,
+                .bytes_out = p->counters.bytes_out,
+                .records_in = p->counters.records_in,
+                .records_out = p->counters.records_out};
+    }
+}
+
+void statistics_begin_clients(struct statistics_call *call)
+{
+    struct request *request = call->request;
+    const struct describe_statistics_request *body = request->body;
+    if (!call->may_describe_cluster) {
+        call->response->denied_sections |= STATISTICS_CLIENTS;
+        return;
+    }
+    struct client_report report = {request, request->api->clients,
+                                   request->api->statistics.started_ms, body->clients_since_ms};
+    struct describe_statistics_response_client_section *out =
+        arena_alloc(&request->arena, sizeof *out);
+    out->uptime_ms = env_now_ms(request->api->env) - report.started_ms;
+    out->total = counters_of(client_table_total(report.table));
+    add_clients(&report, out);
+    add_partitions(&report, out);
+    call->response->clients = out;
+}
