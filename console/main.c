@@ -190,10 +190,14 @@ int main(int argc, char **argv)
                                 .no_history = o.no_history,
                                 .redact = o.redact,
                                 .timeout_ms = o.timeout_ms,
-                                .interval_ms = o.interval_ms};
+                                .interval_ms = o.interval_ms,
+                                .display = o.display,
+                                .theme_is_set = true,
+                                .mouse_is_set = true};
         memcpy(name, next, sizeof name);
         next[0] = '\0';
         status = run(&other, next);
+        o.display = other.display;
     }
     return status;
 }

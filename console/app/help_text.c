@@ -287,6 +287,10 @@ void help_append_manual(struct bytes *to)
     man_text(to, commands_intro);
     man_commands(to, true);
     man_keys(to);
+    man_heading(to, "MOUSE");
+    man_text(to, "A click selects a tab or a row, and a second click opens the row. A click on a "
+                 "column title sorts by that column, and the wheel scrolls. A click never confirms "
+                 "a change. To select text, hold Shift, type :mouse off, or pass --no-mouse.");
     man_heading(to, "INTERACTIVE COMMANDS");
     man_text(to, "Press : in the console to type a command. The changes in the COMMANDS section "
                  "are all accepted. If you omit the partition or group (or the "
@@ -315,7 +319,8 @@ void help_append_manual(struct bytes *to)
     man_term(to, "~/.config/barnabas/console.ini",
              "one section per cluster, with bootstrap.servers = HOST:PORT[,...] and any settings "
              "from CONNECTING. Without -b or -c, the console uses the only section, or the section "
-             "named default");
+             "named default. Before the first section, theme = NAME and mouse = true|false set "
+             "the defaults of --theme and --no-mouse");
     man_term(
         to, "$XDG_STATE_HOME/barnabas/audit.jsonl",
         "the audit log, with a line before and after each request that changes the cluster: user, "

@@ -227,7 +227,8 @@ static void on_keys(uv_poll_t *handle, int status, int events)
     }
     for (;;) {
         int key = 0;
-        enum screen_input got = screen_next_key(app->screen, &key);
+        struct mouse_event mouse;
+        enum screen_input got = screen_next_input(app->screen, &key, &mouse);
         if (got == SCREEN_GONE) {
             begin_shutdown(app, 1);
             return;
@@ -238,6 +239,8 @@ static void on_keys(uv_poll_t *handle, int status, int events)
         app->ui.now_ms = clock_ms();
         if (got == SCREEN_PASTED) {
             ui_paste(&app->ui, key);
+        } else if (got == SCREEN_MOUSE) {
+            ui_mouse(&app->ui, app->screen, mouse);
         } else {
             ui_key(&app->ui, key, screen_rows(app->screen));
         }
@@ -497,14 +500,14 @@ static void load_context_names(struct ui *ui)
     }
 }
 
-static void run(struct app *app, const struct options *o, const char *notice,
-                char next[APP_NEXT_BYTES])
+static void run(struct app *app, struct options *o, const char *notice, char next[APP_NEXT_BYTES])
 {
     struct err_text text = {""};
     ui_init(&app->ui, app->bootstrap, (int)o->interval_ms);
     load_context_names(&app->ui);
     app->target = o->target;
     apply_restrictions(app, NULL);
+    app->ui.display = o->display;
     app->ui.command_config = o->target.command_config;
     if (o->replay != NULL &&
         playback_replay(&app->playback, o->replay, &app->ui, &text) != ERR_NONE) {
@@ -525,6 +528,7 @@ static void run(struct app *app, const struct options *o, const char *notice,
     }
     ASSERT(app->shutting_down);
     snprintf(next, APP_NEXT_BYTES, "%s", app->ui.switch_to);
+    o->display = app->ui.display;
     screen_close(app->screen);
     ui_free(&app->ui);
     if (text.text[0] != '\0') {
@@ -547,7 +551,7 @@ static enum err open_screen(struct app *app, const struct options *o, struct err
     return e;
 }
 
-int app_run(const struct options *o, char next[APP_NEXT_BYTES])
+int app_run(struct options *o, char next[APP_NEXT_BYTES])
 {
     struct app app;
     struct err_text notice;
@@ -557,7 +561,7 @@ int app_run(const struct options *o, char next[APP_NEXT_BYTES])
     char *folder = playback_folder();
     playback_init(&app.playback, folder);
     mem_free(folder);
-    if (open_cluster(&app, o, &text) != ERR_NONE ||
+    if (options_load_display(o, &text) != ERR_NONE || open_cluster(&app, o, &text) != ERR_NONE ||
         open_screen(&app, o, &notice, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         app.status = 2;

@@ -8,7 +8,8 @@ enum { APP_NEXT_BYTES = 64 };
 
 /* Runs the console until the user quits. If the user chose to switch clusters, `next` receives that
  * cluster's name in console.ini; otherwise "". Returns the exit status: 0 on success, 1 if the
- * terminal was lost or a script failed, or 2 if startup failed. */
-int app_run(const struct options *o, char next[APP_NEXT_BYTES]);
+ * terminal was lost or a script failed, or 2 if startup failed. o->display receives the user's
+ * changes. */
+int app_run(struct options *o, char next[APP_NEXT_BYTES]);
 
 #endif

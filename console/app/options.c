@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/ini.h"
 #include "console/model/units.h"
-#include "console/ui/ui.h"
 
 static const char *parse_confirm(struct options *o, const char *value)
 {
@@ -95,6 +95,20 @@ static const char *parse_interval(struct options *o, const char *value)
                          &o->interval_ms)
                ? NULL
                : "a number of seconds from 0.5 to 600";
+}
+
+static const char *parse_theme(struct options *o, const char *value)
+{
+    o->theme_is_set = true;
+    return theme_by_name(value, &o->display.theme) ? NULL : THEME_NAMES;
+}
+
+static const char *parse_no_mouse(struct options *o, const char *value)
+{
+    (void)value;
+    o->mouse_is_set = true;
+    o->display.no_mouse = true;
+    return NULL;
 }
 
 static const char *parse_help(struct options *o, const char *value)
@@ -196,6 +210,10 @@ static const struct option_row rows[] = {
     {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
      .parse = parse_timeout},
     {"interval", 0, "SECONDS", "refresh interval (default: 2)", .parse = parse_interval},
+    {"theme", 0, "dark|light|colour-blind", "the colours of the console (default: dark)",
+     .parse = parse_theme},
+    {"no-mouse", 0, NULL, "leave the mouse to the terminal, so that it selects text",
+     .parse = parse_no_mouse},
     {"version", 0, NULL, "print the version and exit", FIELD(version)},
     {"help", 'h', "[=man]", "print this help, or the manual page, and exit", .parse = parse_help},
     {"partitions", 'p', "COUNT", "the number of partitions", FIELD(new_topic.partitions),
@@ -485,4 +503,25 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     return e != ERR_NONE || out->help
                ? e
                : check_options_apply(out, find_command(words, count), seen, text);
+}
+
+static enum err apply_display_setting(void *ctx, const struct ini_entry *e, struct err_text *text)
+{
+    struct options *o = ctx;
+    struct ui_display unused;
+    bool is_theme = strcmp(e->key, "theme") == 0;
+    struct ui_display *to = (is_theme ? o->theme_is_set : o->mouse_is_set) ? &unused : &o->display;
+    if (is_theme ? !theme_by_name(e->value, &to->theme)
+                 : strcmp(e->value, "true") != 0 && strcmp(e->value, "false") != 0) {
+        err_set(text, "%.300s:%d: %s = %.60s: expected %s", e->file, e->line, e->key, e->value,
+                is_theme ? THEME_NAMES : "true or false");
+        return ERR_INVALID;
+    }
+    to->no_mouse = is_theme ? o->display.no_mouse : strcmp(e->value, "false") == 0;
+    return ERR_NONE;
+}
+
+enum err options_load_display(struct options *o, struct err_text *text)
+{
+    return context_read_display_settings(apply_display_setting, o, text);
 }

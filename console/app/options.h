@@ -10,7 +10,7 @@
 #include "common/base/err.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/model/command_table.h"
-#include "console/ui/views/view.h"
+#include "console/ui/ui.h"
 
 enum output_format { FORMAT_TABLE, FORMAT_JSON, FORMAT_CSV, FORMAT_RAW };
 
@@ -69,6 +69,10 @@ struct options {
     enum output_format format;
     int64_t timeout_ms;
     int64_t interval_ms;
+    /* Set by --theme and --no-mouse, and completed from console.ini by options_load_display. */
+    struct ui_display display;
+    bool theme_is_set;
+    bool mouse_is_set;
     bool version;
     bool help;
     bool man; /* Print the help as a manual page. */
@@ -77,6 +81,10 @@ struct options {
 /* Parses the command line. Strings in `out` point into `argv`. On failure, returns ERR_INVALID with
  * a message that names the offending argument. */
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text);
+
+/* Reads the display settings that no option has set from console.ini. Returns ERR_INVALID, with the
+ * line in `text`, if one has an unknown value. */
+enum err options_load_display(struct options *o, struct err_text *text);
 
 /* A command-line option. It is handled in one of three ways: by its `parse`
  * function, as the client connection setting named in `setting`, or by storing its value at

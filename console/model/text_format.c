@@ -50,7 +50,7 @@ static size_t next_char(const char *s, mbstate_t *state, char out[8], int *cells
         return 0;
     }
     wchar_t wide = 0;
-    size_t used = mbrtowc(&wide, s, strlen(s), state);
+    size_t used = mbrtowc(&wide, s, strnlen(s, 8), state);
     if (used == (size_t)-1 || used == (size_t)-2 || used == 0 || used > 7) {
         memset(state, 0, sizeof *state);
         used = strncmp(s, UTF8_INTERNAL_NUL, 2) == 0 ? 2 : 1;
@@ -209,6 +209,25 @@ char *text_number(int64_t value, char out[TEXT_MAX])
         snprintf(out, TEXT_MAX, "%s", placeholder_text(value));
     }
     return out;
+}
+
+char *text_group_digits(char text[TEXT_MAX])
+{
+    char *digits = text + (strncmp(text, "up to ", 6) == 0 ? 6 : strspn(text, "<>=~+-"));
+    size_t count = strspn(digits, "0123456789");
+    if (digits[count] == '-' || digits[count] == ':' || strlen(text) + count / 3 >= TEXT_MAX) {
+        return text;
+    }
+    for (; count > 3; count -= 3) {
+        memmove(digits + count - 2, digits + count - 3, strlen(digits + count - 3) + 1);
+        digits[count - 3] = ',';
+    }
+    return text;
+}
+
+char *text_count(int64_t value, char out[TEXT_MAX])
+{
+    return text_group_digits(text_number(value, out));
 }
 
 char *text_size(int64_t bytes, char out[TEXT_MAX])

@@ -39,7 +39,7 @@ int text_cells(const char *s);
 enum text_align {
     TEXT_LEFT,
     TEXT_RIGHT,
-    /* Left-aligned and truncated in the middle, because long names often share a prefix. */
+    /* Left-aligned and truncated in the middle. A table first removes the shared prefix. */
     TEXT_NAME
 };
 /* Sanitizes `s` and fits it to exactly `cells` cells, by truncating it with an ellipsis or padding
@@ -57,6 +57,11 @@ size_t text_line(const char *safe, int cells);
 
 /* Formats a number, or the placeholder for MODEL_UNKNOWN, MODEL_DENIED or MODEL_NONE. */
 char *text_number(int64_t value, char out[TEXT_MAX]);
+/* Like text_number, with thousands separators: "152,769". For the screen, not for JSON or CSV. */
+char *text_count(int64_t value, char out[TEXT_MAX]);
+/* Adds thousands separators to the number with which `text` starts, possibly after a sign, ">=",
+ * "~" or "up to ". Does not change a date or a name that starts with digits. Returns `text`. */
+char *text_group_digits(char text[TEXT_MAX]);
 /* Formats a size as "1023 B" or "4.2 GiB", or a placeholder if it is unknown. */
 char *text_size(int64_t bytes, char out[TEXT_MAX]);
 /* Formats a duration as "59s", "12m", "3h" or "9d". */

@@ -1,4 +1,8 @@
+/* A table that is too wide gives up space in the order of `steps`, least valuable first. Space that
+ * remains after the last necessary step goes back in the opposite order. */
 #include "console/term/column_layout.h"
+
+#include <sys/param.h>
 
 enum { WIDE_WINDOW_CELLS = 160 };
 
@@ -11,53 +15,95 @@ static int total_cells(const struct table *t)
     return total > 0 ? total - LAYOUT_GAP_CELLS : 0;
 }
 
-/* Returns how far a column can shrink. Right-aligned columns hold numbers and never shrink. */
-static int spare_cells(const struct table *t, int c)
+static bool is_name(const struct table *t, int c)
 {
-    return t->columns[c].align == TEXT_RIGHT ? 0 : t->widths[c] - t->columns[c].min_cells;
+    return t->columns[c].align == TEXT_NAME;
 }
 
-/* Returns the width of a column's content, capped at its max_cells. */
+/* The following functions return one of the widths that a column can have. */
+typedef int width_function(const struct table *t, int c);
+
+static int full_width(const struct table *t, int c)
+{
+    return t->content[c].full.cells;
+}
+
 static int capped_width(const struct table *t, int c)
 {
     int max = t->columns[c].max_cells;
-    return max > 0 && t->widest[c] > max ? max : t->widest[c];
+    return max > 0 ? MIN(full_width(t, c), max) : full_width(t, c);
 }
 
-/* Hides or shrinks one column of a table that is `excess` characters too wide. Unimportant columns
- * (rank 5 or higher) are hidden first, then columns are shrunk, and finally important ones are
- * hidden. Returns false if the table cannot be narrowed further. */
-static bool narrow_table(struct table *t, int excess)
+static int compact_width(const struct table *t, int c)
 {
-    int last = -1;
-    int wide = -1;
-    for (int c = 0; c < t->column_count; c++) {
-        if (t->widths[c] == 0) {
-            continue;
-        }
-        if (t->columns[c].rank > 0 && (last < 0 || t->columns[c].rank >= t->columns[last].rank)) {
-            last = c;
-        }
-        if (spare_cells(t, c) > (wide < 0 ? 0 : spare_cells(t, wide))) {
-            wide = c;
-        }
-    }
-    if (last >= 0 && (t->columns[last].rank >= 5 || wide < 0)) {
-        t->widths[last] = 0;
-        return true;
-    }
-    if (wide >= 0) {
-        int spare = spare_cells(t, wide);
-        t->widths[wide] -= spare < excess ? spare : excess;
-        return true;
-    }
-    return false;
+    return MIN(t->content[c].compact.cells, capped_width(t, c));
 }
 
-/* Widens columns to use the remaining screen width. Each extra character goes to the column that is
- * furthest below its desired width. */
-static void distribute_spare_width(struct table *t, int columns,
-                                   int (*wanted)(const struct table *t, int c))
+static int without_long_meters(const struct table *t, int c)
+{
+    return t->content[c].is_meter ? compact_width(t, c) : capped_width(t, c);
+}
+
+static int full_unless_meter(const struct table *t, int c)
+{
+    return t->content[c].is_meter ? compact_width(t, c) : full_width(t, c);
+}
+
+static int without_prefix(const struct table *t, int c)
+{
+    return t->content[c].has_brief_form ? capped_width(t, c) : compact_width(t, c);
+}
+
+static int without_padding(const struct table *t, int c)
+{
+    return is_name(t, c) ? capped_width(t, c) : without_prefix(t, c);
+}
+
+/* Right-aligned columns hold numbers, which are never cut. */
+static int least_width(const struct table *t, int c)
+{
+    return t->columns[c].align == TEXT_RIGHT ? compact_width(t, c) : t->columns[c].min_cells;
+}
+
+static int legible_width(const struct table *t, int c)
+{
+    return MAX(least_width(t, c), t->content[c].is_meter ? 0 : LAYOUT_LEGIBLE_CELLS);
+}
+
+static int least_unless_name(const struct table *t, int c)
+{
+    return is_name(t, c) ? legible_width(t, c) : least_width(t, c);
+}
+
+/* Returns the column's rank. The sort column is never hidden, and a meter without a title only
+ * repeats a number, so it goes before any text is cut. */
+static int rank_of(const struct table *t, int c)
+{
+    bool decorative = t->content[c].is_meter && t->columns[c].title[0] == '\0';
+    return c == t->sort_column ? 0 : decorative ? MAX(t->columns[c].rank, 4) : t->columns[c].rank;
+}
+
+/* Takes each excess cell from the column that is furthest above `floor`. */
+static void shrink_columns(struct table *t, int columns, width_function *floor)
+{
+    for (int excess = total_cells(t) - columns; excess > 0; excess--) {
+        int widest = -1;
+        int surplus = 0;
+        for (int c = 0; c < t->column_count; c++) {
+            if (t->widths[c] - MAX(floor(t, c), 1) > surplus) {
+                surplus = t->widths[c] - MAX(floor(t, c), 1);
+                widest = c;
+            }
+        }
+        if (widest < 0) {
+            return;
+        }
+        t->widths[widest]--;
+    }
+}
+
+/* Gives each spare cell to the column that is furthest below `wanted`. */
+static void grow_columns(struct table *t, int columns, width_function *wanted)
 {
     for (int spare = columns - total_cells(t); spare > 0; spare--) {
         int neediest = -1;
@@ -75,9 +121,70 @@ static void distribute_spare_width(struct table *t, int columns,
     }
 }
 
-static int full_width(const struct table *t, int c)
+/* Hides columns of at least `min_rank`, highest rank first, until the table fits. */
+static void hide_columns(struct table *t, int columns, int min_rank)
 {
-    return t->widest[c];
+    while (total_cells(t) > columns) {
+        int last = -1;
+        for (int c = 0; c < t->column_count; c++) {
+            if (t->widths[c] > 0 && rank_of(t, c) >= (last < 0 ? min_rank : rank_of(t, last))) {
+                last = c;
+            }
+        }
+        if (last < 0) {
+            return;
+        }
+        t->widths[last] = 0;
+    }
+}
+
+static void narrow_table(struct table *t, int columns)
+{
+    static const struct {
+        width_function *floor;
+        int min_rank; /* Of the columns that are hidden if shrinking was not enough. */
+    } steps[] = {{without_long_meters, 8}, {without_padding, 7}, {without_prefix, 4},
+                 {compact_width, 4},       {legible_width, 4},   {least_unless_name, 2},
+                 {least_width, 1}};
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        shrink_columns(t, columns, steps[i].floor);
+        hide_columns(t, columns, steps[i].min_rank);
+    }
+}
+
+/* Hiding a wide column may have made room for a narrow one that was hidden before it. */
+static void restore_columns(struct table *t, int columns)
+{
+    for (;;) {
+        int best = -1;
+        int spare = columns - total_cells(t) - LAYOUT_GAP_CELLS;
+        for (int c = 0; c < t->column_count; c++) {
+            if (t->widths[c] == 0 && compact_width(t, c) > 0 && compact_width(t, c) <= spare &&
+                (best < 0 || rank_of(t, c) < rank_of(t, best))) {
+                best = c;
+            }
+        }
+        if (best < 0) {
+            return;
+        }
+        t->widths[best] = compact_width(t, best);
+    }
+}
+
+/* Shows names and brief texts in full if there is room. Part of that room would stay blank. */
+static void restore_full_texts(struct table *t, int columns)
+{
+    for (int c = 0; c < t->column_count; c++) {
+        if ((is_name(t, c) || t->content[c].has_brief_form) && t->widths[c] > 0 &&
+            full_width(t, c) - t->widths[c] <= columns - total_cells(t)) {
+            t->widths[c] = full_width(t, c);
+        }
+    }
+}
+
+static int capped_unless_name(const struct table *t, int c)
+{
+    return is_name(t, c) ? 0 : without_long_meters(t, c);
 }
 
 /* Switches a table that is too wide for the screen to its hidden columns, and hides the visible
@@ -85,10 +192,10 @@ static int full_width(const struct table *t, int c)
 static void swap_columns(struct table *t, int columns)
 {
     for (int c = 2; c < t->column_count; c++) {
-        t->widths[c] = t->widths[c] == 0 ? capped_width(t, c) : 0;
+        t->widths[c] = t->widths[c] == 0 ? compact_width(t, c) : 0;
     }
-    for (int excess = 0; (excess = total_cells(t) - columns) > 0 && narrow_table(t, excess);) {
-    }
+    shrink_columns(t, columns, least_width);
+    hide_columns(t, columns, 1);
 }
 
 /* Spreads the columns over a wide window, but not so far that a row is hard to follow. */
@@ -105,17 +212,26 @@ void layout_columns(struct table *t, int columns)
     for (int c = 0; c < t->column_count; c++) {
         t->widths[c] = capped_width(t, c);
     }
-    for (int excess = 0; (excess = total_cells(t) - columns) > 0;) {
-        if (!narrow_table(t, excess)) {
-            return;
-        }
-    }
+    narrow_table(t, columns);
+    grow_columns(t, columns, compact_width);
+    restore_full_texts(t, columns);
+    restore_columns(t, columns);
     if (t->swap_columns) {
         swap_columns(t, columns);
+        grow_columns(t, columns, compact_width);
     }
-    distribute_spare_width(t, columns, capped_width);
-    distribute_spare_width(t, columns, full_width);
+    grow_columns(t, columns, capped_unless_name);
+    grow_columns(t, columns, full_unless_meter);
+    grow_columns(t, columns, full_width);
     if (columns > WIDE_WINDOW_CELLS) {
         widen_gaps(t, columns);
+    }
+}
+
+void layout_hold_width(struct held_width *w, int cells, int64_t now_ms)
+{
+    w->recent_cells = MAX(w->recent_cells, cells);
+    if (cells >= w->cells || now_ms - w->since_ms >= LAYOUT_HOLD_MS || now_ms < w->since_ms) {
+        *w = (struct held_width){.cells = w->recent_cells, .since_ms = now_ms};
     }
 }

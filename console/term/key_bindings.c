@@ -62,11 +62,6 @@ static const struct key_binding table[] = {
     {INPUT_REPUBLISH, "republish", "produce a copy of the selected record", {'R'}, 9},
     {INPUT_SEEK, "seek", "choose where to start reading messages", {'a'}, 9},
     {INPUT_FORMAT, "format", "show messages as text, JSON or hex", {'f'}, 10},
-    {INPUT_COMMAND,
-     "command",
-     "enter a command; Tab completes, Up recalls earlier ones",
-     {':'},
-     12},
     {INPUT_FILTER,
      "filter",
      "filter rows by a regular expression; a leading ! inverts it",
@@ -84,7 +79,8 @@ static const struct key_binding table[] = {
      "show or hide internal topics, such as __consumer_offsets",
      {'i'},
      0},
-    {INPUT_SORT, "sort", "sort by the next column shown", {'s', '>'}, 14},
+    {INPUT_SORT, "sort", "choose the column to sort by", {'s'}, 14},
+    {INPUT_SORT_NEXT, "sort next", "sort by the next column shown", {'>'}, 0},
     {INPUT_SORT_BACK, "sort back", "sort by the previous column", {'<'}, 0},
     {INPUT_SORT_INVERT, "invert", "reverse the sort order", {'S'}, 0},
     {INPUT_MARK, "mark", "mark or unmark the row and move down", {' '}, 0},
@@ -135,9 +131,34 @@ static const struct key_binding table[] = {
      0},
     {INPUT_TOGGLE_TITLE, "bare", "show or hide the title line and the tab bar", {KEY_CTRL('e')}, 0},
     {INPUT_TOGGLE_DETAILS, "details", "show or hide the detail pane below the table", {'D'}, 0},
+    {INPUT_COMMAND,
+     "command",
+     "enter a command; Tab completes, Up recalls earlier ones",
+     {':'},
+     12},
     {INPUT_HELP, "help", "show or hide this help", {'?', KEY_CODE_F1}, KEYS_HINT_ALWAYS},
     {INPUT_QUIT, "quit", "quit the console", {'q', KEY_CTRL('c')}, KEYS_HINT_ALWAYS + 1},
 };
+
+/* Each section extends from the binding of its input to the start of the next section. */
+static const struct {
+    enum input first;
+    const char *title;
+} sections[] = {
+    {INPUT_OPEN, "Navigation"}, {INPUT_VIEW_1, "Screens"},      {INPUT_TAIL, "Records"},
+    {INPUT_FILTER, "Rows"},     {INPUT_PICK_LEADER, "Changes"}, {INPUT_REFRESH, "Time"},
+    {INPUT_REPAINT, "Display"}, {INPUT_COMMAND, "General"},
+};
+
+const char *keys_section_title(const struct key_binding *b)
+{
+    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++) {
+        if (sections[i].first == b->input) {
+            return sections[i].title;
+        }
+    }
+    return NULL;
+}
 
 const struct key_binding *keys_table(int *count)
 {

@@ -68,6 +68,7 @@ enum input {
     INPUT_PROBLEM_FILTER,
     INPUT_INTERNAL,
     INPUT_SORT,
+    INPUT_SORT_NEXT,
     INPUT_SORT_BACK,
     INPUT_SORT_INVERT,
     INPUT_MARK,
@@ -123,6 +124,8 @@ struct key_binding {
 
 /* Returns all bindings in the order that the help lists them. */
 const struct key_binding *keys_table(int *count);
+/* Returns the title of the section of the help that starts with `b`, or NULL. */
+const char *keys_section_title(const struct key_binding *b);
 enum input keys_lookup(int key);
 /* Returns the key code that hints show for `input`. */
 int keys_first(enum input input);

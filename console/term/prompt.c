@@ -12,6 +12,8 @@ static void set_text(struct prompt *p, const char *text)
 {
     snprintf(p->text, sizeof p->text, "%s", text);
     p->cursor = strlen(p->text);
+    p->kept_bytes = 0;
+    p->last_key = 0;
 }
 
 void prompt_open(struct prompt *p, char lead, const char *text, prompt_completer *completer,
@@ -47,6 +49,7 @@ static bool replace(struct prompt *p, size_t from, size_t to, const char *with)
     memmove(p->text + from + size, p->text + to, tail + 1);
     memcpy(p->text + from, with, size);
     p->cursor = from + size;
+    p->kept_bytes = from < p->kept_bytes ? 0 : p->kept_bytes;
     return true;
 }
 
@@ -77,6 +80,11 @@ static size_t word_start(const struct prompt *p, size_t at)
         at--;
     }
     return at;
+}
+
+void prompt_keep_command(struct prompt *p)
+{
+    p->kept_bytes = word_start(p, strlen(p->text));
 }
 
 static size_t previous_word(const struct prompt *p)
@@ -206,7 +214,8 @@ static bool edit(struct prompt *p, int key)
     case KEY_CTRL('w'):
         return replace(p, previous_word(p), p->cursor, "");
     case KEY_CTRL('u'):
-        return replace(p, 0, p->cursor, "");
+        return replace(p, p->cursor < p->kept_bytes || p->last_key == key ? 0 : p->kept_bytes,
+                       p->cursor, "");
     case KEY_CTRL('k'):
         return replace(p, p->cursor, strlen(p->text), "");
     default:
@@ -220,6 +229,7 @@ enum prompt_event prompt_key(struct prompt *p, int key)
     bool empty = p->text[0] == '\0';
     bool erases = key == KEY_CODE_BACKSPACE || key == KEY_CTRL('h');
     if (key == KEY_CODE_TAB || key == KEY_CODE_BACKTAB) {
+        p->last_key = key;
         return complete(p, key == KEY_CODE_TAB ? 1 : -1) ? PROMPT_EDITED : PROMPT_IGNORED;
     }
     if (key == KEY_CODE_ESCAPE || key == KEY_CTRL('c') || (erases && empty)) {
@@ -234,6 +244,7 @@ enum prompt_event prompt_key(struct prompt *p, int key)
         return PROMPT_ACCEPTED;
     }
     bool edited = edit(p, key);
+    p->last_key = key;
     p->choice = -1;
     prompt_refresh_choices(p);
     return edited ? PROMPT_EDITED : PROMPT_IGNORED;

@@ -29,6 +29,8 @@ struct prompt {
     char lead;                       /* The prompt character: ':' or '/'. */
     char text[PROMPT_MAX_BYTES + 1]; /* The current input, in UTF-8. */
     size_t cursor;                   /* A byte offset into `text`, at a character boundary. */
+    size_t kept_bytes; /* The length of the prefix that Ctrl+U erases only if pressed twice. */
+    int last_key;
     prompt_completer *completer;
     const void *completer_ctx;
     struct prompt_choices choices; /* The completions of the word before the cursor. */
@@ -44,6 +46,8 @@ enum prompt_event { PROMPT_EDITED, PROMPT_IGNORED, PROMPT_ACCEPTED, PROMPT_CANCE
 /* Opens the prompt with `text` as its initial input. `completer` may be NULL. */
 void prompt_open(struct prompt *p, char lead, const char *text, prompt_completer *completer,
                  const void *ctx);
+/* Protects all but the last word of the current input from a single Ctrl+U. */
+void prompt_keep_command(struct prompt *p);
 /* Frees the history and the completions. The text remains valid. */
 void prompt_free(struct prompt *p);
 /* Handles a key; the prompt must be open. PROMPT_ACCEPTED and PROMPT_CANCELLED close the prompt but

@@ -23,15 +23,40 @@
 /* Curses key codes for the bracketed-paste delimiters that tty.c enables. */
 enum { PASTE_BEGINS = KEY_MAX + 1, PASTE_ENDS };
 
+/* Curses buffers at most 8 mouse events. */
+enum { MAX_MOUSE_EVENTS = 8 };
+
+struct click_target {
+    struct area area;
+    enum target_kind kind;
+    size_t index;
+};
+
 struct screen {
     SCREEN *curses;
     struct tty *tty; /* NULL for a headless screen. */
     FILE *null_device;
     enum theme_palette palette;
+    enum theme_id theme;
+    bool has_mouse;
+    struct mouse_event mouse_events[MAX_MOUSE_EVENTS]; /* Not yet returned; the newest is first. */
+    int mouse_event_count;
+    struct click_target *targets;
+    size_t target_count;
+    size_t target_capacity;
     bool pasting;
     int cursor_row;
     int cursor_column;
 };
+
+static void load_theme(const struct screen *s)
+{
+    for (int style = 0; style < STYLE_COUNT; style++) {
+        struct theme_style look = theme_get_style(s->theme, s->palette, (enum style)style);
+        init_pair((short)(style + 1), (short)look.foreground, (short)look.background);
+    }
+    wbkgdset(stdscr, ' ' | (chtype)COLOR_PAIR(STYLE_NORMAL + 1));
+}
 
 static void set_up_colors(struct screen *s)
 {
@@ -42,10 +67,7 @@ static void set_up_colors(struct screen *s)
     start_color();
     use_default_colors();
     s->palette = COLORS == 256 ? THEME_256_COLORS : THEME_COLOR;
-    for (int style = 0; style < STYLE_COUNT; style++) {
-        struct theme_style look = theme_get_style(s->palette, (enum style)style);
-        init_pair((short)(style + 1), (short)look.foreground, (short)look.background);
-    }
+    load_theme(s);
 }
 
 static void set_up(struct screen *s)
@@ -110,6 +132,9 @@ static void add_capability(struct bytes *to, const char *capability)
 static void start_tty(struct screen *s)
 {
     struct bytes off = {0};
+    if (capability_of("kmous") != NULL) {
+        bytes_printf(&off, "\033[?1006l\033[?1000l");
+    }
     add_capability(&off, "sgr0");
     add_capability(&off, "rmkx");
     add_capability(&off, "cnorm");
@@ -193,6 +218,7 @@ void screen_close(struct screen *s)
     if (s->null_device != NULL) {
         fclose(s->null_device);
     }
+    mem_free(s->targets);
     mem_free(s);
 }
 
@@ -207,6 +233,25 @@ void screen_resume(struct screen *s)
 {
     tty_resume(s->tty);
     screen_repaint(s);
+}
+
+void screen_set_theme(struct screen *s, enum theme_id theme)
+{
+    if (theme != s->theme && s->palette != THEME_MONO) {
+        s->theme = theme;
+        load_theme(s);
+        screen_repaint(s);
+    }
+}
+
+void screen_set_mouse(struct screen *s, bool on)
+{
+    const mmask_t events = BUTTON1_PRESSED | BUTTON1_RELEASED | BUTTON4_PRESSED | BUTTON5_PRESSED;
+    if (on != s->has_mouse && s->tty != NULL) {
+        s->has_mouse = on;
+        mousemask(on ? events : 0, NULL);
+        mouseinterval(0); /* Otherwise curses would block after a press to wait for more. */
+    }
 }
 
 int screen_fd(const struct screen *s)
@@ -248,10 +293,30 @@ static int translate(wint_t code)
     return KEY_CODE_UNKNOWN;
 }
 
-enum screen_input screen_next_key(struct screen *s, int *key)
+/* Curses reports a burst of events as one KEY_MOUSE, and returns the newest first. */
+static void read_mouse_events(struct screen *s)
+{
+    MEVENT event;
+    while (s->mouse_event_count < MAX_MOUSE_EVENTS && getmouse(&event) == OK) {
+        if ((event.bstate & (BUTTON1_PRESSED | BUTTON4_PRESSED | BUTTON5_PRESSED)) != 0 &&
+            !s->pasting) {
+            enum mouse_action action = (event.bstate & BUTTON4_PRESSED) != 0   ? MOUSE_WHEEL_UP
+                                       : (event.bstate & BUTTON5_PRESSED) != 0 ? MOUSE_WHEEL_DOWN
+                                                                               : MOUSE_CLICK;
+            s->mouse_events[s->mouse_event_count++] =
+                (struct mouse_event){action, event.y, event.x};
+        }
+    }
+}
+
+enum screen_input screen_next_input(struct screen *s, int *key, struct mouse_event *mouse)
 {
     ASSERT(s->curses != NULL);
     for (;;) {
+        if (s->mouse_event_count > 0) {
+            *mouse = s->mouse_events[--s->mouse_event_count];
+            return SCREEN_MOUSE;
+        }
         wint_t code = 0;
         errno = 0;
         int got = wget_wch(stdscr, &code);
@@ -261,6 +326,10 @@ enum screen_input screen_next_key(struct screen *s, int *key)
         }
         if (got == KEY_CODE_YES && code == KEY_RESIZE) {
             continue; /* The SIGWINCH handler deals with resizing. */
+        }
+        if (got == KEY_CODE_YES && code == KEY_MOUSE) {
+            read_mouse_events(s);
+            continue;
         }
         if (got == KEY_CODE_YES && (code == PASTE_BEGINS || code == PASTE_ENDS)) {
             s->pasting = code == PASTE_BEGINS;
@@ -289,7 +358,7 @@ bool screen_has_pending_output(const struct screen *s)
 
 static attr_t attributes_of(const struct screen *s, enum style style)
 {
-    struct theme_style look = theme_get_style(s->palette, style);
+    struct theme_style look = theme_get_style(s->theme, s->palette, style);
     attr_t a = A_NORMAL;
     a |= look.attributes & THEME_BOLD ? A_BOLD : A_NORMAL;
     a |= look.attributes & THEME_REVERSE ? A_REVERSE : A_NORMAL;
@@ -306,6 +375,7 @@ static short pair_of(const struct screen *s, enum style style)
 void screen_begin(struct screen *s)
 {
     werase(stdscr);
+    s->target_count = 0;
     s->cursor_row = -1;
 }
 
@@ -367,6 +437,25 @@ void screen_end(struct screen *s)
     }
 }
 
+void screen_add_target(struct screen *s, struct area area, enum target_kind kind, size_t index)
+{
+    *MEM_PUSH(s->targets, s->target_count, s->target_capacity) =
+        (struct click_target){area, kind, index};
+}
+
+enum target_kind screen_find_target(const struct screen *s, int row, int column, size_t *index)
+{
+    for (size_t i = s->target_count; i-- > 0;) {
+        const struct area *a = &s->targets[i].area;
+        if (row >= a->row && row < a->row + a->rows && column >= a->column &&
+            column < a->column + a->columns) {
+            *index = s->targets[i].index;
+            return s->targets[i].kind;
+        }
+    }
+    return TARGET_NONE;
+}
+
 void screen_bell(struct screen *s)
 {
     (void)s;
@@ -421,20 +510,29 @@ void screen_repaint(struct screen *s)
 
 static char style_code(const cchar_t *cell)
 {
+    static const char codes[STYLE_COUNT] = {[STYLE_DIM] = '.',
+                                            [STYLE_TITLE] = 't',
+                                            [STYLE_HEADING] = 't',
+                                            [STYLE_GOOD] = 'g',
+                                            [STYLE_NOTICE] = 'n',
+                                            [STYLE_WARNING] = 'w',
+                                            [STYLE_CRITICAL] = 'c',
+                                            [STYLE_KEY] = 'k',
+                                            [STYLE_SELECTED] = '#',
+                                            [STYLE_SELECTED_NOTICE] = 'N',
+                                            [STYLE_SELECTED_WARNING] = 'W',
+                                            [STYLE_SELECTED_CRITICAL] = 'C',
+                                            [STYLE_BANNER] = '=',
+                                            [STYLE_CRITICAL_BANNER] = '!'};
     wchar_t wide[CCHARW_MAX + 1];
     attr_t a = 0;
     short pair = 0;
-    short foreground = -1;
-    short background = -1;
     getcchar(cell, wide, &a, &pair, NULL);
-    if (pair > 0) {
-        pair_content(pair, &foreground, &background);
+    if (pair > 0 && codes[pair - 1] != '\0') {
+        return codes[pair - 1];
     }
     if ((a & A_REVERSE) != 0) {
-        return '#';
-    }
-    if (foreground >= 0 && foreground < 8) {
-        return ((a & A_BOLD) != 0 ? "KRGYBMCW" : "krgybmcw")[foreground];
+        return (a & (A_BOLD | A_UNDERLINE)) != 0 ? '%' : '#';
     }
     return (a & A_UNDERLINE) != 0 ? '_' : (a & A_DIM) != 0 ? '.' : (a & A_BOLD) != 0 ? 'b' : ' ';
 }

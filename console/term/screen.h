@@ -1,4 +1,5 @@
-/* Drawing and keyboard input. Only screen.c calls curses, and only one screen may exist at a time.
+/* Drawing, and keyboard and mouse input. Only screen.c calls curses, and only one screen may exist
+ * at a time.
  *
  * An unknown TERM falls back to xterm-256color, then vt100. Drawing never blocks on a slow
  * terminal, and the terminal is restored even after a crash (tty.h).
@@ -42,11 +43,23 @@ int screen_fd(const struct screen *s);
 int screen_rows(const struct screen *s);
 int screen_columns(const struct screen *s);
 
-enum screen_input { SCREEN_KEY, SCREEN_PASTED, SCREEN_EMPTY, SCREEN_GONE };
+/* These do nothing if the setting is unchanged. A new screen has the dark theme and no mouse. */
+void screen_set_theme(struct screen *s, enum theme_id theme);
+void screen_set_mouse(struct screen *s, bool on);
+
+enum mouse_action { MOUSE_CLICK, MOUSE_WHEEL_UP, MOUSE_WHEEL_DOWN };
+struct mouse_event {
+    enum mouse_action action;
+    int row;
+    int column;
+};
+
+enum screen_input { SCREEN_KEY, SCREEN_PASTED, SCREEN_MOUSE, SCREEN_EMPTY, SCREEN_GONE };
 /* Reads the next pending key (key_bindings.h). Call it until it returns SCREEN_EMPTY, because
  * buffered keys do not make the descriptor readable again. SCREEN_PASTED means that the key was
- * pasted, and SCREEN_GONE that the terminal has disconnected. */
-enum screen_input screen_next_key(struct screen *s, int *key);
+ * pasted, SCREEN_MOUSE that *mouse was set instead of *key, and SCREEN_GONE that the terminal has
+ * disconnected. */
+enum screen_input screen_next_input(struct screen *s, int *key, struct mouse_event *mouse);
 /* Resizes the screen to the terminal's current size. */
 void screen_resized(struct screen *s);
 /* Returns true if earlier output is still queued, in which case the caller should skip a frame. */
@@ -61,6 +74,20 @@ void screen_restyle(struct screen *s, int row, int column, int cells, enum style
 /* Sets the cursor position for this frame. Row -1 hides the cursor. */
 void screen_cursor(struct screen *s, int row, int column);
 void screen_end(struct screen *s);
+
+/* What a click selects. The comments say what the target's index is. */
+enum target_kind {
+    TARGET_NONE,
+    TARGET_ROW,    /* An index into the `shown` rows of the current view's table. */
+    TARGET_COLUMN, /* A column of that table. */
+    TARGET_VIEW,   /* An enum view_id. */
+    TARGET_CHOICE  /* An entry of the sort picker. */
+};
+/* Makes `area` clickable until the next screen_begin. */
+void screen_add_target(struct screen *s, struct area area, enum target_kind kind, size_t index);
+/* Finds the target that the last frame drew last at this position. */
+enum target_kind screen_find_target(const struct screen *s, int row, int column, size_t *index);
+
 void screen_bell(struct screen *s);
 /* Sets the window title, if supported; screen_close restores it. `text` must be sanitized. */
 void screen_title(struct screen *s, const char *text);
@@ -72,9 +99,11 @@ void screen_repaint(struct screen *s);
 
 /* Prints the screen contents, one line per row, without trailing spaces. */
 void screen_dump(struct screen *s, FILE *to);
-/* Like screen_dump, but follows each styled line with a line of style codes: r, y and c for red,
- * yellow and cyan (upper case if bold), # for reverse, _ for underline, . for dim and b for
- * bold. */
+/* Like screen_dump, but follows each styled line with a line of style codes: g, n, w and c for
+ * good, notice, warning and critical (upper case under the cursor), # for the selection, k for a
+ * key, t for a title, = for the title bar and ! for a critical one. Other styles, and all styles
+ * without colour, show their attributes: # reverse, % reverse and more, _ underline, . dim and
+ * b bold. */
 void screen_dump_styles(struct screen *s, FILE *to);
 
 #endif

@@ -3,15 +3,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/model/meter.h"
 #include "console/model/model.h"
-#include "console/term/column_layout.h"
-#include "console/term/screen.h"
 
-enum { METER_STRETCH_CELLS = 8 }; /* How far a meter may exceed max_cells to use spare space. */
+enum { WHEEL_ROWS = 3 };
 
 void table_init(struct table *t, const struct column *columns, int column_count)
 {
@@ -34,16 +32,13 @@ void table_free(struct table *t)
 {
     clear_search(t);
     marks_clear(&t->marks);
-    if (t->has_regex) {
-        regfree(&t->regex);
-    }
     mem_free(t->rows);
     mem_free(t->shown);
     mem_free(t->selected_name);
     memset(t, 0, sizeof *t);
 }
 
-static void get_cell(const struct table *t, int column, const struct row *row, struct cell *cell)
+void table_get_cell(const struct table *t, int column, const struct row *row, struct cell *cell)
 {
     cell->text[0] = '\0';
     cell->number = 0;
@@ -57,14 +52,40 @@ static void get_cell(const struct table *t, int column, const struct row *row, s
     t->columns[column].value(row, cell);
 }
 
-static bool matches(const struct table *t, const struct row *row, const regex_t *regex,
-                    bool inverse)
+/* Returns true if the filter matches the end of a row's "NAME-NUMBER" or "NAME:NUMBER", the forms
+ * in which events and commands name a partition. "orders-3" must not match orders-30. */
+static bool matches_partition(const struct table *t, const struct row *row, const regex_t *regex)
+{
+    struct cell name;
+    struct cell number;
+    regmatch_t match;
+    if (t->column_count < 2 || t->columns[0].align != TEXT_NAME) {
+        return false;
+    }
+    table_get_cell(t, 1, row, &number);
+    if (!number.names) {
+        return false;
+    }
+    table_get_cell(t, 0, row, &name);
+    size_t separator = strlen(name.text);
+    text_add(name.text, "%c%s", t->search_separator, number.text);
+    /* A filter that is still being typed ends at the separator. */
+    return regexec(regex, name.text, 1, &match, 0) == 0 && (size_t)match.rm_so <= separator &&
+           (name.text[match.rm_eo] == '\0' || (size_t)match.rm_eo == separator + 1);
+}
+
+/* Matches the text of the row's cells, with numbers as they are drawn if `grouped` is set. */
+static bool matches_cells(const struct table *t, const struct row *row, const regex_t *regex,
+                          bool grouped)
 {
     char line[TABLE_MAX_COLUMNS * 64] = "";
     size_t at = 0;
     struct cell cell;
     for (int c = 0; c < t->column_count; c++) {
-        get_cell(t, c, row, &cell);
+        table_get_cell(t, c, row, &cell);
+        if (grouped) {
+            cell_group_digits(&cell);
+        }
         size_t size = strlen(cell.text);
         size_t available = sizeof line - 2 - at;
         size = size > available ? available : size;
@@ -76,7 +97,15 @@ static bool matches(const struct table *t, const struct row *row, const regex_t 
         }
     }
     line[at] = '\0';
-    return (regexec(regex, line, 0, NULL, 0) == 0) != inverse;
+    return regexec(regex, line, 0, NULL, 0) == 0;
+}
+
+static bool matches(const struct table *t, const struct row *row)
+{
+    bool found = matches_cells(t, row, &t->search, false) ||
+                 (t->search_has_comma && matches_cells(t, row, &t->search, true)) ||
+                 (t->search_separator != '\0' && matches_partition(t, row, &t->search));
+    return found != t->search_inverse;
 }
 
 struct sort_item {
@@ -116,7 +145,7 @@ static void sort_shown(struct table *t)
     struct sort_item *items = mem_array(t->shown_count, sizeof *items);
     struct cell cell;
     for (size_t i = 0; i < t->shown_count; i++) {
-        get_cell(t, t->sort_column, &t->rows[t->shown[i]], &cell);
+        table_get_cell(t, t->sort_column, &t->rows[t->shown[i]], &cell);
         items[i].row = t->shown[i];
         items[i].number = cell.number;
         items[i].text = cell.numeric ? NULL : mem_strdup(cell.text);
@@ -169,8 +198,7 @@ static void refresh_shown(struct table *t)
     t->shown_count = 0;
     for (size_t i = 0; i < t->row_count; i++) {
         const struct row *row = &t->rows[i];
-        if ((t->keep == NULL || t->keep(row)) &&
-            (!t->has_regex || matches(t, row, &t->regex, t->inverse))) {
+        if ((t->keep == NULL || t->keep(row)) && (t->filter[0] == '\0' || matches(t, row))) {
             t->shown[t->shown_count++] = i;
         }
     }
@@ -224,26 +252,23 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
     bool inverse = expression[0] == '!';
     const char *pattern = expression + (inverse ? 1 : 0);
     if (pattern[0] != '\0') {
-        int status = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB);
+        int status = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE);
         if (status != 0) {
             char why[100];
             regerror(status, &regex, why, sizeof why);
             err_set(text, "filter %s: %s", pattern, why);
             return ERR_INVALID;
         }
-    }
-    if (t->has_regex) {
-        regfree(&t->regex);
-    }
-    t->has_regex = pattern[0] != '\0';
-    t->inverse = inverse;
-    if (t->has_regex) {
-        t->regex = regex;
+        const char *separator = strchr(pattern, strchr(pattern, ':') != NULL ? ':' : '-');
         clear_search(t);
-        t->has_search = regcomp(&t->search, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB) == 0;
+        t->search = regex;
+        t->has_search = true;
         t->search_inverse = inverse;
+        t->search_has_comma = strchr(pattern, ',') != NULL;
+        t->search_separator = *(separator == NULL ? "" : separator);
     }
     snprintf(t->filter, sizeof t->filter, "%s", pattern[0] == '\0' ? "" : expression);
+    memset(t->content, 0, sizeof t->content);
     refresh_shown(t);
     return ERR_NONE;
 }
@@ -253,9 +278,18 @@ static bool holds_quantities(const struct table *t, int column)
 {
     struct cell cell = {.numeric = false};
     if (t->row_count > 0) {
-        get_cell(t, column, &t->rows[0], &cell);
+        table_get_cell(t, column, &t->rows[0], &cell);
     }
     return cell.numeric && !cell.names;
+}
+
+void table_sort_by(struct table *t, int column)
+{
+    ASSERT(column >= -1 && column < t->column_count);
+    t->sort_descending = column >= 0 && (column == t->sort_column ? !t->sort_descending
+                                                                  : holds_quantities(t, column));
+    t->sort_column = column;
+    refresh_shown(t);
 }
 
 void table_sort_step(struct table *t, int step)
@@ -267,9 +301,7 @@ void table_sort_step(struct table *t, int step)
         to += step;
         to = to >= t->column_count ? -1 : to < -1 ? t->column_count - 1 : to;
     } while (drawn && to >= 0 && t->widths[to] == 0);
-    t->sort_column = to;
-    t->sort_descending = to >= 0 && holds_quantities(t, to);
-    refresh_shown(t);
+    table_sort_by(t, to);
 }
 
 void table_sort_invert(struct table *t)
@@ -322,10 +354,23 @@ bool table_move(struct table *t, enum input input, int page)
     default:
         return false;
     }
-    t->moved = true;
-    t->selected = to > last ? last : to;
-    remember_selected(t);
+    table_select(t, to);
     return true;
+}
+
+void table_select(struct table *t, size_t index)
+{
+    t->moved = true;
+    t->selected = index < t->shown_count ? index : t->shown_count - (t->shown_count > 0);
+    remember_selected(t);
+}
+
+void table_scroll(struct table *t, int direction)
+{
+    bool scrolls = t->page_rows > 0 && t->shown_count > (size_t)t->page_rows;
+    size_t step = scrolls ? WHEEL_ROWS : 1;
+    t->top = direction > 0 ? t->top + step : t->top - MIN(t->top, step);
+    table_select(t, direction > 0 ? t->selected + step : t->selected - MIN(t->selected, step));
 }
 
 static bool is_marked(const struct table *t, size_t index)
@@ -360,10 +405,8 @@ static void go_to_match(struct table *t, size_t step)
 {
     for (size_t i = 1; t->has_search && i <= t->shown_count; i++) {
         size_t at = (t->selected + i * step) % t->shown_count;
-        if (matches(t, &t->rows[t->shown[at]], &t->search, t->search_inverse)) {
-            t->moved = true;
-            t->selected = at;
-            remember_selected(t);
+        if (matches(t, &t->rows[t->shown[at]])) {
+            table_select(t, at);
             return;
         }
     }
@@ -396,118 +439,6 @@ bool table_mark(struct table *t, enum input input)
         return true;
     default:
         return false;
-    }
-}
-
-/* Returns the width of the left margin that shows which rows the user has marked. It is 0 if no row
- * is marked. */
-static int gutter(const struct table *t)
-{
-    return marks_count(&t->marks) > 0 ? LAYOUT_GAP_CELLS : 0;
-}
-
-static void measure(struct table *t, size_t first, size_t count)
-{
-    struct cell cell;
-    for (int c = 0; c < t->column_count; c++) {
-        int widest = text_cells(t->columns[c].title);
-        widest = widest > t->columns[c].min_cells ? widest : t->columns[c].min_cells;
-        widest = widest > t->widest[c] ? widest : t->widest[c];
-        for (size_t i = first; i < t->shown_count && i - first < count; i++) {
-            get_cell(t, c, &t->rows[t->shown[i]], &cell);
-            int cells = cell.meter_total > 0 ? t->columns[c].max_cells + METER_STRETCH_CELLS
-                                             : text_cells(cell.text);
-            widest = cells > widest ? cells : widest;
-        }
-        t->widest[c] = widest;
-    }
-}
-
-/* Draws the column titles. The arrow on the sorted column may extend into the gap after it, so that
- * the title is not truncated. */
-static void draw_titles(struct table *t, struct screen *s, struct area area, enum style style)
-{
-    char fitted[TEXT_MAX];
-    int y = area.row;
-    int x = area.column + gutter(t);
-    if (style == STYLE_HEADING) {
-        screen_restyle(s, y, area.column, area.columns, style);
-    }
-    for (int c = 0; c < t->column_count; c++) {
-        if (t->widths[c] == 0) {
-            continue;
-        }
-        const char *title = t->columns[c].title;
-        bool left = t->columns[c].align != TEXT_RIGHT;
-        screen_put(s, y, x, style, text_fit(title, t->widths[c], t->columns[c].align, fitted));
-        if (c == t->sort_column) {
-            screen_put(s, y, x + (left ? text_cells(title) : t->widths[c]), style,
-                       glyph(t->sort_descending ? GLYPH_DOWN : GLYPH_UP));
-        }
-        x += t->widths[c] + t->gap_cells;
-    }
-}
-
-static void draw_row(struct table *t, struct screen *s, int y, int left, size_t index)
-{
-    struct cell cell;
-    char fitted[TEXT_MAX];
-    int x = left + gutter(t);
-    if (x > left && is_marked(t, index)) {
-        screen_put(s, y, left, STYLE_KEY, glyph(GLYPH_MARK));
-    }
-    for (int c = 0; c < t->column_count; c++) {
-        if (t->widths[c] == 0) {
-            continue;
-        }
-        get_cell(t, c, &t->rows[t->shown[index]], &cell);
-        if (cell.meter_total > 0) {
-            meter_text(cell.number, cell.meter_total, t->widths[c], cell.text);
-        } else if (cell.brief_bytes > 0 && text_cells(cell.text) > t->widths[c]) {
-            cell.text[cell.brief_bytes] = '\0';
-        }
-        bool healthy = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
-        screen_put(s, y, x, t->stale && healthy ? STYLE_DIM : cell.style,
-                   text_fit(cell.text, t->widths[c], t->columns[c].align, fitted));
-        x += t->widths[c] + t->gap_cells;
-    }
-}
-
-void table_draw(struct table *t, struct screen *s, int row, int rows)
-{
-    table_draw_in(t, s, (struct area){row, 0, rows, screen_columns(s)},
-                  TABLE_TITLES | TABLE_CURSOR);
-}
-
-void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned parts)
-{
-    int title_rows = (parts & (TABLE_TITLES | TABLE_PLAIN_TITLES)) != 0;
-    if (area.rows <= title_rows) {
-        return;
-    }
-    t->page_rows = area.rows - title_rows;
-    size_t page = (size_t)t->page_rows;
-    if (t->selected < t->top) {
-        t->top = t->selected;
-    } else if (t->selected >= t->top + page) {
-        t->top = t->selected - page + 1;
-    }
-    if (t->top + page > t->shown_count) {
-        t->top = t->shown_count > page ? t->shown_count - page : 0;
-    }
-    measure(t, t->top, page);
-    /* Reserve a cell for a sort arrow after the last column. */
-    int arrow_cells = t->sort_column >= 0;
-    layout_columns(t, area.columns - gutter(t) - arrow_cells);
-    if (title_rows > 0 && t->column_count > 1) {
-        draw_titles(t, s, area, (parts & TABLE_TITLES) != 0 ? STYLE_HEADING : STYLE_DIM);
-    }
-    for (size_t i = t->top; i < t->shown_count && i - t->top < page; i++) {
-        int y = area.row + title_rows + (int)(i - t->top);
-        draw_row(t, s, y, area.column, i);
-        if (i == t->selected && (parts & TABLE_CURSOR) != 0) {
-            screen_restyle(s, y, area.column, area.columns, STYLE_SELECTED);
-        }
     }
 }
 
@@ -581,7 +512,7 @@ void table_print_csv(struct table *t, FILE *to)
             if (i == 0) {
                 table_print_csv_field(to, csv_name(t->columns[c].title));
             } else {
-                get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
+                table_get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
                 print_cell(to, &cell);
             }
         }
@@ -594,17 +525,24 @@ void table_print(struct table *t, FILE *to)
     struct cell cell;
     char fitted[TEXT_MAX];
     char line[TABLE_MAX_COLUMNS * TEXT_MAX];
-    measure(t, 0, t->shown_count);
-    memcpy(t->widths, t->widest, sizeof t->widths);
+    int widths[TABLE_MAX_COLUMNS] = {0};
+    for (int c = 0; c < t->column_count; c++) {
+        widths[c] = MAX(text_cells(t->columns[c].title), t->columns[c].min_cells);
+        for (size_t i = 0; i < t->shown_count; i++) {
+            table_get_cell(t, c, &t->rows[t->shown[i]], &cell);
+            int cells = text_cells(cell.text);
+            widths[c] = MAX(widths[c], cells);
+        }
+    }
     for (size_t i = 0; i <= t->shown_count; i++) {
         size_t at = 0;
         for (int c = 0; c < t->column_count; c++) {
             if (i == 0) {
                 cell_text(&cell, t->columns[c].title);
             } else {
-                get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
+                table_get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
             }
-            text_fit(cell.text, t->widths[c], t->columns[c].align, fitted);
+            text_fit(cell.text, widths[c], t->columns[c].align, fitted);
             at += (size_t)snprintf(line + at, sizeof line - at, "%s%s", c == 0 ? "" : "  ", fitted);
             ASSERT(at < sizeof line);
         }
@@ -654,6 +592,13 @@ void cell_meter(struct cell *c, int64_t value, int64_t total)
     c->number = value;
     c->numeric = true;
     c->meter_total = total > 0 ? total : 1;
+}
+
+void cell_group_digits(struct cell *c)
+{
+    if (c->numeric && !c->names) {
+        text_group_digits(c->text);
+    }
 }
 
 void cell_estimate(struct cell *c, int64_t time_ms)

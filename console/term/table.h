@@ -34,7 +34,7 @@ struct cell {
     /* The text to display. It may come from the cluster, so it is sanitized when drawn. */
     char text[TEXT_MAX];
     int64_t number; /* The sort key if `numeric` is set. */
-    bool numeric;
+    bool numeric;   /* Unless `names` is set, a number in `text` is drawn with separators. */
     /* True if `number` is an identifier, such as a broker id, rather than a quantity. */
     bool names;
     bool plain; /* If true, CSV output prints `number` instead of `text`. */
@@ -51,12 +51,29 @@ struct column {
     int max_cells; /* Width limit, exceeded only if there is spare space. 0 means no limit. */
     enum text_align align;
     /* The order in which columns are hidden on a narrow screen, highest first. 0 means never
-     * hidden. */
+     * hidden. A rank of 7 or more goes before names lose their prefix, and of 4 or more before any
+     * text is cut. */
     int rank;
     void (*value)(const struct row *row, struct cell *cell);
 };
 
-enum { TABLE_MAX_COLUMNS = 16, TABLE_FILTER_BYTES = 201 };
+enum { TABLE_MAX_COLUMNS = 24, TABLE_FILTER_BYTES = 201 };
+
+/* A width that shrinks only after a delay; see layout_hold_width. */
+struct held_width {
+    int cells;
+    int recent_cells; /* The widest content since `since_ms`. */
+    int64_t since_ms;
+};
+
+/* The space that the visible cells of a column need. */
+struct column_content {
+    struct held_width full;
+    /* Without padding to min_cells, the common prefix of names, and text after brief_bytes. */
+    struct held_width compact;
+    bool is_meter;
+    bool has_brief_form;
+};
 
 struct table {
     const struct column *columns;
@@ -82,20 +99,19 @@ struct table {
     int sort_column;
     bool sort_descending;
     char filter[TABLE_FILTER_BYTES];
-    regex_t regex;
-    bool has_regex;
-    bool inverse;
     /* The last filter pattern. The "next match" key still uses it after the filter is cleared. */
     regex_t search;
     bool has_search;
     bool search_inverse;
+    bool search_has_comma;
+    char search_separator; /* The ':' or '-' in the pattern, or '\0'. */
     struct marks marks;
     bool stale; /* The data is stale, so cells that look healthy are dimmed. */
     /* True if the user has switched to the columns that are normally hidden for lack of screen
      * width. */
     bool swap_columns;
-    /* Widest value seen per column. It never shrinks, which keeps the layout stable. */
-    int widest[TABLE_MAX_COLUMNS];
+    int64_t now_ms; /* Set it before drawing, so that columns can shrink again. */
+    struct column_content content[TABLE_MAX_COLUMNS];
     int widths[TABLE_MAX_COLUMNS]; /* Width of each column; 0 if hidden. */
     int gap_cells;                 /* The space between columns, which grows in a wide window. */
 };
@@ -113,15 +129,22 @@ void table_end(struct table *t);
 void table_release_rows(struct table *t);
 
 /* Filters rows by a case-insensitive extended regular expression. A leading '!' inverts it, and ""
- * clears it. An invalid expression returns ERR_INVALID and leaves the filter unchanged. */
+ * clears it. If a row starts with a name and an identifier, "orders-3" matches exactly that row. An
+ * invalid expression returns ERR_INVALID and leaves the filter unchanged. */
 enum err table_filter(struct table *t, const char *expression, struct err_text *text);
 /* Sorts by the next (step 1) or previous (step -1) visible column. Quantities sort in descending
  * order. Stepping past the last column restores the load order. */
 void table_sort_step(struct table *t, int step);
 void table_sort_invert(struct table *t);
+/* Sorts by `column`, or in the load order if it is -1. Choosing it again reverses the order. */
+void table_sort_by(struct table *t, int column);
 /* Moves the cursor; `page` is the number of visible rows. Returns false if `input` is not a
  * movement. */
 bool table_move(struct table *t, enum input input, int page);
+/* Moves the cursor to `index` in `shown`, or to the last row if there are fewer. */
+void table_select(struct table *t, size_t index);
+/* Scrolls the rows, and the cursor with them, by one step of the mouse wheel (1 down, -1 up). */
+void table_scroll(struct table *t, int direction);
 /* Handles the keys that mark rows or jump to a match. Returns false for any other key. */
 bool table_mark(struct table *t, enum input input);
 /* Returns the row under the cursor, or NULL if no row is shown. */
@@ -132,7 +155,8 @@ void table_draw(struct table *t, struct screen *s, int row, int rows);
 enum {
     TABLE_TITLES = 1,       /* Column titles on a highlighted line. */
     TABLE_PLAIN_TITLES = 2, /* Dim column titles, for a table inside a panel. */
-    TABLE_CURSOR = 4
+    TABLE_CURSOR = 4,
+    TABLE_TARGETS = 8 /* The rows and titles respond to the mouse. Only for a view's own table. */
 };
 /* Draws the rows in `area`, with the parts that the TABLE_ flags in `parts` select. */
 void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned parts);
@@ -144,6 +168,9 @@ void table_print_csv(struct table *t, FILE *to);
 /* Prints sanitized text as a CSV field, quoting it where RFC 4180 requires. */
 void table_print_csv_field(FILE *to, const char *text);
 
+/* Computes one cell of `row`. */
+void table_get_cell(const struct table *t, int column, const struct row *row, struct cell *cell);
+
 /* Helpers with which a column's value function fills its cell. */
 void cell_text(struct cell *c, const char *text); /* NULL is shown as unknown. */
 void cell_number(struct cell *c, int64_t number);
@@ -152,6 +179,8 @@ void cell_size(struct cell *c, int64_t bytes);
 void cell_rate(struct cell *c, int64_t rate_milli);
 /* Makes the cell a meter, whose preferred width is its column's max_cells. */
 void cell_meter(struct cell *c, int64_t value, int64_t total);
+/* Adds thousands separators to the text of a quantity, as the screen shows it. */
+void cell_group_digits(struct cell *c);
 /* Formats an estimated duration, such as "~12s". */
 void cell_estimate(struct cell *c, int64_t time_ms);
 

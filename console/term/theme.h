@@ -1,30 +1,45 @@
 /* Maps styles to colours and attributes, which screen.c converts for curses.
  *
- * Colour never carries meaning on its own: the text, or bold, reverse or underline, conveys the
- * same information under NO_COLOR, on monochrome terminals and to colour-blind users. The palette
- * never contrasts red with green. Text on the default background uses the ANSI colours, so that it
- * follows the terminal's light or dark scheme. */
+ * Each style has one meaning, and a theme gives each meaning its own colour. Colour never carries
+ * meaning on its own: the text, or bold, reverse or underline, conveys the same information under
+ * NO_COLOR and on monochrome terminals. The dark theme keeps the terminal's background; the others
+ * paint their own, so that they are legible in any terminal. */
 #ifndef CONSOLE_TERM_THEME_H
 #define CONSOLE_TERM_THEME_H
+
+#include <stdbool.h>
 
 enum style {
     STYLE_NORMAL,
     STYLE_DIM,
-    STYLE_TITLE,    /* The title of a screen. */
+    STYLE_EMPHASIS, /* A value that differs from its neighbours, but is not a problem. */
+    STYLE_TITLE,    /* The title of a panel or a section. */
     STYLE_HEADING,  /* Column titles. */
-    STYLE_SELECTED, /* The row under the cursor. */
     STYLE_GOOD,
+    STYLE_NOTICE, /* A problem that does not affect the cluster's health, such as a group's. */
     STYLE_WARNING,
     STYLE_CRITICAL,
-    STYLE_KEY,    /* Key names in the hint bar and the help. */
-    STYLE_BAR,    /* The status line and the hint bar. */
-    STYLE_BANNER, /* The first line of the screen. */
-    STYLE_ACTIVE_TAB,
+    STYLE_KEY,      /* The name of a key. */
+    STYLE_SELECTED, /* The row under the cursor, and the active tab. */
+    STYLE_SELECTED_NOTICE,
+    STYLE_SELECTED_WARNING,
+    STYLE_SELECTED_CRITICAL,
+    STYLE_BANNER, /* The title bar. */
+    STYLE_CRITICAL_BANNER,
     STYLE_BORDER,
     STYLE_METER, /* Meters and the first graph. */
     STYLE_SECOND_GRAPH,
     STYLE_COUNT
 };
+
+/* Returns the style that replaces `style` under the cursor. A problem keeps its severity. */
+enum style style_selected(enum style style);
+
+enum theme_id { THEME_DARK, THEME_LIGHT, THEME_COLOR_BLIND, THEME_COUNT };
+#define THEME_NAMES "dark, light or colour-blind"
+const char *theme_name(enum theme_id theme);
+/* Returns false, and leaves *theme unchanged, if no theme has this name. */
+bool theme_by_name(const char *name, enum theme_id *theme);
 
 enum { THEME_DEFAULT = -1 }; /* The terminal's default colour. */
 enum { THEME_BOLD = 1, THEME_REVERSE = 2, THEME_DIM = 4, THEME_UNDERLINE = 8 };
@@ -37,6 +52,7 @@ struct theme_style {
 
 /* A screen that is opened with THEME_COLOR chooses the best palette that the terminal supports. */
 enum theme_palette { THEME_COLOR, THEME_MONO, THEME_256_COLORS };
-struct theme_style theme_get_style(enum theme_palette palette, enum style style);
+struct theme_style theme_get_style(enum theme_id theme, enum theme_palette palette,
+                                   enum style style);
 
 #endif

@@ -15,6 +15,7 @@ void command_open_prompt(struct ui *ui, const char *text)
      * command may apply to the selected item. */
     t->moved = t->moved || !t->at_end;
     prompt_open(&ui->prompt, ':', text, command_complete, ui);
+    prompt_keep_command(&ui->prompt);
 }
 
 /* Runs the command ":topic NAME", ":broker ID" or ":group NAME", which opens that object's
@@ -89,6 +90,23 @@ static void set_interval(struct ui *ui, const char *word)
     }
 }
 
+static void set_theme(struct ui *ui, const char *name)
+{
+    if (!theme_by_name(name, &ui->display.theme)) {
+        ui_set_message(ui, STYLE_WARNING, "unknown theme \"%.60s\"; choose " THEME_NAMES, name);
+    }
+}
+
+static void set_mouse(struct ui *ui, const char *word)
+{
+    if (strcmp(word, "on") != 0 && strcmp(word, "off") != 0) {
+        ui_set_message(ui, STYLE_WARNING, "usage: mouse on|off");
+        return;
+    }
+    ui->display.no_mouse = strcmp(word, "off") == 0;
+    ui_set_message(ui, STYLE_NORMAL, "the mouse is %s", word);
+}
+
 /* Runs a command that does not change the cluster. `word` is its name and `rest` its arguments. */
 static void run_local_command(struct ui *ui, enum command_id id, const char *word, const char *rest)
 {
@@ -115,6 +133,15 @@ static void run_local_command(struct ui *ui, enum command_id id, const char *wor
         break;
     case COMMAND_INTERVAL:
         set_interval(ui, rest);
+        break;
+    case COMMAND_SORT:
+        sort_by_title(ui, rest);
+        break;
+    case COMMAND_THEME:
+        set_theme(ui, rest);
+        break;
+    case COMMAND_MOUSE:
+        set_mouse(ui, rest);
         break;
     case COMMAND_PAUSE:
         ui->paused = !ui->paused;

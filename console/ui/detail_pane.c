@@ -16,6 +16,14 @@ static struct area bottom_rows(struct area body, int rows)
     return (struct area){body.row + body.rows - rows, body.column, rows, body.columns};
 }
 
+/* Returns the top of the last `rows` rows of `body`, as high as a pane that needs `wanted` rows. */
+static struct area fitted_rows(struct area body, int rows, int wanted)
+{
+    struct area area = bottom_rows(body, rows);
+    area.rows = MIN(rows, wanted);
+    return area;
+}
+
 /* Returns the view that details the selected row. It needs only data that is polled for `v`. */
 static bool preview_target(const struct view *v, const struct row *row, struct view_target *to)
 {
@@ -48,8 +56,9 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
     }
     struct panel_frame frame = {view_title(preview, title), note, STYLE_DIM, boxed};
     title[0] = (char)toupper(title[0]);
-    table_draw_in(&preview->table, s, panel_draw(s, bottom_rows(body, rows), frame),
-                  TABLE_PLAIN_TITLES);
+    struct area area =
+        fitted_rows(body, rows, (int)MIN(preview->table.row_count, (size_t)rows) + 2 + boxed);
+    table_draw_in(&preview->table, s, panel_draw(s, area, frame), TABLE_PLAIN_TITLES);
     view_free(preview);
     return rows;
 }
@@ -135,8 +144,9 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     if (!picking && body.rows - rows < MIN_TABLE_ROWS) {
         return 0;
     }
+    int wanted = rows;
     rows = MAX(rows, body.rows - (int)v->table.row_count - 2);
     replicas_draw(v->model, p, picking ? ui->picker.broker : MODEL_NO_BROKER, s,
-                  bottom_rows(body, rows), boxed);
+                  fitted_rows(body, rows, wanted), boxed);
     return rows;
 }

@@ -37,7 +37,8 @@ static void draw_choices(const struct prompt *p, struct screen *s, int row)
     int at = start;
     int i = first;
     for (; i < c->count && (i == first || at + text_cells(c->items[i]) <= limit); i++) {
-        at = screen_put(s, row, at, i == p->choice ? STYLE_SELECTED : STYLE_GOOD, c->items[i]) + 2;
+        at =
+            screen_put(s, row, at, i == p->choice ? STYLE_SELECTED : STYLE_NORMAL, c->items[i]) + 2;
     }
     if (i < c->count || c->truncated) {
         screen_put(s, row, at, STYLE_DIM, glyph(GLYPH_ELLIPSIS));

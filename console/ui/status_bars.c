@@ -2,40 +2,100 @@
  * action dialog or the message line and hint bar. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
+#include "common/base/assert.h"
 #include "console/term/panel.h"
 #include "console/model/freshness.h"
 #include "console/model/text_format.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
 
-static void draw_title(const struct ui *ui, struct screen *s)
+static enum model_health displayed_health(const struct ui *ui)
 {
-    char title[TEXT_MAX];
-    char safe[TEXT_MAX];
-    char right[TEXT_MAX] = "";
-    int columns = screen_columns(s);
     const struct model *shown = ui_displayed_model(ui);
-    const char *cluster = shown == NULL ? NULL : shown->cluster_id;
-    text_add(right, "cluster ");
-    /* Show the cluster's name from console.ini first; it is easier to recognize than the id. */
-    if (ui->context != NULL) {
-        text_add(right, "%s %s ", text_sanitize(ui->context, safe), glyph(GLYPH_DOT));
-    }
-    text_add(right, "%s", cluster == NULL ? glyph(GLYPH_MISSING) : text_sanitize(cluster, safe));
-    int at = screen_put(s, 0, 0, STYLE_NORMAL, "barnabas ");
-    at = screen_put(s, 0, at, STYLE_NORMAL, view_title(ui_view(ui), title));
-    int start = columns - text_cells(right);
-    screen_put(s, 0, start > at + 2 ? start : at + 2, STYLE_NORMAL, right);
-    screen_restyle(s, 0, 0, -1, STYLE_BANNER);
+    return shown == NULL ? MODEL_HEALTH_UNKNOWN : model_evaluate_health(shown);
 }
 
-/* Draws the playback position, such as "PLAYBACK 06:40:12, 3m ago, 12 of 1800". */
-static int draw_playback_position(const struct ui *ui, struct screen *s, int row, int at,
-                                  int64_t now_ms)
+/* Names the cluster as the operator knows it. A recording has only the cluster's id. */
+static void add_cluster_name(const struct ui *ui, char out[TEXT_MAX])
 {
-    char text[TEXT_MAX] = "";
+    if (ui->model == NULL && ui->recorded != NULL) {
+        const char *id = ui->recorded->cluster_id;
+        text_add(out, "cluster %.22s", id == NULL ? glyph(GLYPH_MISSING) : id);
+    } else if (ui->context != NULL) {
+        text_add(out, "%s", ui->context);
+    } else {
+        text_add(out, "%.*s", (int)strcspn(ui->bootstrap, ","), ui->bootstrap);
+    }
+}
+
+/* Draws the title bar. While the cluster is critical, both its colour and its text say so. */
+static void draw_title(const struct ui *ui, struct screen *s)
+{
+    char title[TEXT_MAX] = "";
+    char name[TEXT_MAX] = "";
+    char right[TEXT_MAX] = "";
+    char text[TEXT_MAX];
+    int columns = screen_columns(s);
+    bool critical = displayed_health(ui) == MODEL_HEALTH_CRITICAL;
+    const char *alarm = critical ? "  !!! CRITICAL !!!" : "";
+    text_add(title, "barnabas %s", view_title(ui_view(ui), text));
+    add_cluster_name(ui, name);
+    if (ui->context == NULL &&
+        text_cells(title) + text_cells(alarm) + text_cells(name) + 2 > columns) {
+        name[0] = '\0';
+    }
+    text_add(right, "  %s", text_fit(name, MIN(text_cells(name), columns / 3), TEXT_NAME, text));
+    if (ui->read_only) {
+        text_add(right, " %s read-only", glyph(GLYPH_DOT));
+    }
+    int end = columns - text_cells(right);
+    int cells = MIN(text_cells(title), MAX(end - text_cells(alarm), 0));
+    int at = screen_put(s, 0, 0, STYLE_NORMAL, text_fit(title, cells, TEXT_NAME, text));
+    int centre = MIN((columns - text_cells(alarm)) / 2, end - text_cells(alarm));
+    screen_put(s, 0, MAX(at, centre), STYLE_NORMAL, alarm);
+    screen_put(s, 0, end, STYLE_NORMAL, right);
+    screen_restyle(s, 0, 0, -1, critical ? STYLE_CRITICAL_BANNER : STYLE_BANNER);
+}
+
+/* The items at the right end of the status line. Those of a lower priority give way first. */
+enum priority { INTERVAL, ROW_COUNT, DATA_AGE, ESSENTIAL };
+enum { MAX_STATUS_ITEMS = 6, ITEM_GAP_CELLS = 3 };
+
+struct status_items {
+    struct {
+        char text[TEXT_MAX];
+        enum style style;
+        enum priority priority;
+    } items[MAX_STATUS_ITEMS];
+    int count;
+};
+
+/* Returns the empty text of a new item. */
+static char *add_item(struct status_items *list, enum style style, enum priority priority)
+{
+    ASSERT(list->count < MAX_STATUS_ITEMS);
+    list->items[list->count].style = style;
+    list->items[list->count].priority = priority;
+    return list->items[list->count++].text;
+}
+
+static int items_cells(const struct status_items *list, enum priority lowest)
+{
+    int cells = 0;
+    for (int i = 0; i < list->count; i++) {
+        if (list->items[i].priority >= lowest) {
+            cells += (cells == 0 ? 0 : ITEM_GAP_CELLS) + text_cells(list->items[i].text);
+        }
+    }
+    return cells;
+}
+
+/* Adds the playback position, such as "PLAYBACK 06:40:12, 3m ago, 12 of 1800". */
+static void add_playback_position(const struct ui *ui, struct status_items *list, int64_t now_ms)
+{
     char age[TEXT_MAX];
     char clock[32] = "";
     time_t seconds = (time_t)(ui->recorded->taken_ms / 1000);
@@ -43,14 +103,13 @@ static int draw_playback_position(const struct ui *ui, struct screen *s, int row
     if (localtime_r(&seconds, &local) != NULL) {
         strftime(clock, sizeof clock, "%H:%M:%S", &local);
     }
-    text_add(text, " PLAYBACK %s, %s ago, %d of %d ", clock,
+    text_add(add_item(list, STYLE_WARNING, ESSENTIAL), "PLAYBACK %s, %s ago, %d of %d", clock,
              text_age(now_ms - ui->recorded->taken_ms, age), ui->past_index, ui->past_count);
-    return screen_put(s, row, at + 1, STYLE_WARNING, text);
 }
 
-/* Draws the age of the oldest data on the screen, and whether any is missing. A large cluster's
+/* Adds the age of the oldest data on the screen, and whether any is missing. A large cluster's
  * sizes and configs are read less often, so their age is given separately. */
-static int draw_data_age(const struct ui *ui, struct screen *s, int row, int at, int64_t now_ms)
+static void add_data_age(const struct ui *ui, struct status_items *list, int64_t now_ms)
 {
     const unsigned slow = 1u << MODEL_LOG_DIRS | 1u << MODEL_CONFIGS;
     const struct model *m = ui->model;
@@ -66,68 +125,97 @@ static int draw_data_age(const struct ui *ui, struct screen *s, int row, int at,
     } else if (all.read_ms != 0 && read_ms - all.read_ms > MODEL_UNRESPONSIVE_MS) {
         text_add(text, " (sizes, configs %s)", text_age(now_ms - all.read_ms, age));
     }
-    at = screen_put(s, row, at + 1, STYLE_NORMAL, glyph(GLYPH_DOT));
-    return screen_put(s, row, at + 1, all.complete && !ui->paused ? STYLE_NORMAL : STYLE_WARNING,
-                      text);
+    bool current = all.complete && !ui->paused;
+    bool recent = current && now_ms - read_ms <= MODEL_UNRESPONSIVE_MS;
+    text_add(add_item(list,
+                      !current ? STYLE_WARNING
+                      : recent ? STYLE_DIM
+                               : STYLE_NORMAL,
+                      recent ? DATA_AGE : ESSENTIAL),
+             "%s", text);
 }
 
-/* Names the worst problem, or else the load that the console puts on the cluster, if the text fits
- * to the right of column `used`. */
-static void draw_status_note(const struct ui *ui, struct screen *s, int row, int used)
+static void list_status_items(const struct ui *ui, struct status_items *list, int64_t now_ms)
 {
-    char text[TEXT_MAX] = "";
-    char rate[TEXT_MAX];
-    enum style style = STYLE_DIM;
-    if (ui->worst_cause[0] != '\0' && ui_view(ui)->id != VIEW_OVERVIEW) {
-        text_add(text, "%s", ui->worst_cause);
-        style = view_severity_style(model_evaluate_health(ui->model));
-    } else if (model_known(ui->model->request_rate_milli)) {
-        text_add(text, "console sends %s requests/s",
-                 text_rate(ui->model->request_rate_milli, rate));
+    enum { FILTER_CELLS = 24 };
+    const struct table *t = &ui_view(ui)->table;
+    char text[TEXT_MAX];
+    char total[TEXT_MAX];
+    if (ui_view(ui)->id != VIEW_OVERVIEW) {
+        bool all = t->shown_count == t->row_count;
+        text_add(add_item(list, all ? STYLE_DIM : STYLE_NORMAL, all ? ROW_COUNT : ESSENTIAL),
+                 "%s of %s rows", text_count((int64_t)t->shown_count, text),
+                 text_count((int64_t)t->row_count, total));
     }
-    int start = screen_columns(s) - text_cells(text);
-    if (start >= used + 2) {
-        screen_put(s, row, start, style, text);
+    if (marks_count(&t->marks) > 0) {
+        text_add(add_item(list, STYLE_EMPHASIS, ESSENTIAL), "%zu marked", marks_count(&t->marks));
+    }
+    /* A screen keeps its filter, so the user must be able to see at once that rows are hidden. */
+    if (t->filter[0] != '\0') {
+        text_add(add_item(list, STYLE_EMPHASIS, ESSENTIAL), "filter /%s",
+                 text_fit(t->filter, MIN(text_cells(t->filter), FILTER_CELLS), TEXT_NAME, text));
+    }
+    if (ui->recorded != NULL) {
+        add_playback_position(ui, list, now_ms);
+    } else if (ui->model == NULL) {
+        text_add(add_item(list, STYLE_NORMAL, ESSENTIAL), "no data yet");
+    } else {
+        add_data_age(ui, list, now_ms);
+    }
+    if (ui->paused) {
+        text_add(add_item(list, STYLE_WARNING, ESSENTIAL), "PAUSED");
+    } else if (ui->recorded == NULL) {
+        text_add(add_item(list, STYLE_DIM, INTERVAL), "every %g s", ui->interval_ms / 1000.0);
     }
 }
 
+/* Names the worst problem, or only counts the problems if the overview lists them. */
+static enum style describe_causes(const struct ui *ui, char out[TEXT_MAX])
+{
+    if (ui->worst_cause[0] != '\0' && ui_view(ui)->id != VIEW_OVERVIEW) {
+        text_add(out, "%s", ui->worst_cause);
+        if (ui->problem_count > 1) {
+            text_add(out, " (+%d more)", ui->problem_count - 1);
+        }
+    } else if (ui->worst_cause[0] != '\0') {
+        text_add(out, "%d problem%s", ui->problem_count, ui->problem_count == 1 ? "" : "s");
+    } else if (ui->notice_count > 0) {
+        text_add(out, "%d notice%s", ui->notice_count, ui->notice_count == 1 ? "" : "s");
+        return STYLE_NOTICE;
+    }
+    return view_severity_style(displayed_health(ui));
+}
+
+/* Draws the health and its cause on the left, and the state of the screen on the right. */
 static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t now_ms)
 {
-    const struct view *v = ui_view(ui);
-    char text[TEXT_MAX] = "";
-    char safe[TEXT_MAX];
-    const struct model *shown = ui_displayed_model(ui);
-    enum model_health health = shown == NULL ? MODEL_HEALTH_UNKNOWN : model_evaluate_health(shown);
-    int at = screen_put(s, row, 0, view_severity_style(health), model_health_name(health));
-    const char *dot = glyph(GLYPH_DOT);
-    if (ui->recorded != NULL) {
-        at = draw_playback_position(ui, s, row, at, now_ms);
-    } else if (shown == NULL) {
-        text_add(text, " %s no data yet", dot);
-    } else {
-        at = draw_data_age(ui, s, row, at, now_ms);
+    enum { MIN_CAUSE_CELLS = 8 };
+    struct status_items list = {0};
+    char cause[TEXT_MAX] = "";
+    char fitted[TEXT_MAX];
+    enum style style = describe_causes(ui, cause);
+    enum model_health health = displayed_health(ui);
+    int at = screen_put(s, row, 0, view_severity_style(health), model_health_name(health)) + 1;
+    int room = screen_columns(s) - at - 4;
+    enum priority lowest = INTERVAL;
+    list_status_items(ui, &list, now_ms);
+    while (lowest < ESSENTIAL && text_cells(cause) + items_cells(&list, lowest) > room) {
+        lowest++;
     }
-    if (ui->recorded == NULL || ui->paused) {
-        text_add(text, "%s%s%s", ui->read_only ? " " : "", ui->read_only ? dot : "",
-                 ui->read_only ? " read-only" : "");
-        text_add(text, " %s %s%g s", dot, ui->paused ? "PAUSED, interval " : "every ",
-                 ui->interval_ms / 1000.0);
+    int cells = MIN(text_cells(cause), room - items_cells(&list, lowest));
+    if (cells >= MIN_CAUSE_CELLS) {
+        screen_put(s, row, at, STYLE_DIM, glyph(GLYPH_DOT));
+        screen_put(s, row, at + 2, style, text_fit(cause, cells, TEXT_LEFT, fitted));
     }
-    if (v->id != VIEW_OVERVIEW) {
-        text_add(text, " %s %zu of %zu rows", dot, v->table.shown_count, v->table.row_count);
-    }
-    if (marks_count(&v->table.marks) > 0) {
-        text_add(text, " %s %zu marked", dot, marks_count(&v->table.marks));
-    }
-    at = screen_put(s, row, at, STYLE_NORMAL, text);
-    text[0] = '\0';
-    /* A screen keeps its filter, so the user must be able to see at once that rows are hidden. */
-    if (v->table.filter[0] != '\0') {
-        text_add(text, " %s filter /%s", dot, text_sanitize(v->table.filter, safe));
-        at = screen_put(s, row, at, STYLE_KEY, text);
-    }
-    if (ui->recorded == NULL && shown != NULL) {
-        draw_status_note(ui, s, row, at);
+    int start = MAX(at + 1, screen_columns(s) - items_cells(&list, lowest));
+    at = start;
+    for (int i = 0; i < list.count; i++) {
+        if (list.items[i].priority >= lowest) {
+            if (at > start) {
+                screen_put(s, row, at - 2, STYLE_DIM, glyph(GLYPH_DOT));
+            }
+            at = screen_put(s, row, at, list.items[i].style, list.items[i].text) + ITEM_GAP_CELLS;
+        }
     }
 }
 
@@ -172,6 +260,18 @@ static bool is_waiting(const struct ui *ui)
     return v->model == NULL && v->ops->parts != 0;
 }
 
+/* Shows the load that the console puts on the cluster, which the refresh interval determines. */
+static void draw_request_rate(const struct ui *ui, struct screen *s, int row)
+{
+    char text[TEXT_MAX] = "";
+    char rate[TEXT_MAX];
+    if (ui->model != NULL && model_known(ui->model->request_rate_milli)) {
+        text_add(text, "console sends %s requests/s",
+                 text_rate(ui->model->request_rate_milli, rate));
+        screen_put(s, row, screen_columns(s) - text_cells(text), STYLE_DIM, text);
+    }
+}
+
 static void draw_message(const struct ui *ui, struct screen *s, int row)
 {
     char safe[TEXT_MAX];
@@ -181,6 +281,7 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
     if (ui->interval_menu_open) {
         ui_interval_text(ui, text);
         screen_put(s, row, 0, STYLE_NORMAL, text);
+        draw_request_rate(ui, s, row + 1);
     } else if (ui->message[0] != '\0') {
         screen_put(s, row, 0, ui->message_style, text_sanitize(ui->message, safe));
     } else if (ui->poll_error[0] != '\0' && !is_waiting(ui)) {
@@ -235,6 +336,8 @@ static const struct hint *special_hints(const struct ui *ui)
         {"Enter", "run"}, {"Esc", "cancel"}, {"Tab", "complete"}, {"Up", "history"}, {0}};
     static const struct hint picker[] = {
         {"Up Down", "select"}, {"Enter", "preview"}, {"Esc", "cancel"}, {0}};
+    static const struct hint sort[] = {
+        {"Up Down", "select"}, {"Enter", "sort"}, {"Esc", "cancel"}, {0}};
     /* During playback, actions are disabled and Esc returns to live data. */
     static const struct hint past[] = {{"Enter", "open"},
                                        {"Esc", "go live"},
@@ -259,6 +362,9 @@ static const struct hint *special_hints(const struct ui *ui)
     static const struct hint draft[] = {{"y", "produce"}, {"Esc", "cancel"}, {"f", "format"}, {0}};
     if (ui->interval_menu_open) {
         return interval;
+    }
+    if (ui->sort_picker_open) {
+        return sort;
     }
     if (ui->picker.open) {
         return picker;
@@ -285,7 +391,7 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
     int at = 0;
     for (const struct hint *h = special; h != NULL && h->key != NULL; h++) {
         at = screen_put(s, row, at, STYLE_KEY, h->key);
-        at = screen_put(s, row, at + 1, STYLE_BAR, h->label) + 2;
+        at = screen_put(s, row, at + 1, STYLE_NORMAL, h->label) + 2;
     }
     if (special != NULL) {
         return;
@@ -302,16 +408,16 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
             continue;
         }
         at = screen_put(s, row, at, STYLE_KEY, keys_name(b->keys[0], name));
-        at = screen_put(s, row, at + 1, STYLE_BAR, b->label) + 2;
+        at = screen_put(s, row, at + 1, STYLE_NORMAL, b->label) + 2;
     }
 }
 
-static void draw_waiting(const struct ui *ui, struct screen *s, int bottom)
+static void draw_waiting(const struct ui *ui, struct screen *s, int top, int bottom)
 {
     char text[TEXT_MAX] = "";
     char safe[TEXT_MAX];
     text_add(text, "connecting to %s", text_sanitize(ui->bootstrap, safe));
-    screen_put(s, 4, 2, STYLE_NORMAL, text);
+    screen_put(s, top + 1, 2, STYLE_NORMAL, text);
     if (ui->poll_error[0] == '\0') {
         return;
     }
@@ -323,11 +429,11 @@ static void draw_waiting(const struct ui *ui, struct screen *s, int bottom)
         "a proxy (ssh -D 1080), or start a local broker, run:", "barnabas -b kafka-1:9092",
         "barnabas -b kafka-1:9092 --socks5 127.0.0.1:1080", "barnabasd"};
     bool has_names = ui->context_names[0] != '\0';
-    struct area error = {6, 2, bottom - 6, screen_columns(s) - 4};
+    struct area error = {top + 3, 2, bottom - top - 3, screen_columns(s) - 4};
     int row = error.row + panel_draw_text(s, error, STYLE_CRITICAL, ui->poll_error) + 1;
     for (int i = 0; i < (has_names ? 3 : 5) && row < bottom; i++, row++) {
         bool highlighted = has_names ? i == 1 : i >= 2;
-        screen_put(s, row, 2, highlighted ? STYLE_TITLE : STYLE_NORMAL,
+        screen_put(s, row, 2, highlighted ? STYLE_EMPHASIS : STYLE_NORMAL,
                    has_names ? named[i] : others[i]);
     }
 }
@@ -386,6 +492,9 @@ static int draw_footer(struct ui *ui, struct screen *s, int top)
     if (ui->prompt.open) {
         return prompt_draw(&ui->prompt, s, row);
     }
+    if (ui->sort_picker_open) {
+        return sort_picker_draw(ui, s, row);
+    }
     draw_message(ui, s, row);
     return row;
 }
@@ -393,7 +502,11 @@ static int draw_footer(struct ui *ui, struct screen *s, int top)
 void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
 {
     int rows = screen_rows(s);
+    screen_set_theme(s, ui->display.theme);
+    screen_set_mouse(s, !ui->display.no_mouse);
     screen_begin(s);
+    ui->frame_is_current = true;
+    ui_view(ui)->table.now_ms = now_ms;
     if (ui->repaint) {
         screen_repaint(s);
         ui->repaint = false;
@@ -404,17 +517,17 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
         screen_end(s);
         return;
     }
-    int at = ui->hide_title ? 1 : 3;
+    int at = ui->hide_title ? 1 : 2 + tab_bar_rows(s);
     draw_status(ui, s, ui->hide_title ? 0 : 1, now_ms);
     if (!ui->hide_title) {
         draw_title(ui, s);
     }
     int bottom = draw_footer(ui, s, at);
-    if (!ui->hide_title && bottom >= at) {
-        tab_bar_draw(ui, s, at - 1);
+    if (!ui->hide_title) {
+        tab_bar_draw(ui, s, 2, bottom);
     }
     if (is_waiting(ui)) {
-        draw_waiting(ui, s, bottom);
+        draw_waiting(ui, s, at, bottom);
     } else if (bottom > at) {
         draw_view(ui, s, at, bottom);
     }

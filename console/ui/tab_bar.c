@@ -1,4 +1,6 @@
 /* The tab bar, which names the top-level screens and their keys. */
+#include <sys/param.h>
+
 #include "console/term/screen.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
@@ -23,7 +25,7 @@ static const struct tab {
     {"Transactions", INPUT_TRANSACTIONS, VIEW_TRANSACTIONS},
     {"Security", INPUT_SECURITY, VIEW_USERS},
 };
-enum { TAB_COUNT = sizeof tabs / sizeof *tabs };
+enum { TAB_COUNT = sizeof tabs / sizeof *tabs, TWO_LINES_MIN_ROWS = 20 };
 
 /* Returns the tab of the current view, or of the view from which the user opened it. */
 static int active_tab(const struct ui *ui)
@@ -72,36 +74,93 @@ bool tab_bar_handle_key(struct ui *ui, enum input input)
     return false;
 }
 
-/* Sets *last to the last tab that shows its label. The tabs after it show only their key, unless
- * they are active. Returns the number of unused cells. */
-static int fit_labels(int active, int columns, int *last)
+/* The labels that replace long ones if that makes the tabs fit. */
+static const char *short_label(const struct tab *tab)
 {
-    int spare = columns - 1;
-    for (int i = 0; i < TAB_COUNT; i++) {
-        spare -= text_cells(tabs[i].label) + 3;
-    }
-    for (*last = TAB_COUNT - 1; spare < 0 && *last >= 0; (*last)--) {
-        spare += *last == active ? 0 : text_cells(tabs[*last].label) + 1;
-    }
-    return spare;
+    return tab->view == VIEW_PARTITIONS      ? "Parts"
+           : tab->view == VIEW_REASSIGNMENTS ? "Moves"
+           : tab->view == VIEW_LOG_DIRS      ? "Dirs"
+           : tab->view == VIEW_TRANSACTIONS  ? "Txns"
+                                             : tab->label;
 }
 
-void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
+struct layout {
+    const char *labels[TAB_COUNT]; /* NULL for a tab that shows only its key. */
+    int second_row;                /* The first tab of the second line, or TAB_COUNT. */
+};
+
+/* Returns the cells that the tabs [first, end) leave unused if one space separates them. */
+static int spare_cells(const struct layout *l, int first, int end, int columns)
 {
-    enum view_id id = ui_view(ui)->id;
-    int active = id == VIEW_HELP || id == VIEW_CONTEXTS ? -1 : active_tab(ui);
-    int last = 0;
-    int spare = fit_labels(active, screen_columns(s), &last);
-    int gap = last < TAB_COUNT - 1 ? 1 : spare >= 2 * TAB_COUNT ? 3 : spare >= TAB_COUNT ? 2 : 1;
-    for (int i = 0, at = 1; i < TAB_COUNT; i++, at += gap) {
+    for (int i = first; i < end; i++) {
+        columns -= l->labels[i] == NULL ? 2 : text_cells(l->labels[i]) + 3;
+    }
+    return columns - 1;
+}
+
+/* Prefers one line with some short labels, then two lines. A window that is too small for those
+ * shows only the keys of the last tabs, unless they are active. */
+static struct layout lay_out(const struct screen *s, int active)
+{
+    int columns = screen_columns(s);
+    struct layout full = {.second_row = TAB_COUNT};
+    for (int i = 0; i < TAB_COUNT; i++) {
+        full.labels[i] = tabs[i].label;
+    }
+    struct layout l = full;
+    for (int i = TAB_COUNT - 1; i >= 0 && spare_cells(&l, 0, TAB_COUNT, columns) < 0; i--) {
+        l.labels[i] = short_label(&tabs[i]);
+    }
+    if (spare_cells(&l, 0, TAB_COUNT, columns) >= 0) {
+        return l;
+    }
+    full.second_row = (TAB_COUNT + 1) / 2;
+    while (spare_cells(&full, full.second_row, TAB_COUNT, columns) < 0) {
+        full.second_row++;
+    }
+    if (screen_rows(s) >= TWO_LINES_MIN_ROWS &&
+        spare_cells(&full, 0, full.second_row, columns) >= 0) {
+        return full;
+    }
+    for (int i = TAB_COUNT - 1; i >= 0 && spare_cells(&l, 0, TAB_COUNT, columns) < 0; i--) {
+        l.labels[i] = i == active ? tabs[i].label : NULL;
+    }
+    return l;
+}
+
+int tab_bar_rows(const struct screen *s)
+{
+    return lay_out(s, -1).second_row < TAB_COUNT ? 2 : 1;
+}
+
+static void draw_line(const struct layout *l, int first, int end, int active, struct screen *s,
+                      int row)
+{
+    int gap = 1 + MIN(MAX(spare_cells(l, first, end, screen_columns(s)), 0) / (end - first),
+                      l->second_row < TAB_COUNT ? 1 : 2);
+    for (int i = first, at = 1; i < end; i++, at += gap) {
         char key[16];
         int start = at;
         at = screen_put(s, row, at, STYLE_KEY, keys_name(keys_first(tabs[i].input), key));
-        if (i <= last || i == active) {
-            at = screen_put(s, row, at + 1, STYLE_NORMAL, tabs[i].label);
+        if (l->labels[i] != NULL) {
+            at = screen_put(s, row, at + 1, STYLE_NORMAL, l->labels[i]);
         }
         if (i == active) {
-            screen_restyle(s, row, start - 1, at - start + 2, STYLE_ACTIVE_TAB);
+            screen_restyle(s, row, start - 1, at - start + 2, STYLE_SELECTED);
         }
+        screen_add_target(s, (struct area){row, start, 1, at - start}, TARGET_VIEW, tabs[i].view);
+    }
+}
+
+void tab_bar_draw(const struct ui *ui, struct screen *s, int row, int bottom)
+{
+    enum view_id id = ui_view(ui)->id;
+    int active = id == VIEW_HELP || id == VIEW_CONTEXTS ? -1 : active_tab(ui);
+    struct layout l = lay_out(s, active);
+    if (row < bottom) {
+        draw_line(&l, 0, l.second_row, active, s, row);
+    }
+    if (row + 1 < bottom && l.second_row < TAB_COUNT) {
+        draw_line(&l, l.second_row, TAB_COUNT, active, s, row + 1);
     }
 }

@@ -94,19 +94,25 @@ void ui_deliver_response(struct ui *ui, const struct action_response *response)
     ui->refresh = true;
 }
 
-static void find_worst_cause(struct ui *ui)
+static void summarize_causes(struct ui *ui)
 {
     struct model_cause causes[MODEL_MAX_CAUSES];
-    bool found =
-        model_evaluate_health(ui->model) > MODEL_HEALTH_OK && model_causes(ui->model, causes) > 0;
-    text_sanitize(found ? causes[0].what : "", ui->worst_cause);
+    const struct model *m = ui_displayed_model(ui);
+    int count = m == NULL ? 0 : model_causes(m, causes);
+    ui->notice_count = 0;
+    for (int i = 0; i < count; i++) {
+        ui->notice_count += causes[i].severity == MODEL_HEALTH_OK;
+    }
+    ui->problem_count = count - ui->notice_count;
+    bool unhealthy = count > 0 && model_evaluate_health(m) > MODEL_HEALTH_OK;
+    text_sanitize(unhealthy ? causes[0].what : "", ui->worst_cause);
 }
 
 void ui_show(struct ui *ui, const struct model *m)
 {
     const struct model *before = ui->model;
     ui->model = model_ref(m);
-    find_worst_cause(ui);
+    summarize_causes(ui);
     if (before != NULL && before->parts[MODEL_CLUSTER].read_ms != 0 &&
         model_evaluate_health(m) > MODEL_HEALTH_OK &&
         model_evaluate_health(m) > model_evaluate_health(before)) {
@@ -133,6 +139,7 @@ void ui_show_recorded(struct ui *ui, const struct model *m, int index, int count
     ui->recorded = m == NULL ? NULL : model_ref(m);
     ui->past_index = index;
     ui->past_count = count;
+    summarize_causes(ui);
     view_show(ui_view(ui), ui_displayed_model(ui));
     model_unref(before);
 }
@@ -323,31 +330,11 @@ static void next_format(struct ui *ui)
         ui->format == RECORD_FORMAT_AUTO ? ": detects JSON, text or binary for each record" : "");
 }
 
-static void show_sort_order(struct ui *ui)
-{
-    const struct table *t = &ui_view(ui)->table;
-    ui_set_message(ui, STYLE_NORMAL, "sorted by %s%s",
-                   t->sort_column < 0 ? "the default order" : t->columns[t->sort_column].title,
-                   t->sort_column >= 0 && t->sort_descending ? ", largest first" : "");
-}
-
-/* Handles the keys that sort, filter or export rows. Returns false for any other key. */
+/* Handles the keys that filter, copy or export rows. Returns false for any other key. */
 static bool handle_row_key(struct ui *ui, enum input input)
 {
     struct table *t = &ui_view(ui)->table;
     switch ((int)input) {
-    case INPUT_SORT:
-        table_sort_step(t, 1);
-        show_sort_order(ui);
-        break;
-    case INPUT_SORT_BACK:
-        table_sort_step(t, -1);
-        show_sort_order(ui);
-        break;
-    case INPUT_SORT_INVERT:
-        table_sort_invert(t);
-        show_sort_order(ui);
-        break;
     case INPUT_COPY:
         copy_names(ui);
         break;
@@ -413,7 +400,8 @@ static void handle_key(struct ui *ui, enum input input)
         action_dialog_quit(ui);
         break;
     default:
-        if (!handle_time_key(ui, input) && !handle_row_key(ui, input)) {
+        if (!handle_time_key(ui, input) && !handle_row_key(ui, input) &&
+            !sort_handle_key(ui, input)) {
             action_dialog_start(ui, input);
         }
         break;
@@ -444,6 +432,7 @@ void ui_paste(struct ui *ui, int key)
 void ui_key(struct ui *ui, int key, int screen_rows_count)
 {
     drop_message(ui);
+    ui->frame_is_current = false;
     /* While an admin action is running, the user must quit twice: the first attempt only warns. Any
      * other key resets this, except while typing a command, which may be the second ":quit". */
     bool typing = ui->prompt.open || key == ':';
@@ -467,6 +456,10 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
     ui_view(ui)->table.selection_lost = false;
     if (ui->interval_menu_open) {
         choose_interval(ui, key);
+        return;
+    }
+    if (ui->sort_picker_open) {
+        sort_picker_handle_key(ui, key);
         return;
     }
     if (ui->picker.open) {

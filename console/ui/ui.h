@@ -49,6 +49,12 @@ struct leader_picker {
     int32_t broker; /* The replica under the cursor. */
 };
 
+/* The user's preferences, which outlast a switch to another cluster. */
+struct ui_display {
+    enum theme_id theme;
+    bool no_mouse;
+};
+
 struct ui {
     /* The cluster-wide views opened so far. They live until ui_free(), so that they keep their
      * cursor, filter and sort order. The stack borrows these views and owns all others. */
@@ -66,7 +72,16 @@ struct ui {
     const struct view_contexts *contexts;
     /* When `quit` is set, the name of the cluster to connect to next, or "" to exit the program. */
     char switch_to[64];
-    char worst_cause[TEXT_MAX]; /* Why `model` is unhealthy, or "". Sanitized. */
+    char worst_cause[TEXT_MAX]; /* Why the displayed cluster is unhealthy, or "". Sanitized. */
+    int problem_count;          /* The number of its causes that are warnings or critical. */
+    int notice_count;
+    struct ui_display display;
+    /* True if no input has arrived since the last frame, so that its click targets are valid. */
+    bool frame_is_current;
+    int64_t opened_by_click_ms;
+    bool sort_picker_open;
+    int sort_choice; /* The sort picker's cursor: a column, or column_count for the default order.
+                      */
     struct prompt prompt;
     struct leader_picker picker;
     struct action action;
@@ -120,6 +135,8 @@ void ui_init(struct ui *ui, const char *bootstrap, int interval_ms);
 void ui_free(struct ui *ui);
 void ui_key(struct ui *ui, int key, int screen_rows_count);
 void ui_paste(struct ui *ui, int key);
+/* Handles a mouse event at a position of the frame that was last drawn on `s`. */
+void ui_mouse(struct ui *ui, const struct screen *s, struct mouse_event event);
 /* Updates the UI with newly polled cluster state. The UI takes its own reference to `m`. */
 void ui_show(struct ui *ui, const struct model *m);
 /* Shows the past cluster state `m`, which is number `index` (from 1) of `count` in a recording. If

@@ -41,7 +41,21 @@ int prompt_draw(const struct prompt *p, struct screen *s, int row);
 
 /* Switches screens. Returns false if `input` is not a key of the tab bar. */
 bool tab_bar_handle_key(struct ui *ui, enum input input);
-void tab_bar_draw(const struct ui *ui, struct screen *s, int row);
+/* Returns the number of lines that the tab bar takes on this screen. */
+int tab_bar_rows(const struct screen *s);
+/* Draws the lines of the tab bar that lie in [row, bottom). */
+void tab_bar_draw(const struct ui *ui, struct screen *s, int row, int bottom);
+
+/* Sorts the current table by `column` (-1 for the default order), or reverses it if it is already
+ * sorted by that column. */
+void sort_by_column(struct ui *ui, int column);
+void sort_by_title(struct ui *ui, const char *title);
+/* Handles the keys that sort or open the picker. Returns false for any other key. */
+bool sort_handle_key(struct ui *ui, enum input input);
+void sort_picker_handle_key(struct ui *ui, int key);
+void sort_picker_choose(struct ui *ui, int choice);
+/* Draws the picker so that it ends on `row`. Returns its first row. */
+int sort_picker_draw(const struct ui *ui, struct screen *s, int row);
 
 /* Draws the leader picker or the details of the selected row at the bottom of `body`. Returns the
  * number of rows used. */

@@ -3,6 +3,9 @@ add_test(NAME console_terminal
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_terminal_handling.sh $<TARGET_FILE:barnabas>)
 set_tests_properties(console_terminal PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
 
+add_test(NAME console_mouse_and_themes COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mouse_and_themes.py)
+set_tests_properties(console_mouse_and_themes PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 ENVIRONMENT "BARNABAS=$<TARGET_FILE:barnabas>")
+
 add_test(NAME console_command_line COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_command_line.py -v)
 set_tests_properties(console_command_line PROPERTIES TIMEOUT 300
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

@@ -138,7 +138,7 @@ class Users(Case):
                 ('then type the password', '+', 'erin', 'Enter'), (r'\(hidden\)', 'y', 'hush'), ('do not match', 'Enter', 'hush?', 'Enter'),
                 ('2 of 2 SCRAM', 'hush', 'Enter', 'hushé', 'BSpace', 'Enter'), ('^:user create erin!$', ':', 'Up', 'Up', '!'),
                 ('erin +SHA-256, 512', 'C-c'), ('^:user delete erin', '/erin', 'Enter', 'C-d'),
-                ('Denied by default', 'C-u', 'acl explain erin read group:none', 'Enter')):
+                ('Denied by default', 'C-u', 'C-u', 'acl explain erin read group:none', 'Enter')):
             terminal.keys(*keys)
             self.assertNotIn('hush', terminal.expect(expected).string)
         self.assert_login('erin', 'hush')

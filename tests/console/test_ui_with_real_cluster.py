@@ -169,9 +169,10 @@ class ThreeBrokers(unittest.TestCase):
         """
         end = time.monotonic() + 30
         while True:
-            shown = self.terminal.expect(r'^ +%d .*follower +(yes|no) +\S+ +(?:up to )?(\d+) .*(ago|unresponsive|down)' % node_id)
-            if int(shown.group(2)) > above:
-                return int(shown.group(2)), shown.group(1) == 'no'
+            shown = self.terminal.expect(r'^ +%d .*follower +(yes|no) +\S+ +(?:up to )?([\d,]+) .*(ago|unresponsive|down)' % node_id)
+            lag = int(shown.group(2).replace(',', ''))
+            if lag > above:
+                return lag, shown.group(1) == 'no'
             self.assertLess(time.monotonic(), end, self.terminal.screen())
             time.sleep(0.1)
 
@@ -179,7 +180,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal = self.terminal
         row = self.row()
         follower = next(r['broker'] for r in row['replicas'] if r['broker'] != row['leader'])
-        terminal.expect(r'^ +%d .*follower +yes +\d+ ' % follower)
+        terminal.expect(r'^ +%d .*follower +yes +[\d,]+ ' % follower)
         process = self.servers.broker(follower).process
         process.send_signal(signal.SIGSTOP)
         writer = Writer(self.servers, self.servers.broker(row['leader']))
@@ -202,7 +203,7 @@ class ThreeBrokers(unittest.TestCase):
         finally:
             process.send_signal(signal.SIGCONT)
             writer.end()
-        terminal.expect(r'^ +%d .*follower +yes +\d+ +0 .*caught up' % follower, seconds=30)
+        terminal.expect(r'^ +%d .*follower +yes +[\d,]+ +0 .*caught up' % follower, seconds=30)
 
     def replicas_from_kcat(self):
         listed = self.servers.kcat('-L', '-t', TOPIC).decode()
@@ -325,7 +326,7 @@ class ThreeBrokers(unittest.TestCase):
             other.expect('^castle +(ok|warning)')
             other.keys('g', 'Enter')
             other.expect('^Health ')
-            other.expect('^barnabas .* cluster castle . [A-Za-z0-9_-]{22}$')
+            other.expect('^barnabas .*  castle( . read-only)?$')
             other.close()
 
     def test_a_groups_offsets_are_reset(self):

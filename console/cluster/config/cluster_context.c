@@ -30,10 +30,23 @@ static bool is_list(void *ctx, const char *key)
     return settings_info_of(r->others, key, &info) && info.def->type == SETTING_LIST;
 }
 
+static bool is_display_setting(const char *key)
+{
+    return strcmp(key, "theme") == 0 || strcmp(key, "mouse") == 0;
+}
+
 static enum err on_entry(void *ctx, const struct ini_entry *e, struct err_text *text)
 {
     struct reader *r = ctx;
     char origin[400];
+    if (is_display_setting(e->key)) {
+        if (e->section[0] == '\0') {
+            return ERR_NONE;
+        }
+        err_set(text, "%s:%d: %s must come before the first [name] section", e->file, e->line,
+                e->key);
+        return ERR_INVALID;
+    }
     if (e->section[0] == '\0') {
         err_set(text, "%s:%d: %.60s must be inside a [name] section", e->file, e->line, e->key);
         return ERR_INVALID;
@@ -282,10 +295,54 @@ void context_free(struct context *c)
     mem_free(c->restrictions);
 }
 
+struct scan {
+    struct reader reader; /* Must be the first field, because is_list() receives this struct. */
+    enum err (*visit)(void *ctx, const struct ini_entry *e, struct err_text *text);
+    void *ctx;
+    enum err result;
+};
+
+static enum err on_scanned_entry(void *ctx, const struct ini_entry *e, struct err_text *text)
+{
+    struct scan *scan = ctx;
+    scan->result = scan->visit(scan->ctx, e, text);
+    return scan->result;
+}
+
+/* Visits the entries of console.ini, and returns only the visitor's error. A mistake in the file is
+ * reported when the user connects to one of its clusters. */
+static enum err scan_file(struct scan scan, struct err_text *text)
+{
+    char path[PATH_BYTES];
+    char *data = NULL;
+    size_t size = 0;
+    if (!get_ini_path(path) || file_read(path, &data, &size, text) != ERR_NONE) {
+        return ERR_NONE;
+    }
+    scan.reader.others = client_config_new();
+    struct ini_visitor visitor = {.is_list = is_list, .entry = on_scanned_entry, .ctx = &scan};
+    ini_read(path, data, size, &visitor, text);
+    client_config_free(scan.reader.others);
+    file_wipe(data, size);
+    return scan.result;
+}
+
+static enum err on_display_setting(void *ctx, const struct ini_entry *e, struct err_text *text)
+{
+    const struct scan *inner = ctx;
+    return e->section[0] == '\0' && is_display_setting(e->key) ? inner->visit(inner->ctx, e, text)
+                                                               : ERR_NONE;
+}
+
+enum err context_read_display_settings(enum err (*apply)(void *ctx, const struct ini_entry *e,
+                                                         struct err_text *text),
+                                       void *ctx, struct err_text *text)
+{
+    struct scan inner = {.visit = apply, .ctx = ctx};
+    return scan_file((struct scan){.visit = on_display_setting, .ctx = &inner}, text);
+}
+
 struct lister {
-    /* Must be the first field, because is_list() casts a pointer to this struct to `struct reader
-     * *`. */
-    struct reader reader;
     char (*names)[CONTEXT_NAME_BYTES];
     int count;
     int capacity;
@@ -307,19 +364,8 @@ static enum err on_name(void *ctx, const struct ini_entry *e, struct err_text *t
 
 int context_names(char names[][CONTEXT_NAME_BYTES], int capacity)
 {
-    char path[PATH_BYTES];
-    char *data = NULL;
-    size_t size = 0;
     struct err_text text;
     struct lister l = {.names = names, .capacity = capacity};
-    if (!get_ini_path(path) || file_read(path, &data, &size, &text) != ERR_NONE) {
-        return 0;
-    }
-    l.reader.others = client_config_new();
-    struct ini_visitor visitor = {.is_list = is_list, .entry = on_name, .ctx = &l};
-    /* Ignore parse errors here. They are reported when the user connects to one of the clusters. */
-    ini_read(path, data, size, &visitor, &text);
-    client_config_free(l.reader.others);
-    file_wipe(data, size);
+    scan_file((struct scan){.visit = on_name, .ctx = &l}, &text);
     return l.count;
 }

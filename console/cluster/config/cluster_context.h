@@ -1,9 +1,13 @@
 /* A context is a named cluster, defined by a section of ~/.config/barnabas/console.ini:
  *
+ *   theme = light
+ *
  *   [prod]
  *   bootstrap.servers = a:9092,b:9092
  *   protected = true
- *   security.protocol = SASL_SSL */
+ *   security.protocol = SASL_SSL
+ *
+ * The display settings, `theme` and `mouse`, come before the first section. */
 #ifndef CONSOLE_CLUSTER_CONFIG_CLUSTER_CONTEXT_H
 #define CONSOLE_CLUSTER_CONFIG_CLUSTER_CONTEXT_H
 
@@ -12,6 +16,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
+struct ini_entry;
 struct settings;
 struct connection_options;
 
@@ -73,6 +78,11 @@ struct target target_for_cluster(const struct target *t, const char *cluster_id)
 void context_add_notice(struct target *t, struct context *c, const char *notice);
 /* Frees the loaded settings. Call this even if context_apply() failed. */
 void context_free(struct context *c);
+/* Passes each display setting to `apply`, and returns its first error. Other mistakes in the file
+ * are left to context_apply(). */
+enum err context_read_display_settings(enum err (*apply)(void *ctx, const struct ini_entry *e,
+                                                         struct err_text *text),
+                                       void *ctx, struct err_text *text);
 /* Lists the context names in file order and returns their number, or 0 if console.ini is
  * unreadable. */
 int context_names(char names[][CONTEXT_NAME_BYTES], int capacity);

@@ -46,7 +46,9 @@ static void value_value(const struct row *row, struct cell *c)
     }
     const char *none = l->setting->sensitive ? "(hidden)" : glyph(GLYPH_NONE);
     set_value(c, l->setting->name, l->setting->value == NULL ? none : l->setting->value);
-    c->style = l->setting->set ? STYLE_TITLE : l->setting->value == NULL ? STYLE_DIM : STYLE_NORMAL;
+    c->style = l->setting->set             ? STYLE_EMPHASIS
+               : l->setting->value == NULL ? STYLE_DIM
+                                           : STYLE_NORMAL;
 }
 
 static void fallback_value(const struct row *row, struct cell *c)

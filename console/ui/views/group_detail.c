@@ -112,14 +112,14 @@ static const struct column columns[] = {
     {"topic", 12, 0, TEXT_NAME, 0, topic_value},
     {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
     {"committed", 9, 0, TEXT_RIGHT, 0, committed_value},
-    {"end", 9, 0, TEXT_RIGHT, 2, end_value},
+    {"end", 9, 0, TEXT_RIGHT, 4, end_value},
     {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
     {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
-    {"rec/s", 5, 0, TEXT_RIGHT, 3, rate_value},
+    {"rec/s", 5, 0, TEXT_RIGHT, 4, rate_value},
     {"status", 12, 48, TEXT_LEFT, 0, status_value},
-    {"client", 8, 32, TEXT_LEFT, 1, client_value},
-    {"host", 8, 32, TEXT_LEFT, 5, host_value},
-    {"member", 8, 64, TEXT_LEFT, 4, member_value},
+    {"client", 12, 32, TEXT_NAME, 1, client_value},
+    {"host", 15, 32, TEXT_LEFT, 2, host_value},
+    {"member", 8, 64, TEXT_NAME, 9, member_value},
 };
 
 static void load(struct view *v)
@@ -228,7 +228,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
              text_number(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN, number));
     text_add(line->text, ", lag %s%s",
              model_group_lag(g) > 0 && !model_group_lag_is_complete(g) ? ">=" : "",
-             text_number(model_group_lag(g), number));
+             text_count(model_group_lag(g), number));
     text_add(line->text, ", coordinator %d, type %.40s, protocol %.60s", (int)g->coordinator,
              g->type == NULL ? glyph(GLYPH_MISSING) : g->type,
              g->protocol == NULL      ? glyph(GLYPH_MISSING)

@@ -3,41 +3,33 @@
 #include "console/term/key_bindings.h"
 #include "console/ui/views/view.h"
 
-/* Whether a line of the help table describes a key, a command or a symbol; stored in row_id.number.
- */
-enum { IS_KEY, IS_COMMAND, IS_LEGEND };
+/* What a line of the help table shows; stored in row_id.number. */
+enum { IS_HEADING, IS_KEY, IS_KEY_OF_THIS_SCREEN, IS_KEY_OF_OTHER_SCREENS, IS_COMMAND, IS_TERM };
 
-static void add_legend(struct table *t)
-{
-    const char *const legend[][2] = {
-        {glyph(GLYPH_MISSING), "the value is not known"},
-        {glyph(GLYPH_DENIED), "you are not authorized to read the value"},
-        {"(12s ago)", "the console last read the value 12 seconds ago"},
-        {">=5", "at least 5, because some of the data is missing"},
-        {"~2m", "an estimate"},
-        {"up to 8", "follower lag that may be only measurement error"},
-        {glyph(GLYPH_GROWING), "the lag is growing"},
-        {glyph(GLYPH_SHRINKING), "the lag is shrinking"},
-        {"+4,-1", "a reassignment adds replica 4 and removes replica 1"},
-        {"eligible", "outside the ISR, but can lead without data loss"},
-        {"HW, LSO", "high watermark, last stable offset"},
-    };
-    for (size_t i = 0; i < sizeof legend / sizeof *legend; i++) {
-        table_add(t, (struct row){{legend[i][0], IS_LEGEND}, legend[i][1], NULL});
-    }
-}
+/* The item of an IS_TERM row, whose id names the term. */
+struct term {
+    const char *meaning;
+    enum style style;
+};
 
 static void keys_value(const struct row *row, struct cell *c)
 {
     char name[16];
-    c->style = STYLE_KEY;
-    if (row->id.number != IS_KEY) {
-        text_add(c->text, "%s%s", row->id.number == IS_COMMAND ? ":" : "", row->id.name);
-        return;
-    }
-    const struct key_binding *b = row->item;
-    for (int i = 0; i < 4 && b->keys[i] != 0; i++) {
-        text_add(c->text, "%s%s", i == 0 ? "" : "  ", keys_name(b->keys[i], name));
+    if (row->id.number == IS_HEADING) {
+        cell_text(c, row->id.name);
+        c->style = STYLE_TITLE;
+    } else if (row->id.number == IS_TERM) {
+        text_add(c->text, "  %s", row->id.name);
+        c->style = ((const struct term *)row->item)->style;
+    } else if (row->id.number == IS_COMMAND) {
+        text_add(c->text, "  :%s", row->id.name);
+        c->style = STYLE_KEY;
+    } else {
+        const struct key_binding *b = row->item;
+        for (int i = 0; i < 4 && b->keys[i] != 0; i++) {
+            text_add(c->text, "  %s", keys_name(b->keys[i], name));
+        }
+        c->style = STYLE_KEY;
     }
 }
 
@@ -47,46 +39,109 @@ static void help_value(const struct row *row, struct cell *c)
         const struct command *command = row->item;
         text_add(c->text, "%s%s%s", command->synopsis, command->synopsis[0] == '\0' ? "" : ": ",
                  command->help);
-        return;
+    } else if (row->id.number == IS_TERM) {
+        cell_text(c, ((const struct term *)row->item)->meaning);
+    } else if (row->id.number != IS_HEADING) {
+        cell_text(c, ((const struct key_binding *)row->item)->help);
+        c->style = row->id.number == IS_KEY_OF_OTHER_SCREENS ? STYLE_DIM : STYLE_NORMAL;
     }
-    if (row->id.number == IS_LEGEND) {
-        text_add(c->text, "legend: %s", (const char *)row->item);
-        return;
-    }
-    const struct key_binding *b = row->item;
-    cell_text(c, b->help);
-    c->style = row->owner == NULL ? STYLE_NORMAL : STYLE_DIM;
 }
 
 static const struct column columns[] = {
-    {"key", 12, 0, TEXT_LEFT, 0, keys_value},
+    {"key", 14, 0, TEXT_LEFT, 0, keys_value},
     {"what it does", 20, 0, TEXT_LEFT, 0, help_value},
 };
 
-/* Fills the help table. It starts with the shortcuts of the screen from which help was opened.
- * Global shortcuts, other screens' shortcuts (dimmed), the legend and commands follow. */
-static void load(struct view *v)
+static void add_heading(struct table *t, const char *title)
+{
+    table_add(t, (struct row){{title, IS_HEADING}, NULL, NULL});
+}
+
+static void add_term(struct table *t, const char *name, const struct term *term)
+{
+    table_add(t, (struct row){{name, IS_TERM}, term, NULL});
+}
+
+/* Lists the keys that are special to the screen from which help was opened, and then all keys. */
+static void add_keys(struct view *v)
 {
     int count = 0;
+    struct table *t = &v->table;
     const struct key_binding *table = keys_table(&count);
-    for (int group = 0; group < 3; group++) {
-        for (int i = 0; i < count; i++) {
-            enum input input = table[i].input;
-            bool special = view_is_specific_key(input);
-            bool supported = v->opened_from != NULL && view_supports_key(v->opened_from, input);
-            if (group == (!special ? 1 : supported ? 0 : 2)) {
-                const void *elsewhere = group == 2 ? table : NULL;
-                table_add(&v->table, (struct row){{table[i].label, IS_KEY}, &table[i], elsewhere});
+    for (const struct key_binding *b = table; v->opened_from != NULL && b < table + count; b++) {
+        if (view_is_specific_key(b->input) && view_supports_key(v->opened_from, b->input)) {
+            if (t->row_count == 0) {
+                add_heading(t, "This screen");
             }
+            table_add(t, (struct row){{b->label, IS_KEY_OF_THIS_SCREEN}, b, NULL});
         }
     }
-    add_legend(&v->table);
+    for (const struct key_binding *b = table; b < table + count; b++) {
+        bool applies = !view_is_specific_key(b->input) ||
+                       (v->opened_from != NULL && view_supports_key(v->opened_from, b->input));
+        if (keys_section_title(b) != NULL) {
+            add_heading(t, keys_section_title(b));
+        }
+        table_add(t, (struct row){{b->label, applies ? IS_KEY : IS_KEY_OF_OTHER_SCREENS}, b, NULL});
+    }
+}
+
+static void add_terms(struct table *t)
+{
+    static const struct {
+        const char *heading; /* Starts a section, if not NULL. */
+        const char *name;    /* NULL for `symbol`. */
+        enum glyph symbol;
+        struct term term;
+    } terms[] = {
+        {"Mouse", "click", .term = {"select a row or a tab, or sort by a column title", STYLE_KEY}},
+        {.name = "click again", .term = {"open the selected row", STYLE_KEY}},
+        {.name = "wheel", .term = {"scroll", STYLE_KEY}},
+        {.name = "Shift+drag",
+         .term = {"select text in most terminals; or use :mouse off", STYLE_KEY}},
+        {"Colours", "ok", .term = {"checked, and healthy", STYLE_GOOD}},
+        {.name = "notice", .term = {"worth a look, but the cluster is healthy", STYLE_NOTICE}},
+        {.name = "warning", .term = {"the cluster works, but is at risk", STYLE_WARNING}},
+        {.name = "critical", .term = {"data is unavailable, or writes fail", STYLE_CRITICAL}},
+        {"Symbols", .symbol = GLYPH_MISSING, .term.meaning = "the value is not known"},
+        {.symbol = GLYPH_DENIED, .term.meaning = "you are not authorized to read the value"},
+        {.symbol = GLYPH_ELLIPSIS, .term.meaning = "text was left out; c copies the full name"},
+        {.name = "(12s ago)", .term.meaning = "the console last read the value 12 seconds ago"},
+        {.name = ">=5", .term.meaning = "at least 5, because some of the data is missing"},
+        {.name = "~2m", .term.meaning = "an estimate"},
+        {.name = "up to 8", .term.meaning = "follower lag that may be only measurement error"},
+        {.symbol = GLYPH_GROWING, .term.meaning = "the lag is growing"},
+        {.symbol = GLYPH_SHRINKING, .term.meaning = "the lag is shrinking"},
+        {.name = "+4,-1", .term.meaning = "a reassignment adds replica 4 and removes replica 1"},
+        {.name = "eligible", .term.meaning = "outside the ISR, but can lead without data loss"},
+        {.name = "HW, LSO", .term.meaning = "high watermark, last stable offset"},
+    };
+    for (size_t i = 0; i < sizeof terms / sizeof *terms; i++) {
+        if (terms[i].heading != NULL) {
+            add_heading(t, terms[i].heading);
+        }
+        add_term(t, terms[i].name != NULL ? terms[i].name : glyph(terms[i].symbol), &terms[i].term);
+    }
+}
+
+static void add_commands(struct table *t, const char *heading, bool actions)
+{
+    int count = 0;
     const struct command *commands = commands_table(&count);
-    for (int i = 0; i < count; i++) {
-        if (commands_in_prompt(&commands[i])) {
-            table_add(&v->table, (struct row){{commands[i].name, IS_COMMAND}, &commands[i], NULL});
+    add_heading(t, heading);
+    for (const struct command *c = commands; c < commands + count; c++) {
+        if (commands_in_prompt(c) && commands_is_action(c) == actions) {
+            table_add(t, (struct row){{c->name, IS_COMMAND}, c, NULL});
         }
     }
+}
+
+static void load(struct view *v)
+{
+    add_keys(v);
+    add_terms(&v->table);
+    add_commands(&v->table, "Commands", false);
+    add_commands(&v->table, "Admin commands", true);
 }
 
 const struct view_ops view_help = {

@@ -15,7 +15,7 @@ static void role_value(const struct row *row, struct cell *c)
     const struct model *m = row->owner;
     bool leader = n->node == m->quorum.leader;
     cell_text(c, leader ? "leader" : n->voter ? "voter" : "observer");
-    c->style = leader ? STYLE_GOOD : STYLE_NORMAL;
+    c->style = leader ? STYLE_EMPHASIS : STYLE_NORMAL;
     if (model_find_broker(m, n->node) != NULL && !model_broker_responds(m, n->node)) {
         text_add(c->text, ", unreachable");
         c->style = STYLE_CRITICAL;
@@ -97,7 +97,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
         snprintf(line->text, sizeof line->text, "no controller: quorum lost");
     }
     text_add(line->text, ", epoch %s", text_number(q->leader_epoch, number));
-    text_add(line->text, ", high watermark %s", text_number(q->high_watermark, number));
+    text_add(line->text, ", high watermark %s", text_count(q->high_watermark, number));
     bool stale = model_is_stale(v->model, read_ms);
     if (stale) {
         text_add(line->text, " (read %s ago)", text_age(model_age_ms(v->model, read_ms), number));

@@ -139,7 +139,7 @@ static void role_value(const struct row *row, struct cell *c)
              r->adding     ? ", joining"
              : r->removing ? ", leaving"
                            : "");
-    c->style = leads ? STYLE_TITLE : STYLE_NORMAL;
+    c->style = leads ? STYLE_EMPHASIS : STYLE_NORMAL;
 }
 
 static void in_sync_value(const struct row *row, struct cell *c)
@@ -160,7 +160,7 @@ static void end_value(const struct row *row, struct cell *c)
 {
     const struct model_replica *r = row->item;
     char text[TEXT_MAX];
-    text_add(c->text, "%s%s", r->end_is_lower_bound ? ">=" : "", text_number(r->end_offset, text));
+    text_add(c->text, "%s%s", r->end_is_lower_bound ? ">=" : "", text_count(r->end_offset, text));
     c->style = is_current(row) ? STYLE_NORMAL : STYLE_DIM;
 }
 
@@ -169,6 +169,7 @@ static void lag_value(const struct row *row, struct cell *c)
     const struct subject *of = row->owner;
     if (row->id.number != of->p->leader) {
         add_lag(c, model_lag_of(of->p, row->item));
+        c->numeric = true;
         c->style = is_current(row) ? STYLE_NORMAL : STYLE_DIM;
     }
 }

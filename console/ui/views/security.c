@@ -184,7 +184,7 @@ static const char decides[] = "decides";
 static void effect_value(const struct row *row, struct cell *c)
 {
     cell_text(c, row->owner);
-    c->style = row->owner == decides ? STYLE_TITLE : STYLE_DIM;
+    c->style = row->owner == decides ? STYLE_EMPHASIS : STYLE_DIM;
 }
 
 /* Only the explain view has the last column. */
@@ -221,7 +221,7 @@ static void limit_value(const struct row *row, struct cell *c)
     c->numeric = c->milli = true;
     c->plain = milli >= 0 && milli < (double)INT64_MAX;
     c->number = c->plain ? (int64_t)milli : INT64_MAX;
-    c->style = STYLE_TITLE;
+    c->style = STYLE_EMPHASIS;
 }
 
 static void key_value(const struct row *row, struct cell *c)

@@ -15,8 +15,9 @@ void security_draw_lists(const struct view *v, struct screen *s, int row)
     int at = 0;
     for (enum view_id id = VIEW_USERS; id <= VIEW_CERTIFICATES; id++) {
         bool active = id == (v->id == VIEW_EXPLAIN ? VIEW_ACLS : v->id);
-        at = screen_put(s, row, at, active ? STYLE_ACTIVE_TAB : STYLE_NORMAL,
-                        labels[id - VIEW_USERS]);
+        const char *label = labels[id - VIEW_USERS];
+        screen_add_target(s, (struct area){row, at, 1, text_cells(label)}, TARGET_VIEW, id);
+        at = screen_put(s, row, at, active ? STYLE_SELECTED : STYLE_NORMAL, label);
     }
     if (v->model->security.principal != NULL) {
         text_add(note, "connected as %s", text_sanitize(v->model->security.principal, safe));

@@ -89,6 +89,7 @@ static void state_value(const struct row *row, struct cell *c)
         c->style = view_fault_style(worst);
     }
     if (faulty > 0) {
+        c->brief_bytes = strlen(c->text);
         text_add(c->text, " (%d)", faulty);
     }
 }

@@ -339,7 +339,7 @@ enum style view_progress_style(enum model_progress progress)
     if (progress <= MODEL_KEEPS_UP) {
         return progress == MODEL_KEEPS_UP ? STYLE_GOOD : STYLE_NORMAL;
     }
-    return progress >= MODEL_STALLED ? STYLE_CRITICAL : STYLE_WARNING;
+    return STYLE_NOTICE;
 }
 
 enum style view_severity_style(enum model_health severity)
@@ -354,6 +354,11 @@ enum style view_severity_style(enum model_health severity)
         break;
     }
     return STYLE_WARNING;
+}
+
+enum style view_cause_style(enum model_health severity)
+{
+    return severity == MODEL_HEALTH_OK ? STYLE_NOTICE : view_severity_style(severity);
 }
 
 const char *view_fault_name(enum model_fault fault)

@@ -235,8 +235,11 @@ void view_byte_rate(struct cell *c, struct model_throughput throughput);
 struct column view_column(const struct view_ops *ops, const char *title, int rank);
 /* Returns an up or down arrow for a growing or shrinking value, or "" for a steady one. */
 const char *view_trend_arrow(enum model_trend trend);
+/* The problem of a group is a notice in the cluster's health, and has that colour everywhere. */
 enum style view_progress_style(enum model_progress progress);
 enum style view_severity_style(enum model_health severity);
+/* Like view_severity_style, for a cause, whose severity OK means a notice. */
+enum style view_cause_style(enum model_health severity);
 const char *view_fault_name(enum model_fault fault);
 enum style view_fault_style(enum model_fault fault);
 /* Handles Enter on a table row that names a topic, by opening the list of that topic's

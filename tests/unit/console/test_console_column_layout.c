@@ -19,9 +19,9 @@ static struct table laid_out(int name, int size, int note, int cells)
 {
     struct table t;
     table_init(&t, columns, 3);
-    t.widest[0] = name;
-    t.widest[1] = size;
-    t.widest[2] = note;
+    t.content[0].full.cells = t.content[0].compact.cells = name;
+    t.content[1].full.cells = t.content[1].compact.cells = size;
+    t.content[2].full.cells = t.content[2].compact.cells = note;
     layout_columns(&t, cells);
     return t;
 }

@@ -51,7 +51,7 @@ static void test_marked_rows(void **state)
     assert_int_equal(marks_count(&t->marks), 3);
     keys("c");
     assert_string_equal(ui.copy, "orders-0\norders-1\norders-2");
-    keys("sssS"); /* Sort by leader, descending. */
+    keys(">>>S"); /* Sort by leader, descending. */
     assert_true(marks_has(&t->marks, "orders", 0));
     keys("!"); /* Show only problem partitions (!). The rows that this hides must stay marked. */
     assert_true(t->shown_count < t->row_count);
@@ -304,22 +304,36 @@ static void test_preview_keeps_its_target(void **state)
     model_unref(more);
 }
 
+static bool help_lists(const void *item)
+{
+    const struct table *t = &ui_view(&ui)->table;
+    for (size_t i = 0; i < t->shown_count; i++) {
+        if (t->rows[t->shown[i]].item == item) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The help is complete whichever view it is opened from. */
 static void test_the_help_has_every_key_and_command(void **state)
 {
     (void)state;
     int count = 0;
     int commands = 0;
-    keys_table(&count);
-    for (const struct command *c = commands_table(&commands); commands-- > 0; c++) {
-        count += commands_in_prompt(c);
-    }
+    const struct key_binding *bindings = keys_table(&count);
+    const struct command *table = commands_table(&commands);
     ui_show(&ui, model);
     for (char view = '1'; view <= '9'; view++) {
         ui_key(&ui, view, ROWS);
-        keys("?/!legend:\n");
+        keys("?");
         assert_int_equal(ui_view(&ui)->id, VIEW_HELP);
-        assert_int_equal(ui_view(&ui)->table.shown_count, count);
+        for (int i = 0; i < count; i++) {
+            assert_true(help_lists(&bindings[i]));
+        }
+        for (int i = 0; i < commands; i++) {
+            assert_int_equal(help_lists(&table[i]), commands_in_prompt(&table[i]));
+        }
         keys("?");
     }
 }

@@ -51,7 +51,7 @@ static void test_tab_bar_reaches_every_screen(void **state)
     keys("9");
     press(KEY_CODE_BACKTAB);
     assert_int_equal(ui_view(&ui)->id, VIEW_REASSIGNMENTS);
-    assert_line("8 Reassignments +9");
+    assert_line("8 (Reassignments|Moves) +9");
 }
 
 static void test_overview_has_every_panel(void **state)
@@ -73,7 +73,7 @@ static void test_status_line_names_cause_and_age(void **state)
     struct model *m = model_copy(model);
     ui_show(&ui, model);
     keys("4");
-    assert_line("^critical .* data 1s old .* broker 3 is down$");
+    assert_line("^critical . broker 3 is down .* data 1s old");
     m->parts[MODEL_LOG_DIRS].read_ms -= 20000;
     show(m);
     assert_line("data 1s old \\(sizes, configs 21s\\)");
@@ -127,7 +127,7 @@ static void test_follower_lag_is_in_words(void **state)
     r[1].in_sync = r[2].in_sync = false;
     assert_lag(m, "2 followers behind");
     model_unref(m);
-    keys("?/legend\n");
+    keys("?/12s\n");
     assert_line("12s ago.*the console last read");
 }
 
@@ -136,7 +136,7 @@ static void test_pane_has_a_row_per_replica(void **state)
     (void)state;
     ui_show(&ui, model);
     keys("4j");
-    assert_line("^orders +1 +3 \\(preferred 2\\)");
+    assert_line(screen_columns(screen) > 80 ? "^orders +1 +3 \\(preferred 2\\)" : "^orders +1 +3 ");
     assert_line("Replicas of orders-1 .* 2 of 3 in sync, min ISR 2");
     assert_line(" 2 .*follower +yes +150 +0 .*caught up +14.6 KiB");
     assert_line(" 3 .*leader +yes +150 +broker down");

@@ -111,6 +111,7 @@ static void test_request_rate_is_shown(void **state)
     m->request_rate_milli = 7500;
     model_freeze(m);
     ui_show(&ui, model);
+    ui_key(&ui, KEY_CTRL('r'), 24);
     assert_false(shows("requests/s"));
     ui_show(&ui, m);
     assert_true(shows("console sends 7.5 requests/s") || screen_columns(screen) < 80);
@@ -140,14 +141,14 @@ static void test_a_sort_mark_leaves_the_title_whole(void **state)
     for (int c = 0; c < t->column_count; c++) {
         if (t->widths[c] > 0) { /* Sorting skips hidden columns. */
             char title[TEXT_MAX];
-            keys("s");
+            keys(">");
             assert_int_equal(t->sort_column, c);
             snprintf(title, sizeof title, "%s%s", t->columns[c].title,
                      glyph(t->sort_descending ? GLYPH_DOWN : GLYPH_UP));
             assert_true(shows(title));
         }
     }
-    keys("s");
+    keys(">");
     assert_int_equal(t->sort_column, -1);
 }
 
@@ -158,11 +159,11 @@ static void test_amounts_are_sorted_from_the_largest(void **state)
     keys("4");
     assert_true(shows("follower lag"));
     const struct table *t = &ui_view(&ui)->table;
-    keys("ss"); /* The partition number is an identifier, so it sorts ascending. */
+    keys(">>"); /* The partition number is an identifier, so it sorts ascending. */
     assert_false(t->sort_descending);
     assert_int_equal(t->rows[t->shown[0]].id.number, 0);
     while (strcmp(t->columns[t->sort_column].title, "follower lag") != 0) {
-        keys("s");
+        keys(">");
     }
     assert_true(t->sort_descending);
     /* Partition 1 has the largest lag (60), so it comes first. */
@@ -375,7 +376,7 @@ static void test_filter_and_back(void **state)
     keys(":interval 5\n");
     assert_int_equal(ui.interval_ms, 5000);
     keys("!");
-    assert_true(shows("problems only"));
+    assert_true(shows("problems only") || screen_columns(screen) < 80);
 }
 
 static void test_overview_opens_affected_objects(void **state)

@@ -1,0 +1,267 @@
+#include "console/term/name_set.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "common/base/mem.h"
+
+enum {
+    MAX_WORDS = 16,
+    MIN_PREFIX_BYTES = 3 /* Replacing a shorter prefix with an ellipsis gains too little. */
+};
+
+/* Dots and slashes rank above dashes, so that a word such as "eu-west-1" stays whole. */
+static const char *separators_of(const char *name)
+{
+    size_t outer = 0;
+    size_t inner = 0;
+    for (; *name != '\0'; name++) {
+        outer += strchr("./:", *name) != NULL;
+        inner += strchr("-_ ", *name) != NULL;
+    }
+    return outer >= 2 || inner == 0 ? "./:" : "./:-_ ";
+}
+
+/* Returns the length of the common prefix, in whole UTF-8 characters. */
+static size_t common_bytes(const char *a, const char *b)
+{
+    size_t size = 0;
+    while (a[size] != '\0' && a[size] == b[size]) {
+        size++;
+    }
+    while (size > 0 && ((unsigned char)a[size] & 0xc0) == 0x80) {
+        size--;
+    }
+    return size;
+}
+
+void name_set_add(struct name_set *set, const char *name)
+{
+    char safe[TEXT_MAX];
+    if (name[0] != '\0' && (set->count == 0 || strcmp(set->names[set->count - 1], name) != 0)) {
+        *MEM_PUSH(set->names, set->count, set->capacity) = mem_strdup(text_sanitize(name, safe));
+    }
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* In sorted order, the names that share a prefix are adjacent. */
+static void find_common_prefix(struct name_set *set)
+{
+    size_t span = set->count / 2;
+    for (size_t i = 0; span > 0 && i + span < set->count; i++) {
+        const char *name = set->names[i];
+        const char *separators = separators_of(name);
+        size_t size = common_bytes(name, set->names[i + span]);
+        while (size > 0 && (name[size] == '\0' || strchr(separators, name[size - 1]) == NULL)) {
+            size--;
+        }
+        if (size >= MIN_PREFIX_BYTES && size > set->prefix_bytes) {
+            set->prefix = name;
+            set->prefix_bytes = size;
+        }
+    }
+}
+
+void name_set_finish(struct name_set *set)
+{
+    size_t kept = 0;
+    if (set->count > 1) {
+        qsort(set->names, set->count, sizeof *set->names, compare_names);
+    }
+    for (size_t i = 0; i < set->count; i++) {
+        if (kept > 0 && strcmp(set->names[kept - 1], set->names[i]) == 0) {
+            mem_free(set->names[i]);
+        } else {
+            set->names[kept++] = set->names[i];
+        }
+    }
+    set->count = kept;
+    find_common_prefix(set);
+}
+
+void name_set_free(struct name_set *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        mem_free(set->names[i]);
+    }
+    mem_free(set->names);
+    *set = (struct name_set){0};
+}
+
+/* A name that is being shortened. Word i is the bytes [starts[i], starts[i + 1]). */
+struct words {
+    char name[TEXT_MAX];
+    size_t starts[MAX_WORDS + 1];
+    bool dropped[MAX_WORDS];
+    int count;
+};
+
+static void split_words(const char *name, struct words *w)
+{
+    const char *separators = separators_of(text_sanitize(name, w->name));
+    size_t size = strlen(w->name);
+    w->count = 0;
+    for (size_t at = 0; at < size && w->count < MAX_WORDS; w->count++) {
+        w->starts[w->count] = at;
+        w->dropped[w->count] = false;
+        at += strcspn(w->name + at, separators) + 1;
+    }
+    w->starts[w->count] = size;
+}
+
+/* Writes the words before word `end`, with an ellipsis in place of each run of dropped ones. */
+static char *join_words(const struct words *w, int end, char out[TEXT_MAX])
+{
+    out[0] = '\0';
+    for (int i = 0; i < end; i++) {
+        bool before_gap = i + 1 < w->count && w->dropped[i + 1];
+        if (!w->dropped[i]) {
+            text_add(out, "%.*s", (int)(w->starts[i + 1] - w->starts[i]) - before_gap,
+                     w->name + w->starts[i]);
+        } else if (i == 0 || !w->dropped[i - 1]) {
+            text_add(out, "%s", glyph(GLYPH_ELLIPSIS));
+        }
+    }
+    return out;
+}
+
+/* Returns true if `other` has the remaining words of `w` in the same order, and the same end. */
+static bool could_be(const struct words *w, const char *other)
+{
+    const char *end = other + strlen(other);
+    for (int i = 0; i < w->count; i++) {
+        const char *word = w->name + w->starts[i];
+        size_t size = w->starts[i + 1] - w->starts[i];
+        if (w->dropped[i]) {
+            continue;
+        }
+        if (size > (size_t)(end - other)) {
+            return false;
+        }
+        other = i == w->count - 1 ? end - size : other;
+        other = memmem(other, (size_t)(end - other), word, size);
+        if (other == NULL) {
+            return false;
+        }
+        other += size;
+    }
+    return true;
+}
+
+static size_t count_candidates(const struct name_set *set, const struct words *w)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        count += could_be(w, set->names[i]);
+    }
+    return count;
+}
+
+/* Drops the words in the bytes [from, to) from left to right, until the name fits in `cells`. */
+static void drop_words(const struct name_set *set, struct words *w, size_t from, size_t to,
+                       int cells)
+{
+    char text[TEXT_MAX];
+    size_t candidates = count_candidates(set, w);
+    for (int i = 0; i + 1 < w->count && w->starts[i + 1] <= to; i++) {
+        if (w->starts[i] >= from && !w->dropped[i] &&
+            text_cells(join_words(w, w->count, text)) > cells) {
+            w->dropped[i] = true;
+            w->dropped[i] = count_candidates(set, w) <= candidates;
+        }
+    }
+}
+
+static void drop_common_prefix(const struct name_set *set, const char *name, struct words *w)
+{
+    split_words(name, w);
+    if (set->prefix_bytes > 0 && strncmp(w->name, set->prefix, set->prefix_bytes) == 0) {
+        drop_words(set, w, 0, set->prefix_bytes, 0);
+    }
+}
+
+int name_set_compact_cells(const struct name_set *set, const char *name)
+{
+    struct words w;
+    char text[TEXT_MAX];
+    drop_common_prefix(set, name, &w);
+    return text_cells(join_words(&w, w.count, text));
+}
+
+/* Finds the longest prefix and the longest suffix that `name` shares with a different name. */
+static void find_shared(const struct name_set *set, const char *name, size_t *prefix_bytes,
+                        size_t *suffix_bytes)
+{
+    size_t size = strlen(name);
+    *prefix_bytes = *suffix_bytes = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        const char *other = set->names[i];
+        size_t other_size = strlen(other);
+        size_t prefix = common_bytes(name, other);
+        size_t suffix = 0;
+        if (prefix == size && size == other_size) {
+            continue;
+        }
+        while (suffix < MIN(size, other_size) &&
+               name[size - suffix - 1] == other[other_size - suffix - 1]) {
+            suffix++;
+        }
+        *prefix_bytes = MAX(*prefix_bytes, prefix);
+        *suffix_bytes = MAX(*suffix_bytes, suffix);
+    }
+}
+
+/* Cuts a name whose remaining words are still too long. Its first `shared` bytes do not identify
+ * it, so the character after them must stay visible. */
+static char *cut_words(const struct words *w, size_t shared, int cells, char out[TEXT_MAX])
+{
+    char head[TEXT_MAX];
+    char text[TEXT_MAX] = "";
+    int first = w->count;
+    while (first > 0 && !w->dropped[first - 1]) {
+        first--;
+    }
+    const char *rest = w->name + w->starts[first];
+    int room = cells - text_cells(join_words(w, first, head));
+    if (room < cells / 2) {
+        return text_fit(join_words(w, w->count, text), cells, TEXT_NAME, out);
+    }
+    /* text_fit keeps the first (room - 1) / 2 cells and the last room / 2. */
+    const char *telling = w->name + shared;
+    int before = text_cells(rest) - text_cells(telling);
+    if (before >= (room - 1) / 2 && text_cells(telling) > room / 4) {
+        if (first == 0) {
+            text_add(head, "%s", glyph(GLYPH_ELLIPSIS));
+            room--;
+        }
+        rest = text_suffix(rest, MAX(room, text_cells(telling) + room / 4));
+    }
+    text_add(text, "%s%s", head, text_fit(rest, MAX(room, 0), TEXT_NAME, out));
+    return text_fit(text, cells, TEXT_LEFT, out);
+}
+
+char *name_set_fit(const struct name_set *set, const char *name, int cells, char out[TEXT_MAX])
+{
+    struct words w;
+    char text[TEXT_MAX];
+    drop_common_prefix(set, name, &w);
+    size_t size = strlen(w.name);
+    size_t shared = 0;
+    size_t suffix_bytes = 0;
+    find_shared(set, w.name, &shared, &suffix_bytes);
+    /* With nothing to compare, the outer levels of a hierarchical name are the least telling. */
+    if (set->count == 1 && w.count > 2 && strchr(separators_of(w.name), '-') == NULL) {
+        drop_words(set, &w, 0, w.starts[w.count - 2], cells);
+    }
+    drop_words(set, &w, 0, shared, cells);
+    drop_words(set, &w, size - suffix_bytes, size, cells);
+    if (text_cells(join_words(&w, w.count, text)) > cells) {
+        return cut_words(&w, shared, cells, out);
+    }
+    return text_fit(text, cells, TEXT_LEFT, out);
+}
