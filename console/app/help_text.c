@@ -215,7 +215,7 @@ static void man_settings(struct bytes *to)
     }
 }
 
-static void man_keys(struct bytes *to)
+static void man_keys_and_mouse(struct bytes *to)
 {
     char left[80];
     int keys = 0;
@@ -231,6 +231,10 @@ static void man_keys(struct bytes *to)
         }
         man_term(to, left, table[i].help);
     }
+    man_heading(to, "MOUSE");
+    man_text(to, "A click selects a tab or a row, and a second click opens the row. A click on a "
+                 "column title sorts by that column, and the wheel scrolls. A click never confirms "
+                 "a change. To select text, hold Shift, type :mouse off, or pass --no-mouse.");
 }
 
 static void man_commands(struct bytes *to, bool in_shell)
@@ -260,6 +264,26 @@ static void man_scripts(struct bytes *to)
     }
 }
 
+static void man_files(struct bytes *to)
+{
+    man_heading(to, "FILES");
+    man_term(to, "~/.config/barnabas/console.ini",
+             "one section per cluster, with bootstrap.servers = HOST:PORT[,...] and any settings "
+             "from CONNECTING. Without -b or -c, the console uses the only section, or the section "
+             "named default. Before the first section, theme = NAME and mouse = true|false set "
+             "the defaults of --theme and --no-mouse");
+    man_term(
+        to, "$XDG_STATE_HOME/barnabas/audit.jsonl",
+        "the audit log, with a line before and after each request that changes the cluster: user, "
+        "host, old and new values, and how to undo the change. Entries also go to syslog");
+    man_term(to, "$XDG_STATE_HOME/barnabas/plans/",
+             "the plan of each change, saved before it starts so that an interrupted change can be "
+             "resumed or undone");
+    man_term(to, "$XDG_STATE_HOME/barnabas/history/",
+             "the cluster state recorded during the last hour, up to 64 MB, for playback; it "
+             "contains no record keys, record values or configs");
+}
+
 void help_append_manual(struct bytes *to)
 {
     char left[80];
@@ -286,11 +310,7 @@ void help_append_manual(struct bytes *to)
     man_heading(to, "COMMANDS");
     man_text(to, commands_intro);
     man_commands(to, true);
-    man_keys(to);
-    man_heading(to, "MOUSE");
-    man_text(to, "A click selects a tab or a row, and a second click opens the row. A click on a "
-                 "column title sorts by that column, and the wheel scrolls. A click never confirms "
-                 "a change. To select text, hold Shift, type :mouse off, or pass --no-mouse.");
+    man_keys_and_mouse(to);
     man_heading(to, "INTERACTIVE COMMANDS");
     man_text(to, "Press : in the console to type a command. The changes in the COMMANDS section "
                  "are all accepted. If you omit the partition or group (or the "
@@ -315,22 +335,7 @@ void help_append_manual(struct bytes *to)
     man_term(to, "XDG_STATE_HOME",
              "base directory for the audit log, plans and history (default: ~/.local/state)");
     man_term(to, "XDG_CONFIG_HOME", "base directory of barnabas/console.ini (default: ~/.config)");
-    man_heading(to, "FILES");
-    man_term(to, "~/.config/barnabas/console.ini",
-             "one section per cluster, with bootstrap.servers = HOST:PORT[,...] and any settings "
-             "from CONNECTING. Without -b or -c, the console uses the only section, or the section "
-             "named default. Before the first section, theme = NAME and mouse = true|false set "
-             "the defaults of --theme and --no-mouse");
-    man_term(
-        to, "$XDG_STATE_HOME/barnabas/audit.jsonl",
-        "the audit log, with a line before and after each request that changes the cluster: user, "
-        "host, old and new values, and how to undo the change. Entries also go to syslog");
-    man_term(to, "$XDG_STATE_HOME/barnabas/plans/",
-             "the plan of each change, saved before it starts so that an interrupted change can be "
-             "resumed or undone");
-    man_term(to, "$XDG_STATE_HOME/barnabas/history/",
-             "the cluster state recorded during the last hour, up to 64 MB, for playback; it "
-             "contains no record keys, record values or configs");
+    man_files(to);
     man_heading(to, "SEE ALSO");
     man_text(to, "barnabasd(8)");
 }

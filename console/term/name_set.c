@@ -180,7 +180,10 @@ static void drop_words(const struct name_set *set, struct words *w, size_t from,
 static void drop_common_prefix(const struct name_set *set, const char *name, struct words *w)
 {
     split_words(name, w);
-    if (set->prefix_bytes > 0 && strncmp(w->name, set->prefix, set->prefix_bytes) == 0) {
+    if (set->count == 1 && w->count > 2 && strchr(separators_of(w->name), '-') == NULL) {
+        /* With nothing to compare, the outer levels of a hierarchical name tell the least. */
+        drop_words(set, w, 0, w->starts[w->count - 2], 0);
+    } else if (set->prefix_bytes > 0 && strncmp(w->name, set->prefix, set->prefix_bytes) == 0) {
         drop_words(set, w, 0, set->prefix_bytes, 0);
     }
 }
@@ -254,10 +257,6 @@ char *name_set_fit(const struct name_set *set, const char *name, int cells, char
     size_t shared = 0;
     size_t suffix_bytes = 0;
     find_shared(set, w.name, &shared, &suffix_bytes);
-    /* With nothing to compare, the outer levels of a hierarchical name are the least telling. */
-    if (set->count == 1 && w.count > 2 && strchr(separators_of(w.name), '-') == NULL) {
-        drop_words(set, &w, 0, w.starts[w.count - 2], cells);
-    }
     drop_words(set, &w, 0, shared, cells);
     drop_words(set, &w, size - suffix_bytes, size, cells);
     if (text_cells(join_words(&w, w.count, text)) > cells) {
