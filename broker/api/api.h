@@ -159,6 +159,7 @@ struct request {
     struct arena arena;          /* Holds the body, the response and the handler's state. */
     void *state;                 /* Private to the handler. */
     size_t state_bytes;          /* An estimate of the handler's memory outside the arena. */
+    struct arena adopted_arena;  /* Holds a forwarded response that a worker has decoded. */
     /* Called if the client disconnects before the response is ready. A handler that responds
      * asynchronously must set this. */
     void (*cancel)(struct request *request);

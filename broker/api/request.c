@@ -51,6 +51,7 @@ void request_free_memory(struct request *request)
     image_free(request->image);
     buf_unref(request->frame);
     arena_free(&request->arena);
+    arena_free(&request->adopted_arena);
     mem_free(request);
 }
 

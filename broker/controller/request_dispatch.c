@@ -9,7 +9,7 @@
  * While a node's request waits, every iteration of the loop runs a slice, so that busy clients
  * cannot delay heartbeats for long. */
 #include "broker/controller/controller_internal.h"
-#include "broker/metadata/batch_reader.h"
+#include "broker/metadata/image_slices.h"
 #include "common/wire/messages.h"
 
 #define NOT_ACTIVE "this node is not the active controller"

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "broker/metadata/batch_reader.h"
+#include "broker/metadata/image_slices.h"
 #include "broker/metadata/image_internal.h"
 #include "broker/metadata/record_serde.h"
 #include "common/base/crc32c.h"

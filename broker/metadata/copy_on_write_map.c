@@ -212,6 +212,30 @@ void pmap_clear(struct pmap *map)
     *map = (struct pmap){0};
 }
 
+/* Rotations turn the private part of the tree into a list, so the position needs no stack. */
+bool pmap_clear_slice(struct pmap *map, int64_t *nodes_left)
+{
+    while (map->root != NULL && map->root->refs == 1) {
+        struct pmap_node *node = map->root;
+        struct pmap_node *left = node->left;
+        if (*nodes_left <= 0) {
+            return false;
+        }
+        if (left != NULL && left->refs == 1) {
+            node->left = left->right;
+            left->right = node;
+            map->root = left;
+        } else {
+            map->root = node->right;
+            node->right = NULL;
+            node_unref(node);
+            --*nodes_left;
+        }
+    }
+    pmap_clear(map);
+    return true;
+}
+
 struct pmap_value *pmap_get(const struct pmap *map, struct pmap_key key)
 {
     const struct pmap_node *node = map->root;

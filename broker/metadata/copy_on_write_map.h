@@ -39,6 +39,9 @@ struct pmap_key {
 
 struct pmap pmap_clone(const struct pmap *map);
 void pmap_clear(struct pmap *map);
+/* Like pmap_clear, but frees at most *nodes_left nodes, and subtracts them. Returns true at the
+ * end. Until then, the map may only be cleared. */
+bool pmap_clear_slice(struct pmap *map, int64_t *nodes_left);
 /* Returns the value without adding a reference, or NULL if the key is absent. */
 struct pmap_value *pmap_get(const struct pmap *map, struct pmap_key key);
 /* Takes over one reference to `value` and releases any value that it replaces. Copies the key. */

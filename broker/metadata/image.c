@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "broker/metadata/image_slices.h"
 #include "broker/metadata/image_internal.h"
 
 struct image *image_new(void)
@@ -67,6 +68,31 @@ void image_free(struct image *image)
         clear(image);
         mem_free(image);
     }
+}
+
+bool image_free_slice(struct image *image, int64_t *items_left)
+{
+    if (image == NULL) {
+        return true;
+    }
+    struct pmap *large[] = {&image->topics,
+                            &image->names,
+                            &image->collisions,
+                            &image->configs,
+                            &image->broker_index,
+                            &image->entries[IMAGE_ACL],
+                            &image->entries[IMAGE_SCRAM],
+                            &image->entries[IMAGE_QUOTA]};
+    for (size_t i = 0; i < sizeof large / sizeof(struct pmap *); i++) {
+        if (!pmap_clear_slice(large[i], items_left)) {
+            /* glibc merges small free blocks at the next large allocation, which takes longer than
+             * freeing them. Each slice pays for its own. */
+            mem_free(mem_alloc(4096));
+            return false;
+        }
+    }
+    image_free(image);
+    return true;
 }
 
 void image_replace(struct image *to, struct image *from)

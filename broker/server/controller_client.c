@@ -41,6 +41,7 @@ struct pending_call {
     int32_t leader; /* The id of the node that the request was sent to. */
     struct arena arena;
     struct envelope_request *envelope; /* Built when a client request is first forwarded. */
+    struct client_job *unwrapping;     /* Set while a worker decodes the response. */
     struct env_timer retry;
     struct env_post completion;
     int64_t deadline_ms;
@@ -200,9 +201,10 @@ static void fail(struct pending_call *pending, int16_t error, const char *messag
     finish(pending, error);
 }
 
-static void on_envelope(struct pending_call *pending, const struct envelope_response *response)
+static void on_unwrapped(void *ctx, int16_t error)
 {
-    int16_t error = envelope_unwrap(pending->outer, response);
+    struct pending_call *pending = ctx;
+    pending->unwrapping = NULL;
     if (error == KAFKA_NONE) {
         finish(pending, KAFKA_NONE);
     } else if (error == KAFKA_NOT_CONTROLLER) {
@@ -213,6 +215,15 @@ static void on_envelope(struct pending_call *pending, const struct envelope_resp
                     wire_api_of(pending->outer->api_key)->name, kafka_error_name(error));
         fail(pending, error == KAFKA_UNSUPPORTED_VERSION ? error : KAFKA_UNKNOWN_SERVER_ERROR,
              "the active controller rejected the forwarded request; see the broker's log");
+    }
+}
+
+static void on_envelope(struct pending_call *pending, const struct envelope_response *response)
+{
+    env_timer_cancel(pending->broker->env, &pending->retry);
+    pending->unwrapping = envelope_unwrap_large(pending->outer, response, on_unwrapped, pending);
+    if (pending->unwrapping == NULL) {
+        on_unwrapped(pending, envelope_unwrap(pending->outer, response));
     }
 }
 
@@ -483,6 +494,8 @@ void node_controller_cancel(void *ctx, struct api_call *outer)
     }
     if (pending->tls_check != NULL) {
         tls_config_check_cancel(pending->tls_check);
+    } else if (pending->unwrapping != NULL) {
+        client_job_cancel(pending->unwrapping);
     } else if (pending->at_quorum) {
         quorum_cancel(broker->quorum, &pending->call);
     } else if (pending->local) {

@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
+#include "broker/api/large_request.h"
 #include "common/base/assert.h"
 
 /* Returns the address as 4 or 16 bytes in network order, or zeros if `host` is not an IP
@@ -33,25 +34,98 @@ struct envelope_request *envelope_wrap(const struct api_call *call, struct arena
     return envelope;
 }
 
+/* The part of a call that decoding its response needs. */
+struct embedded_response {
+    int16_t api_key;
+    int16_t version;
+    int32_t correlation_id;
+    struct wire_in in;
+};
+
+/* The response frame is about to be freed, so this refers to a copy in `arena`. */
+static struct embedded_response copy_embedded(const struct api_call *call,
+                                              const struct envelope_response *response,
+                                              struct arena *arena)
+{
+    size_t size = response->response_data.size > 0 ? (size_t)response->response_data.size : 0;
+    return (struct embedded_response){
+        call->api_key, call->version, call->client->header.correlation_id,
+        wire_in_of(arena_dup(arena, response->response_data.data, size), size)};
+}
+
+static int16_t decode_embedded(struct embedded_response *from, void *to, struct arena *arena)
+{
+    int32_t correlation_id = 0;
+    bool is_valid = wire_get_response_header(&from->in, from->api_key, from->version,
+                                             &correlation_id) == ERR_NONE &&
+                    correlation_id == from->correlation_id &&
+                    wire_decode(wire_api_of(from->api_key)->response, from->version, &from->in, to,
+                                arena) == ERR_NONE;
+    return is_valid ? KAFKA_NONE : KAFKA_UNKNOWN_SERVER_ERROR;
+}
+
 int16_t envelope_unwrap(const struct api_call *call, const struct envelope_response *response)
 {
     if (response->error_code != KAFKA_NONE) {
         return response->error_code;
     }
-    const struct wire_message *message = wire_api_of(call->api_key)->response;
-    int32_t size = response->response_data.size > 0 ? response->response_data.size : 0;
-    /* The response frame is about to be freed, so decode a copy in the caller's arena. */
-    uint8_t *bytes = arena_alloc(call->arena, (size_t)size + 1);
-    if (size > 0) {
-        memcpy(bytes, response->response_data.data, (size_t)size);
+    struct embedded_response embedded = copy_embedded(call, response, call->arena);
+    return decode_embedded(&embedded, call->response, call->arena);
+}
+
+struct unwrap_job {
+    struct client_job base;
+    struct arena arena;
+    struct embedded_response embedded;
+    void *response;
+    int16_t error;
+    const struct api_call *call;
+    void (*done)(void *ctx, int16_t error);
+    void *ctx;
+};
+
+static void run_unwrap(void *self)
+{
+    struct unwrap_job *job = self;
+    job->error = decode_embedded(&job->embedded, job->response, &job->arena);
+}
+
+static void finish_unwrap(void *self)
+{
+    struct unwrap_job *job = self;
+    struct request *request = job->call->client;
+    memcpy(job->call->response, job->response,
+           wire_message_size(wire_api_of(job->call->api_key)->response));
+    request->state_bytes = job->arena.used_bytes;
+    request->adopted_arena = job->arena;
+    job->arena = (struct arena){0};
+    request_mark_large(request);
+    job->done(job->ctx, job->error);
+}
+
+static void release_unwrap(void *self)
+{
+    arena_free(&((struct unwrap_job *)self)->arena);
+}
+
+struct client_job *envelope_unwrap_large(const struct api_call *call,
+                                         const struct envelope_response *response,
+                                         void (*done)(void *ctx, int16_t error), void *ctx)
+{
+    enum { LARGE_BYTES = 64 << 10 };
+    static const struct client_job_ops ops = {"a large forwarded response", run_unwrap,
+                                              finish_unwrap, release_unwrap};
+    if (response->error_code != KAFKA_NONE || response->response_data.size <= LARGE_BYTES) {
+        return NULL;
     }
-    struct wire_in in = wire_in_of(bytes, (size_t)size);
-    int32_t correlation_id = 0;
-    enum err error = wire_get_response_header(&in, call->api_key, call->version, &correlation_id);
-    if (error == ERR_NONE && correlation_id == call->client->header.correlation_id) {
-        error = wire_decode(message, call->version, &in, call->response, call->arena);
-    } else {
-        error = ERR_INVALID;
-    }
-    return error == ERR_NONE ? KAFKA_NONE : KAFKA_UNKNOWN_SERVER_ERROR;
+    struct unwrap_job *job = client_job_new(sizeof *job, &ops);
+    job->embedded = copy_embedded(call, response, &job->arena);
+    job->response =
+        arena_alloc(&job->arena, wire_message_size(wire_api_of(call->api_key)->response));
+    job->call = call;
+    job->done = done;
+    job->ctx = ctx;
+    call->client->state_bytes = job->arena.used_bytes;
+    client_job_submit(call->client->api->env, call->scheduler_client, &job->base, NULL);
+    return &job->base;
 }

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-#include "broker/metadata/batch_reader.h"
+#include "broker/metadata/image_slices.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metrics/counters.h"
 #include "broker/server/endpoint_reachability.h"
@@ -34,7 +34,10 @@ struct publication {
     void *batches;
     struct image_batch_reader reader;
     struct image_delta changes;
-    int64_t previous_offset;
+    /* These references keep superseded metadata from being freed all at once. */
+    struct image *old_images[2];
+    bool is_finished;
+    int64_t published_offset;
     int64_t base_offset;
     int64_t last_offset;
     struct env_post resume;
@@ -236,25 +239,50 @@ void node_image_changed(struct broker *broker, const struct image_delta *delta)
 
 int64_t node_published_offset(const struct broker *broker)
 {
-    return broker->publication != NULL ? broker->publication->previous_offset
+    return broker->publication != NULL ? broker->publication->published_offset
                                        : image_offset(broker->image);
-}
-
-static void publication_free(struct publication *p)
-{
-    env_post_cancel(p->broker->env, &p->resume);
-    image_delta_clear(&p->changes);
-    image_free(p->next_image);
-    mem_free(p->batches);
-    mem_free(p);
 }
 
 void node_publication_free(struct broker *broker)
 {
-    if (broker->publication != NULL) {
-        publication_free(broker->publication);
-        broker->publication = NULL;
+    struct publication *p = broker->publication;
+    if (p == NULL) {
+        return;
     }
+    broker->publication = NULL;
+    env_post_cancel(broker->env, &p->resume);
+    image_delta_clear(&p->changes);
+    image_free(p->next_image);
+    image_free(p->old_images[0]);
+    image_free(p->old_images[1]);
+    mem_free(p->batches);
+    mem_free(p);
+}
+
+static void finish_publication(struct publication *p, enum outcome outcome)
+{
+    struct broker *broker = p->broker;
+    p->is_finished = true;
+    p->published_offset = image_offset(broker->image);
+    if (p->next_image == NULL) {
+        p->old_images[1] = image_clone(controller_image(broker->controller));
+        controller_committed(broker->controller, broker->image, p->last_offset);
+    }
+    if (outcome == DONE) {
+        update_registration(broker, p->delta);
+    }
+    image_delta_clear(&p->changes);
+}
+
+static bool free_old_images(struct publication *p)
+{
+    for (int i = 0; i < 2; i++) {
+        if (!image_free_slice(p->old_images[i], &p->items_left)) {
+            return false;
+        }
+        p->old_images[i] = NULL;
+    }
+    return true;
 }
 
 static void run_slice(struct env_post *post)
@@ -264,20 +292,19 @@ static void run_slice(struct env_post *post)
     p->items_left = broker->has_caught_up
                         ? settings_int(broker->settings->values, "metadata.slice.max.items")
                         : INT64_MAX;
-    enum outcome outcome = run_steps(p);
-    quorum_pause_delivery(broker->quorum, outcome == PAUSED);
-    if (outcome == PAUSED) {
+    if (!p->is_finished) {
+        enum outcome outcome = run_steps(p);
+        if (outcome != PAUSED) {
+            finish_publication(p, outcome);
+        }
+    }
+    bool is_over = p->is_finished && free_old_images(p);
+    quorum_pause_delivery(broker->quorum, !is_over);
+    if (is_over) {
+        node_publication_free(broker);
+    } else {
         env_post(broker->env, post);
-        return;
     }
-    broker->publication = NULL;
-    if (p->next_image == NULL) {
-        controller_committed(broker->controller, broker->image, p->last_offset);
-    }
-    if (outcome == DONE) {
-        update_registration(broker, p->delta);
-    }
-    publication_free(p);
 }
 
 static void on_committed(void *ctx, const struct quorum_committed *committed)
@@ -287,8 +314,9 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
     *p = (struct publication){.broker = broker,
                               .delta = &p->changes,
                               .next_image = image_clone(broker->image),
+                              .old_images = {image_clone(broker->image)},
                               .batches = mem_dup(committed->batches, committed->size_bytes),
-                              .previous_offset = image_offset(broker->image),
+                              .published_offset = image_offset(broker->image),
                               .base_offset = committed->base_offset,
                               .last_offset = committed->last_offset};
     p->reader.in = wire_in_of(p->batches, committed->size_bytes);

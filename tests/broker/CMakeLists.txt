@@ -27,6 +27,7 @@ unit_test(test_metadata_disk_full SOURCES test_metadata_disk_full.c three_broker
 unit_test(test_corrupt_startup_files SOURCES test_corrupt_startup_files.c single_broker_fixture.c ../unit/log/dir_save_restore.c USES server simenv)
 unit_test(test_request_memory SOURCES test_request_memory.c single_broker_fixture.c USES server simenv)
 unit_test(test_large_requests SOURCES test_large_requests.c single_broker_fixture.c USES server simenv)
+unit_test(test_large_forwarding SOURCES test_large_forwarding.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_request_order SOURCES test_request_order.c sample_requests.c single_broker_fixture.c USES server simenv)
 unit_test(test_produce SOURCES test_produce.c single_broker_fixture.c USES server simenv)
 unit_test(test_scrape SOURCES test_scrape.c single_broker_fixture.c USES server simenv)

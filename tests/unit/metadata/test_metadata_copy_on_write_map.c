@@ -169,8 +169,35 @@ static void random_changes_agree_with_a_table(void **state)
     assert_int_equal(live, 0);
 }
 
+static void test_clearing_in_slices_spares_a_clone(void **state)
+{
+    (void)state;
+    struct pmap old = {0};
+    for (int i = 0; i < KEYS; i++) {
+        struct key key = key_of(i);
+        pmap_put(&old, KEY(key), number_new(i));
+    }
+    struct pmap new = pmap_clone(&old);
+    for (int i = 0; i < KEYS; i += 10) {
+        struct key key = key_of(i);
+        pmap_put(&new, KEY(key), number_new(KEYS + i));
+    }
+    for (bool is_empty = false; !is_empty;) {
+        int before = live;
+        is_empty = pmap_clear_slice(&old, &(int64_t){3});
+        assert_in_range(before - live, 0, 3);
+    }
+    assert_int_equal(live, KEYS);
+    for (int i = 0; i < KEYS; i++) {
+        assert_int_equal(lookup(&new, i), i % 10 == 0 ? KEYS + i : i);
+    }
+    assert_true(pmap_clear_slice(&new, &(int64_t){KEYS}));
+    assert_int_equal(live, 0);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(random_changes_agree_with_a_table)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_clearing_in_slices_spares_a_clone),
+                                       cmocka_unit_test(random_changes_agree_with_a_table)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

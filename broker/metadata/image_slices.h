@@ -1,8 +1,8 @@
-/* Applies metadata batches to an image in slices, so that a large batch does not hold the event
+/* Updates and frees images in slices, so that a large change does not hold the event
  * loop. A slice is measured in items, which take a few microseconds each: a small record, an
  * element of a request or a partition. Its size is the setting metadata.slice.max.items. */
-#ifndef BROKER_METADATA_BATCH_READER_H
-#define BROKER_METADATA_BATCH_READER_H
+#ifndef BROKER_METADATA_IMAGE_SLICES_H
+#define BROKER_METADATA_IMAGE_SLICES_H
 
 #include "broker/metadata/image.h"
 #include "common/wire/wire.h"
@@ -37,5 +37,9 @@ enum err image_apply_slice(struct image *image, struct image_delta *delta,
                            struct image_batch_reader *reader, int64_t *items_left,
                            struct err_text *text);
 bool image_batch_reader_at_end(const struct image_batch_reader *reader);
+
+/* Frees the image, which may be NULL, in slices. Returns true once it is freed. Until then, it may
+ * only be passed to this function or to image_free(). */
+bool image_free_slice(struct image *image, int64_t *items_left);
 
 #endif

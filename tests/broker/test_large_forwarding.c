@@ -1,0 +1,70 @@
+/* Tests a forwarded request whose response is so large that workers encode and decode it. */
+#include "broker/server/server_internal.h"
+#include "tests/broker/three_broker_fixture.h"
+
+enum { TOPICS = 200 };
+
+static struct create_topics_request *validate_topics(struct arena *arena)
+{
+    struct create_topics_request *request = request_new(WIRE_CREATE_TOPICS, arena);
+    request->validate_only = true;
+    ALLOC_ITEMS(arena, request->topics, TOPICS);
+    for (int i = 0; i < TOPICS; i++) {
+        request->topics.items[i] =
+            (struct create_topics_request_topic){.name = wire_str(arena_printf(arena, "t%d", i)),
+                                                 .num_partitions = 1,
+                                                 .replication_factor = 1};
+    }
+    return request;
+}
+
+static struct request *pending_request(const struct broker *broker)
+{
+    LIST_FOREACH(node, &broker->conns) {
+        struct conn *conn = CONTAINER_OF(node, struct conn, node);
+        struct request *first = CONTAINER_OF(conn->requests.next, struct request, node);
+        if (!list_empty(&conn->requests) && first->header.api_key == WIRE_CREATE_TOPICS) {
+            return first;
+        }
+    }
+    return NULL;
+}
+
+static bool is_decoding(void *broker)
+{
+    const struct request *request = pending_request(broker);
+    return request != NULL && request->state_bytes > 0;
+}
+
+static void test_response_and_disconnection(void **state)
+{
+    (void)state;
+    struct arena arena = {0};
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    struct one_broker *forwarder = brokers_get(t, brokers_active_controller(t) % 3 + 1);
+    struct raw_conn *c = raw_conn_new(forwarder);
+    raw_conn_send(c, WIRE_CREATE_TOPICS, 7, validate_topics(&arena));
+    assert_true(sim_run_until(t->sim, is_decoding, forwarder->broker, 5000, 0));
+    node_conn_close(pending_request(forwarder->broker)->conn, LOGGER_INFO, "closed by the test");
+    brokers_run(t, 1000);
+    assert_int_equal(c->received, 0);
+    raw_conn_free(c);
+
+    c = raw_conn_new(forwarder);
+    const struct create_topics_response *response =
+        raw_conn_call(c, WIRE_CREATE_TOPICS, 7, validate_topics(&arena), &arena);
+    assert_int_equal(response->topics.count, TOPICS);
+    const struct create_topics_response_topic *last = &response->topics.items[TOPICS - 1];
+    assert_int_equal(last->error_code, KAFKA_NONE);
+    assert_true(wire_str_is(last->name, "t199"));
+    assert_true(wire_str_is(last->configs.items[0].name, "cleanup.policy"));
+    raw_conn_free(c);
+    three_brokers_free(t);
+    arena_free(&arena);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_response_and_disconnection)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
