@@ -17,7 +17,7 @@ enum {
     CLIENT_TABLE_PARTITIONS = 8192,
     /* The sizes of the stored strings, with the terminator. Longer ones are truncated. */
     CLIENT_NAME_BYTES = 256,
-    CLIENT_HOST_BYTES = 64,
+    CLIENT_ADDRESS_BYTES = 64,
     CLIENT_SOFTWARE_BYTES = 48
 };
 
@@ -52,7 +52,7 @@ struct client_entry {
     int32_t client_id_size; /* Before truncation. */
     char client_id[CLIENT_NAME_BYTES];
     char user[CLIENT_NAME_BYTES];
-    char host[CLIENT_HOST_BYTES];
+    char host[CLIENT_ADDRESS_BYTES];
     struct client_software software; /* That of the latest connection. */
 };
 
