@@ -25,7 +25,7 @@ static void add_cluster_name(const struct ui *ui, char out[TEXT_MAX])
         const char *id = ui->recorded->cluster_id;
         text_add(out, "cluster %.22s", id == NULL ? glyph(GLYPH_MISSING) : id);
     } else if (ui->context != NULL) {
-        text_add(out, "%s", ui->context);
+        text_add(out, "cluster %s", ui->context);
     } else {
         text_add(out, "%.*s", (int)strcspn(ui->bootstrap, ","), ui->bootstrap);
     }

@@ -326,7 +326,7 @@ class ThreeBrokers(unittest.TestCase):
             other.expect('^castle +(ok|warning)')
             other.keys('g', 'Enter')
             other.expect('^Health ')
-            other.expect('^barnabas .*  castle( . read-only)?$')
+            other.expect('^barnabas .* cluster castle( . read-only)?$')
             other.close()
 
     def test_a_groups_offsets_are_reset(self):
