@@ -177,14 +177,21 @@ static void drop_words(const struct name_set *set, struct words *w, size_t from,
     }
 }
 
+/* Returns the length of the outer levels of a hierarchical name: all but its last two words. */
+static size_t outer_bytes(const struct words *w)
+{
+    return w->count > 2 && strchr(separators_of(w->name), '-') == NULL ? w->starts[w->count - 2]
+                                                                       : 0;
+}
+
+/* A name that has only the start of the common prefix loses that start. */
 static void drop_common_prefix(const struct name_set *set, const char *name, struct words *w)
 {
     split_words(name, w);
-    if (set->count == 1 && w->count > 2 && strchr(separators_of(w->name), '-') == NULL) {
-        /* With nothing to compare, the outer levels of a hierarchical name tell the least. */
-        drop_words(set, w, 0, w->starts[w->count - 2], 0);
-    } else if (set->prefix_bytes > 0 && strncmp(w->name, set->prefix, set->prefix_bytes) == 0) {
-        drop_words(set, w, 0, set->prefix_bytes, 0);
+    size_t bytes = set->prefix_bytes == 0 ? 0 : common_bytes(w->name, set->prefix);
+    bytes = set->count == 1 ? outer_bytes(w) : MIN(bytes, set->prefix_bytes);
+    if (bytes >= MIN_PREFIX_BYTES) {
+        drop_words(set, w, 0, bytes, 0);
     }
 }
 
@@ -258,6 +265,7 @@ char *name_set_fit(const struct name_set *set, const char *name, int cells, char
     size_t suffix_bytes = 0;
     find_shared(set, w.name, &shared, &suffix_bytes);
     drop_words(set, &w, 0, shared, cells);
+    drop_words(set, &w, 0, outer_bytes(&w), cells);
     drop_words(set, &w, size - suffix_bytes, size, cells);
     if (text_cells(join_words(&w, w.count, text)) > cells) {
         return cut_words(&w, shared, cells, out);

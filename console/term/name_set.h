@@ -2,7 +2,7 @@
  *
  * The names of topics, groups and clients often differ only near their end, as in
  * "prod.eu.shop.cart-viewed.v2". A name therefore first loses the prefix that most of the list
- * shares, then the words that it shares with other names, and only then its middle. A
+ * shares, then its outer levels and the words that other names share, and only then its middle. A
  * word stays if the name would be ambiguous without it. */
 #ifndef CONSOLE_TERM_NAME_SET_H
 #define CONSOLE_TERM_NAME_SET_H

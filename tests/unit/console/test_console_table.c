@@ -52,6 +52,19 @@ static void test_a_word_stays_if_it_tells_names_apart(void **state)
     expect_names(names, 3, 16, (const char *[]){"~eu~orders.v2", "~refunds.v2", "~us~orders.v2"});
 }
 
+static void test_a_name_outside_the_majority_is_shortened_too(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"prod.eu.search.filter-applied.v2",
+                                        "prod.eu.search.synonym-added.v2",
+                                        "prod.eu.invoices.invoice-sent.v2"};
+    expect_names(
+        names, 3, 32,
+        (const char *[]){"~filter-applied.v2", "~synonym-added.v2", "~invoices.invoice-sent.v2"});
+    expect_names(names, 3, 20,
+                 (const char *[]){"~filter-applied.v2", "~synonym-added.v2", "~invoice-sent.v2"});
+}
+
 static void test_a_single_name_keeps_its_end(void **state)
 {
     (void)state;
@@ -296,6 +309,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_names_lose_their_shared_prefix_first),
         cmocka_unit_test(test_a_word_stays_if_it_tells_names_apart),
+        cmocka_unit_test(test_a_name_outside_the_majority_is_shortened_too),
         cmocka_unit_test(test_a_single_name_keeps_its_end),
         cmocka_unit_test(test_shortened_names_stay_distinguishable),
         cmocka_unit_test(test_numbers_have_separators),
