@@ -181,12 +181,13 @@ int main(int argc, char **argv)
         return 0;
     }
     char next[APP_NEXT_BYTES] = "";
-    /* --read-only stays in effect when the user switches to another cluster. */
-    bool read_only = o.target.read_only;
+    /* These options stay in effect when the user switches to another cluster. */
+    const struct target kept = {.read_only = o.target.read_only,
+                                .standard_apis = o.target.standard_apis};
     int status = run(&o, next);
     while (next[0] != '\0') {
         char name[APP_NEXT_BYTES];
-        struct options other = {.target = {.context = name, .read_only = read_only},
+        struct options other = {.target = kept,
                                 .no_history = o.no_history,
                                 .redact = o.redact,
                                 .timeout_ms = o.timeout_ms,
@@ -194,6 +195,7 @@ int main(int argc, char **argv)
                                 .display = o.display,
                                 .theme_is_set = true,
                                 .mouse_is_set = true};
+        other.target.context = name;
         memcpy(name, next, sizeof name);
         next[0] = '\0';
         status = run(&other, next);

@@ -26,7 +26,7 @@
 #include "console/app/ui_script_runner.h"
 #include "console/app/export_table.h"
 #include "console/ui/ui.h"
-#include "console/app/select_data_to_poll.h"
+#include "console/app/poll_priorities.h"
 
 enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250, SIGNAL_COUNT = 6 };
 
@@ -99,6 +99,7 @@ static void process_ui_output(struct app *app);
 static void update_poll_scope(struct app *app)
 {
     struct poll_scope scope = poll_scope_for_ui(&app->ui, screen_rows(app->screen));
+    scope.standard_apis = app->records.target.standard_apis;
     poll_set_scope(app->poll, &scope);
 }
 

@@ -108,6 +108,12 @@ static json_t *overview(const struct model *m, const struct view_target *target)
     set(o, "groups", number_of(n.groups));
     set(o, "rate_milli", number_of(m->rate_milli));
     set(o, "bytes_per_second", number_of(model_broker_throughput(m, MODEL_NO_BROKER).bytes_per_s));
+    json_t *history = json_array();
+    for (int i = 0; i < m->spark_count; i++) {
+        json_array_append_new(history, number_of(m->spark[i]));
+    }
+    set(o, "rate_history_milli", history);
+    set(o, "oldest_lag_age_ms", number_of(model_oldest_lag_age_ms(m)));
     set(o, "complete", json_boolean(model_freshness_of(m, view_overview.parts).complete));
     set(o, "taken_ms", time_of(m->taken_ms));
     return o;
@@ -194,8 +200,12 @@ static json_t *topics(const struct model *m, const struct view_target *target)
                                     : json_integer(model_replication_factor(&t->partitions[0])));
         set(o, "min_insync_replicas", number_of(t->min_insync));
         set(o, "size_bytes", sized ? json_integer(size) : json_null());
+        struct model_throughput traffic = model_topic_throughput(t);
+        set(o, "bytes_in_per_second",
+            number_of(traffic.exact ? traffic.bytes_per_s : MODEL_UNKNOWN));
+        set(o, "bytes_out_per_second", number_of(traffic.bytes_out_per_s));
         set(o, "worst_lag", number_of(model_worst_lag_of_topic(t)));
-        set(o, "overrides", overrides_of(model_find_settings(m, t->name, MODEL_NO_BROKER)));
+        set(o, "overrides", overrides_of(t->overrides));
         set(o, "state", t->error != NULL ? json_null() : json_text_encode(view_fault_name(worst)));
         set(o, "error", json_text_encode(t->error));
         json_array_append_new(list, o);
@@ -246,6 +256,8 @@ static json_t *partitions(const struct model *m, const struct view_target *targe
             set(o, "last_stable_offset", number_of(p->stable_offset));
             set(o, "high_watermark", number_of(p->high_watermark));
             set(o, "rate_milli", number_of(p->rate_milli));
+            set(o, "bytes_in_per_second", number_of(p->bytes_in_per_s));
+            set(o, "bytes_out_per_second", number_of(p->bytes_out_per_s));
             set(o, "replicas", replicas_of(p));
             json_array_append_new(list, o);
         }
@@ -299,6 +311,7 @@ static json_t *offsets_of(const struct model_group *g)
         set(o, "topic", json_text_encode(f->topic));
         set(o, "partition", json_integer(f->partition));
         set(o, "committed", number_of(f->committed));
+        set(o, "commit_ms", number_of(f->commit_ms));
         set(o, "end_offset", number_of(f->end_offset));
         bool by_offsets =
             model_known(f->lag) && !model_group_is_share(g) && f->end_offset > f->committed;

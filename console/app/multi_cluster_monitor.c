@@ -82,7 +82,8 @@ static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
         snprintf(w->why, sizeof w->why, "%.299s", text.text);
         return;
     }
-    struct poll_scope scope = {.parts = MODEL_HEALTH_PARTS};
+    struct poll_scope scope = {.parts = MODEL_HEALTH_PARTS,
+                               .standard_apis = w->target.standard_apis};
     poll_set_interval(w->poll, CONTEXT_MONITOR_INTERVAL_MS);
     poll_set_scope(w->poll, &scope);
 }

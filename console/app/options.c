@@ -156,6 +156,8 @@ static const struct option_row rows[] = {
     {"map", 0, "FROM=TO[,...]", .setting = "map"},
     {"schema-registry", 0, "URL", .setting = "schema.registry.url"},
     {"read-only", 0, NULL, "reject all changes to the cluster", FIELD(target.read_only)},
+    {"standard-apis", 0, NULL, "poll only with Kafka's APIs, as on Apache Kafka",
+     FIELD(target.standard_apis)},
     {"once", 0, "VIEW",
      "print one view and exit: overview, brokers, topics, partitions [TOPIC], groups, quorum, "
      "events, reassignments, configs [TOPIC|BROKER], log-dirs, damage, users, acls, quotas, "

@@ -160,11 +160,13 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     if (m->quorum.unanswered_ms != 0) {
         return m->quorum.lost ? 0 : o->timeout_ms;
     }
-    if (transactions_count(m, TRANSACTION_SUSPECT) > 0) {
+    bool shows_status = o->check || o->wait_healthy || o->view == VIEW_OVERVIEW ||
+                        o->view == VIEW_GROUPS || o->view == VIEW_GROUP || o->view == VIEW_EVENTS;
+    bool lists_transactions = m->parts[MODEL_TRANSACTIONS].read_ms != 0;
+    if ((shows_status || lists_transactions) && transactions_count(m, TRANSACTION_SUSPECT) > 0) {
         return o->sample_ms;
     }
-    /* A list of transactions shows no group's status, so it need not wait for one. */
-    if (m->parts[MODEL_TRANSACTIONS].read_ms != 0) {
+    if (!shows_status) {
         return 0;
     }
     for (int i = 0; i < m->group_count; i++) {
@@ -263,6 +265,7 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     o.timer.data = &o;
     uv_timer_start(&o.timer, on_timeout, (uint64_t)options->timeout_ms, 0);
     poll_set_interval(o.poll, POLL_MIN_GAP_MS);
+    scope->standard_apis = options->target.standard_apis;
     poll_set_scope(o.poll, scope);
     uv_run(&o.loop, UV_RUN_DEFAULT);
     poll_free(o.poll);

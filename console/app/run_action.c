@@ -21,7 +21,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"
 #include "console/app/json_output.h"
-#include "console/app/select_data_to_poll.h"
+#include "console/app/poll_priorities.h"
 #include "console/app/print_action.h"
 #include "console/actions/replication_throttle.h"
 #include "console/cluster/config/password_source.h"
@@ -78,7 +78,9 @@ static void build_poll_scope(const struct action_run *p, struct poll_scope *want
 {
     const struct options *o = p->options;
     const struct action_spec *spec = &p->spec;
-    *want = (struct poll_scope){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS};
+    /* A change needs few objects, and the first pass of DescribeStatistics lists all. */
+    *want = (struct poll_scope){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS,
+                                .standard_apis = true};
     poll_scope_add_log_dirs(spec, want);
     if (o->command == COMMAND_RESET) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;

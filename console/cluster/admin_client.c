@@ -274,6 +274,7 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_LOG_DIRS,
         WIRE_DESCRIBE_CLUSTER,
         WIRE_DESCRIBE_QUORUM,
+        WIRE_DESCRIBE_STATISTICS,
         WIRE_DESCRIBE_TOPIC_PARTITIONS,
         WIRE_LIST_PARTITION_REASSIGNMENTS,
     };

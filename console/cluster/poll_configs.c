@@ -7,12 +7,16 @@
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
 
-enum { TOPICS_PER_REQUEST = 500, SETTINGS_PER_REQUEST = 100 };
+enum { TOPICS_PER_REQUEST = 500 };
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 }; /* ConfigResource.Type */
 
 static void on_configs(struct call *c, const void *response)
 {
+    const struct describe_configs_request *request = c->request;
     apply_health_configs(c->poll->draft, response, clock_ms());
+    if (request->resources.items[0].configuration_keys.count < 0) {
+        apply_topic_overrides(c->poll->draft, response, clock_ms());
+    }
     poll_keep_error(c);
 }
 
@@ -31,7 +35,7 @@ static void send_configs(struct poll *p, int first, int count)
         r->resources.items[i].resource_type = RESOURCE_TOPIC;
         r->resources.items[i].resource_name = wire_str(name);
         r->resources.items[i].configuration_keys.items = keys;
-        r->resources.items[i].configuration_keys.count = 3;
+        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : 3;
     }
     poll_call_send(c, 1);
 }
@@ -51,6 +55,9 @@ static uint64_t scaled_interval_ms(const struct poll *p, enum model_part_id part
 {
     if (p->is_refresh && p->scope.restart_safety) {
         return 0;
+    }
+    if (poll_is_unchanged(p, part)) {
+        return POLL_UNCHANGED_EVERY_MS;
     }
     uint64_t interval_ms = limit_ms * (uint64_t)poll_partition_count(p) / POLL_LARGE_PARTITIONS;
     /* After a failure, retry soon so that the error does not outlive its cause. */
@@ -78,6 +85,7 @@ void poll_request_configs(struct poll *p)
     if (!is_due(p, &p->configs_read_ms, now ? 0 : scaled_interval_ms(p, MODEL_CONFIGS, every_ms))) {
         return;
     }
+    p->statistics.changed_parts &= ~(1u << MODEL_CONFIGS);
     for (int i = 0; i < topics; i += TOPICS_PER_REQUEST) {
         send_configs(p, i, topics - i < TOPICS_PER_REQUEST ? topics - i : TOPICS_PER_REQUEST);
     }
@@ -154,18 +162,14 @@ void poll_request_static_voters(struct poll *p, int32_t broker)
     poll_call_send(c, 1);
 }
 
-/* Sends DescribeConfigs for `count` of the topics being polled, starting at index `first`. These
- * are either all of the cluster's topics or those listed in p->scope.settings. */
-static void send_topic_settings(struct poll *p, int first, int count)
+static void send_topic_settings(struct poll *p)
 {
     struct call *c =
         poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
-    struct describe_configs_request *r = new_settings(c, count + 1);
-    for (int i = 0; i < count; i++) {
-        const char *name = p->scope.topic_settings ? p->draft->topics[first + i].name
-                                                   : p->scope.settings[first + i].name;
-        if (name[0] != '\0') {
-            add_resource(c, r, RESOURCE_TOPIC, name);
+    struct describe_configs_request *r = new_settings(c, p->scope.setting_count);
+    for (int i = 0; i < p->scope.setting_count; i++) {
+        if (p->scope.settings[i].name[0] != '\0') {
+            add_resource(c, r, RESOURCE_TOPIC, p->scope.settings[i].name);
         }
     }
     poll_call_send(c, 1);
@@ -186,12 +190,7 @@ void poll_request_settings(struct poll *p)
     }
     if (topics > 0) {
         send_inherited_settings(p);
-        send_topic_settings(p, 0, p->scope.setting_count);
-    }
-    for (int i = 0; p->scope.topic_settings && i < p->draft->topic_count;
-         i += SETTINGS_PER_REQUEST) {
-        int left = p->draft->topic_count - i;
-        send_topic_settings(p, i, left < SETTINGS_PER_REQUEST ? left : SETTINGS_PER_REQUEST);
+        send_topic_settings(p);
     }
     for (int i = 0; p->scope.broker_settings && i < p->draft->broker_count; i++) {
         if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, p->draft->brokers[i].id)) {
@@ -209,6 +208,11 @@ static bool wants_dir_contents(const struct poll *p, int32_t broker)
     return wanted;
 }
 
+bool poll_watches_log_dirs(const struct poll *p, int32_t broker)
+{
+    return p->scope.current_damage || wants_dir_contents(p, broker);
+}
+
 static void on_log_dirs(struct call *c, const void *response)
 {
     apply_log_dirs(c->poll->draft, c->broker, response, clock_ms());
@@ -222,6 +226,9 @@ void poll_request_log_dirs(struct poll *p)
 {
     bool due = is_due(p, &p->log_dirs_read_ms,
                       scaled_interval_ms(p, MODEL_LOG_DIRS, POLL_LOG_DIRS_EVERY_MS));
+    if (due) {
+        p->statistics.changed_parts &= ~(1u << MODEL_LOG_DIRS);
+    }
     for (int i = 0; i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
         int32_t id = b->id;

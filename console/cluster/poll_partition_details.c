@@ -1,8 +1,6 @@
 /* Polls optional partition details: eligible leader replicas and the sizes of replicas being
  * reassigned. Failures of these requests are
  * ignored. */
-#include <string.h>
-
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 
@@ -17,15 +15,15 @@ void poll_request_eligible(struct poll *p)
 {
     const char *names[MAX_TOPICS];
     int count = 0;
-    for (int i = 0; p->scope.everything && i < p->draft->topic_count && count < MAX_TOPICS; i++) {
-        names[count++] = p->draft->topics[i].name;
-    }
-    /* Collect the distinct topic names of the displayed partitions. The list is sorted, so
-     * comparing with the previous name removes duplicates. */
-    for (int i = 0; !p->scope.everything && i < p->scope.partition_count; i++) {
-        const char *name = p->scope.partitions[i].name;
-        if (count < MAX_TOPICS && (count == 0 || strcmp(names[count - 1], name) != 0)) {
-            names[count++] = name;
+    /* Only a partition whose ISR has shrunk can have eligible leaders outside it. */
+    for (int i = 0; i < p->draft->topic_count && count < MAX_TOPICS; i++) {
+        const struct model_topic *t = &p->draft->topics[i];
+        bool shrunk = false;
+        for (int j = 0; j < t->partition_count && !shrunk; j++) {
+            shrunk = model_in_sync_count(&t->partitions[j]) < t->partitions[j].replica_count;
+        }
+        if (shrunk) {
+            names[count++] = t->name;
         }
     }
     if (count == 0) {
@@ -91,7 +89,8 @@ static bool any_reassigning(const struct model *m)
 
 void poll_request_reassignment_sizes(struct poll *p)
 {
-    for (int i = 0; any_reassigning(p->draft) && i < p->draft->broker_count; i++) {
+    bool needed = any_reassigning(p->draft);
+    for (int i = 0; needed && i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
         if (!p->draft->brokers[i].alive || poll_has_overdue_call(p, id)) {
             continue;

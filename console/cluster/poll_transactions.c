@@ -51,7 +51,7 @@ static void on_producers(struct call *c, const void *response)
 {
     if (poll_call_is_current(c)) {
         transaction_scan_add_producers(&c->poll->transactions.scan, response,
-                                       c->stage != STAGE_FOLLOWERS);
+                                       c->stage != STAGE_LEADERS);
     }
 }
 
@@ -98,6 +98,14 @@ static int request_producers(struct poll *p, struct partition_set *set)
     return count;
 }
 
+/* An open transaction keeps the last stable offset below the log end. */
+static bool may_have_transaction(const struct model_partition *part)
+{
+    const struct model_replica *leader = model_find_replica(part, part->leader);
+    return !model_partition_is_reported(part) || leader == NULL ||
+           part->stable_offset != leader->end_offset;
+}
+
 static void select_sweep(struct poll *p, struct partition_set *set)
 {
     struct transaction_poll *state = &p->transactions;
@@ -111,10 +119,14 @@ static void select_sweep(struct poll *p, struct partition_set *set)
     size_t end = p->scope.everything && p->round == 1 ? SIZE_MAX : state->cursor + SWEEP_PARTITIONS;
     size_t at = 0;
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; &m->topics[i] != log && j < m->topics[i].partition_count; j++, at++) {
+        for (int j = 0; &m->topics[i] != log && j < m->topics[i].partition_count; j++) {
+            if (!may_have_transaction(&m->topics[i].partitions[j])) {
+                continue;
+            }
             if (at >= state->cursor && at < end) {
                 select_partition(set, &m->topics[i].partitions[j]);
             }
+            at++;
         }
     }
     state->cursor = end < at ? end : 0;
@@ -309,11 +321,11 @@ static void request_from_each_broker(struct poll *p,
 
 void poll_request_transactions(struct poll *p, enum stage stage)
 {
-    if (stage == STAGE_FOLLOWERS) {
+    if (stage == STAGE_LEADERS) {
         begin_scan(p);
-    } else if (stage == STAGE_LEADERS) {
+    } else if (stage == STAGE_FOLLOWERS) {
         request_from_each_broker(p, request_listing);
-    } else if (stage == STAGE_GROUP_ENDS) {
+    } else if (stage == STAGE_WATERMARKS) {
         request_from_each_broker(p, request_descriptions);
     } else if (stage == STAGE_BACKLOGS) {
         recheck_unowned(p);

@@ -246,6 +246,23 @@ static void report_overdue_calls(struct poll *p)
     }
 }
 
+int64_t poll_budget(const struct poll *p)
+{
+    enum { MAX_PERIOD_MS = 10000 };
+    int64_t period_ms = p->period_ms < MAX_PERIOD_MS ? p->period_ms : MAX_PERIOD_MS;
+    int64_t budget = POLL_BUDGET_PER_BROKER_S * period_ms * p->draft->broker_count / 1000;
+    return p->scope.everything ? INT64_MAX : budget > POLL_MIN_BUDGET ? budget : POLL_MIN_BUDGET;
+}
+
+static int64_t sweep_ms(const struct poll *p)
+{
+    enum { MAX_SWEEP_MS = 3600000 };
+    int64_t polls = p->sampling.all.polls;
+    polls = p->group_rotation.polls > polls ? p->group_rotation.polls : polls;
+    int64_t total_ms = polls > 1 ? polls * p->period_ms : 0;
+    return total_ms < MAX_SWEEP_MS ? total_ms : MAX_SWEEP_MS;
+}
+
 static void publish(struct poll *p)
 {
     report_overdue_calls(p);
@@ -261,6 +278,8 @@ static void publish(struct poll *p)
     done->loading = done->first_ms == 0 && p->stage != STAGE_COUNT;
     if (p->stage == STAGE_COUNT) {
         poll_detect_quorum_loss(p);
+        apply_high_watermark_holders(done);
+        done->sweep_ms = sweep_ms(p);
     }
     poll_read_identities(p);
     model_derive(done);
@@ -360,10 +379,6 @@ static void next_stage(struct poll *p)
     while (++p->stage < STAGE_COUNT) {
         p->outstanding = 0;
         poll_stage_begin(p, p->stage);
-        if (p->outstanding > 0 && p->stage == STAGE_GROUP_ENDS && awaited) {
-            /* Display the partition offsets now, while consumer lag is still being fetched. */
-            publish(p);
-        }
         if (p->outstanding > 0) {
             uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
             return;
@@ -376,8 +391,7 @@ static void next_stage(struct poll *p)
 
 static bool same_settings(const struct poll_scope *a, const struct poll_scope *b)
 {
-    if (a->setting_count != b->setting_count || a->broker_settings != b->broker_settings ||
-        a->topic_settings != b->topic_settings) {
+    if (a->setting_count != b->setting_count || a->broker_settings != b->broker_settings) {
         return false;
     }
     for (int i = 0; i < a->setting_count; i++) {
@@ -403,6 +417,7 @@ static bool cluster_is_due(const struct poll *p)
 {
     int64_t wait_ms = poll_partition_count(p) / POLL_PARTITIONS_PER_MS;
     wait_ms = wait_ms > POLL_CLUSTER_MS ? POLL_CLUSTER_MS : wait_ms;
+    wait_ms = poll_is_unchanged(p, MODEL_CLUSTER) ? POLL_UNCHANGED_EVERY_MS : wait_ms;
     return p->is_refresh || p->failed_rounds > 0 || !cluster_was_read(p) ||
            p->round_began_ms - p->metadata_sent_ms >= (uint64_t)wait_ms;
 }
@@ -415,6 +430,9 @@ static void start_round(struct poll *p)
             /* The UI now needs the configs of other topics or brokers, so fetch them
              * immediately. */
             p->settings_read_ms = 0;
+        }
+        if (p->next_scope.topic_settings && !p->scope.topic_settings) {
+            p->configs_read_ms = 0;
         }
         poll_scope_free(&p->scope);
         p->scope = p->next_scope;
@@ -442,6 +460,7 @@ static void start_round(struct poll *p)
     if (p->round > 0 && now > p->round_began_ms && !clock_is_frozen()) {
         p->draft->request_rate_milli = p->sent * 1000000 / (int64_t)(now - p->round_began_ms);
     }
+    p->period_ms = p->round > 0 ? (int64_t)(now - p->round_began_ms) : p->interval_ms;
     p->sent = 0;
     p->sent_to_count = 0;
     p->round++;
@@ -486,11 +505,14 @@ static void call_free(struct call *c)
     arena_free(&arena);
 }
 
-static void record_failure(struct call *c, const char *why)
+static void record_failure(struct call *c, enum err error, const char *why)
 {
     struct poll *p = c->poll;
     char text[CALL_ERROR_BYTES];
     bool superseded = c->part == MODEL_CLUSTER && !poll_call_is_current(c);
+    if (c->failed != NULL) {
+        c->failed(c, error);
+    }
     if (c->optional || superseded) {
         return; /* Failures of optional or superseded requests are not reported. */
     }
@@ -541,7 +563,7 @@ static void on_response(void *ctx, const struct client_result *result)
         p->draft->quorum.unanswered_ms = 0;
     }
     if (result->error == ERR_NONE && !has_room(c)) {
-        record_failure(c, "the cluster's data exceeds the console's memory limit");
+        record_failure(c, ERR_TOO_LARGE, "the cluster's data exceeds the console's memory limit");
     } else if (result->error == ERR_NONE) {
         clear_late(p, c->broker);
         c->handler(c, result->response);
@@ -557,7 +579,7 @@ static void on_response(void *ctx, const struct client_result *result)
         p->draft->parts[c->part].error =
             arena_printf(&p->draft->arena, "%s: %s", c->api->name, result->error_message);
     } else {
-        record_failure(c, result->error_message);
+        record_failure(c, result->error, result->error_message);
     }
     call_free(c);
     ASSERT(!is_awaited || p->outstanding > 0);
@@ -566,13 +588,18 @@ static void on_response(void *ctx, const struct client_result *result)
     }
 }
 
+void poll_extend_stage(struct poll *p)
+{
+    uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
+}
+
 void poll_call_send(struct call *c, int16_t min_version)
 {
     struct client_request r =
         client_request_of(c->api->key, c->request, c->poll->request_ms, on_response, c);
     r.min_version = min_version;
     r.max_version = c->max_version;
-    c->awaited = !broker_is_late(c->poll, c->broker);
+    c->awaited = poll_call_is_current(c) && !broker_is_late(c->poll, c->broker);
     c->poll->outstanding += c->awaited;
     count_request(c->poll, c->broker);
     admin_client_send(c->poll->client,
@@ -634,6 +661,8 @@ void poll_free(struct poll *p)
     }
     group_listing_free(&p->listing);
     transaction_scan_free(&p->transactions.scan);
+    offset_sampling_free(&p->sampling);
+    poll_statistics_free(&p->statistics);
     mem_free(p->listed);
     mem_free(p->late);
     mem_free(p->sent_to);
@@ -682,7 +711,8 @@ static bool scope_has_unread(const struct poll *p, const struct poll_scope *scop
             return true;
         }
     }
-    return false;
+    return scope->topic_settings && !p->scope.topic_settings && p->draft->topic_count > 0 &&
+           p->draft->topics[0].overrides == NULL;
 }
 
 void poll_set_scope(struct poll *p, struct poll_scope *scope)

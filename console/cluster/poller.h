@@ -1,21 +1,23 @@
 /* Polls the cluster periodically and publishes each result as a cluster snapshot (struct model).
  * Event-loop thread only.
  *
- * One poll (a "round" in the code) fetches data in five stages:
+ * One poll (a "round" in the code) fetches data in six stages:
  *   1. Cluster metadata.
- *   2. Follower log end offsets, configs, log directories, the quorum and the group list.
- *   3. Leader offsets, group members and committed offsets.
- *   4. The high watermarks needed for consumer lag.
- *   5. The records that lagging groups are waiting at.
- * Stages 2 to 5 also scan for open and hanging transactions (transaction_scan.h).
- * Followers are sampled before leaders, so concurrent writes can overstate lag but never hide it.
+ *   2. DescribeStatistics, from the brokers that have it. The later stages skip what it reports.
+ *   3. Leader log end offsets, configs, log directories, the quorum and the group list.
+ *   4. Follower log end offsets, group members and committed offsets.
+ *   5. High watermarks, last stable offsets and log start offsets.
+ *   6. The records that lagging groups are waiting at.
+ * Stages 3 to 6 also scan for open and hanging transactions (transaction_scan.h).
+ * Followers are sampled after leaders, so concurrent writes never make a follower appear to lag.
  * Log end offsets are read with Kafka's DEBUGGING_REPLICA_ID (-2), which any replica serves.
  *
- * Every poll covers the partitions and groups on screen (struct poll_scope). It also covers some of
- * the others, round-robin, so that their rates are ready when they are displayed.
+ * The poller samples all partitions and groups. Those that exceed a poll's budget take turns, and
+ * those that the scope names (struct poll_scope) are sampled in every poll.
  *
  * Load: polls never overlap, start at least POLL_MIN_GAP_MS apart, and are rate-limited per broker.
- * Large clusters refresh metadata less often, down to once per POLL_CLUSTER_MS.
+ * Large clusters refresh metadata less often, down to once per POLL_CLUSTER_MS, and not while their
+ * brokers report that it has not changed.
  *
  * Failures: if a broker is slow, its previous offsets are kept and the poller stops waiting for it
  * until it responds again. The broker is skipped while a request from a previous poll is pending. A
@@ -54,11 +56,16 @@ enum {
     POLL_CONFIGS_EVERY_MS = 60000,
     POLL_LOG_DIRS_EVERY_MS = 30000,
     POLL_SETTINGS_EVERY_MS = 10000,
-    /* The number of off-screen partitions whose offsets each poll fetches. */
-    POLL_ROTATION_PARTITIONS = 2000,
-    /* Each off-screen consumer group is refreshed at least once in this many polls. */
-    POLL_ROTATION_ROUNDS = 25,
-    POLL_ROTATION_MIN_GROUPS = 50
+    /* Above this size, metadata, configs and log directories are not read while the brokers report
+     * no change, except once in POLL_UNCHANGED_EVERY_MS. */
+    POLL_SMALL_PARTITIONS = 1000,
+    POLL_UNCHANGED_EVERY_MS = 600000,
+    POLL_LISTING_EVERY_MS = 30000, /* The same for the list of groups, in any cluster. */
+    /* The partitions that one poll samples with ListOffsets: this many for each broker and each
+     * second since the last poll, but at least the minimum. The active partitions and the groups
+     * each have a second budget of the same size. */
+    POLL_BUDGET_PER_BROKER_S = 500,
+    POLL_MIN_BUDGET = 2000
 };
 
 /* Identifies something to poll: a partition (topic name and index), a group (group id; `number` is
@@ -68,10 +75,18 @@ struct poll_name {
     int64_t number;
 };
 
-/* The data to poll, usually what is on screen. Zero-initialize it; the add functions copy names. */
+/* The categories that the interactive console polls, whichever view is open. */
+enum {
+    POLL_MONITORED_PARTS =
+        MODEL_HEALTH_PARTS | 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS
+};
+
+/* The data to poll. Zero-initialize it; the add functions copy names. */
 struct poll_scope {
     unsigned parts;  /* The categories of data to fetch, with one bit per enum model_part_id. */
-    bool everything; /* Poll all partitions and groups, not only those listed below. */
+    bool everything; /* Sample all partitions and groups in every poll, whatever the load. */
+    /* The partitions and groups that have priority: they do not wait for their turn. Without
+     * MODEL_OFFSETS or `everything`, no other groups are sampled. */
     struct poll_name *partitions;
     int partition_count;
     struct poll_name *groups;
@@ -89,9 +104,10 @@ struct poll_scope {
     int32_t dir_contents[2];
     int dir_contents_count;
     bool current_damage; /* Read all log directories often, to follow their damaged ranges. */
-    bool topic_settings; /* Poll the configs of every topic. */
+    bool topic_settings; /* Poll the config overrides of every topic. */
     /* The result decides whether a broker may restart, so poll_now() rereads all of its inputs. */
     bool restart_safety;
+    bool standard_apis;       /* Treat every broker as Apache Kafka: send no DescribeStatistics. */
     bool ignore_certificates; /* Their expiry does not affect the health. */
 };
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
@@ -116,7 +132,7 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
 /* Frees the poller; no further callbacks run. Do not call it from a callback. The loop must run
  * afterwards to close the handles. */
 void poll_free(struct poll *p);
-/* Sets which partitions, groups and configs to poll from now on, and takes ownership of the
+/* Sets the categories and priorities of the following polls, and takes ownership of the
  * contents of `scope`. The next poll starts early if any of them has never been fetched. */
 void poll_set_scope(struct poll *p, struct poll_scope *scope);
 void poll_set_interval(struct poll *p, int64_t interval_ms);

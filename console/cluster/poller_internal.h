@@ -10,15 +10,17 @@
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/admin_client.h"
+#include "console/cluster/poll_rotation.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/responses/transaction_scan.h"
 
 enum stage {
     STAGE_IDLE,
     STAGE_CLUSTER,
-    STAGE_FOLLOWERS,
+    STAGE_STATISTICS,
     STAGE_LEADERS,
-    STAGE_GROUP_ENDS,
+    STAGE_FOLLOWERS,
+    STAGE_WATERMARKS,
     STAGE_BACKLOGS,
     STAGE_COUNT
 };
@@ -28,6 +30,26 @@ struct transaction_poll {
     bool any_open; /* The scan's first step found an open transaction. */
     size_t cursor; /* The index of the partition at which the next sweep starts. */
     uint64_t next_sweep_ms;
+};
+
+/* The partitions that this poll samples with ListOffsets (poll_offsets.c). */
+struct offset_sampling {
+    uint8_t *marks;      /* One for each partition of the draft, in order. */
+    size_t *first_marks; /* The index of each topic's first mark. */
+    struct rotation all;
+    struct rotation active;
+};
+
+/* What DescribeStatistics has told the poller (poll_statistics.c). */
+struct statistics_poll {
+    struct statistics_source *sources; /* One for each live broker. */
+    size_t source_count;
+    size_t source_capacity;
+    /* Each has one bit per enum model_part_id: the categories for which every live broker reports
+     * changes, and those with a change that no request has been sent for. */
+    unsigned watched_parts;
+    unsigned changed_parts;
+    bool groups_confirmed; /* Every live broker has reported its groups in this poll. */
 };
 
 struct poll {
@@ -57,6 +79,7 @@ struct poll {
     size_t late_count;
     size_t late_capacity;
     uint64_t round_began_ms; /* When the current poll started, as returned by uv_now(). */
+    int64_t period_ms;       /* The time between the starts of the last two polls. */
     int64_t sent;            /* Requests sent in this poll. */
     /* The number of requests that this poll has sent to each broker, for rate limiting. */
     struct poll_sent {
@@ -72,20 +95,20 @@ struct poll {
     struct list calls; /* All requests in flight, including those of earlier polls. */
     struct model *draft;
     struct trends *trends;
-    /* Index of the next off-screen partition to poll; they are polled round-robin. */
-    size_t partition_cursor;
-    size_t group_cursor;
-    /* Consumer groups that are not on screen are refreshed a few at a time. This poll covers the
-     * indexes in [group_cursor, group_cursor_end). */
-    size_t group_cursor_end;
+    struct offset_sampling sampling;
+    struct rotation group_rotation;
+    struct statistics_poll statistics;
     struct group_listing listing;
     struct transaction_poll transactions;
+    uint64_t listing_round; /* The last poll that sent ListGroups, and its start. */
+    uint64_t groups_listed_ms;
     int32_t *listed; /* Brokers that responded to ListGroups in this poll. */
     size_t listed_count;
     size_t listed_capacity;
     int64_t groups_sent_ms; /* When this poll requested committed offsets, as Unix time. */
     int32_t forwarder;      /* The node that receives requests for the controller, or ANY_BROKER. */
     uint64_t metadata_sent_ms;
+    uint64_t metadata_round; /* The last poll that received Metadata. */
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;
     uint64_t settings_read_ms;
@@ -123,10 +146,35 @@ struct call {
     bool optional;
     /* Stores the response's data in the cluster snapshot that is being built. */
     void (*handler)(struct call *c, const void *response);
+    /* Runs in place of `handler` if the request fails. May be NULL. */
+    void (*failed)(struct call *c, enum err error);
 };
 
 /* Sends the requests for one stage of a poll (see poller.h) and counts them in p->outstanding. */
 void poll_stage_begin(struct poll *p, enum stage stage);
+
+/* Returns how many partitions each rotation may give a turn in this poll. */
+int64_t poll_budget(const struct poll *p);
+
+/* See poll_offsets.c. The selection holds until the poll ends. */
+void poll_select_partitions(struct poll *p);
+void poll_request_log_ends(struct poll *p, bool leaders);
+void poll_request_watermarks(struct poll *p);
+void offset_sampling_free(struct offset_sampling *s);
+/* See poll_groups.c. */
+void poll_request_group_list(struct poll *p);
+void poll_request_groups(struct poll *p);
+bool poll_group_has_priority(const struct poll *p, const struct model_group *g);
+/* Returns true for a command that needs no groups but those that its scope names. */
+bool poll_samples_only_named_groups(const struct poll *p);
+/* See poll_statistics.c. poll_statistics_confirm() evaluates the responses of all brokers. */
+void poll_request_statistics(struct poll *p);
+void poll_statistics_confirm(struct poll *p);
+void poll_statistics_free(struct statistics_poll *s);
+/* Returns true if the brokers have confirmed that a category has not changed since it was read. */
+bool poll_is_unchanged(const struct poll *p, enum model_part_id part);
+/* Returns true if the scope needs this broker's log directories in detail and up to date. */
+bool poll_watches_log_dirs(const struct poll *p, int32_t broker);
 
 /* These send DescribeConfigs or DescribeLogDirs requests if that data is due for a refresh. */
 void poll_request_configs(struct poll *p);
@@ -158,6 +206,8 @@ void poll_call_send(struct call *c, int16_t min_version);
 /* Returns true if request `c` belongs to the current stage of the current poll. Returns false if
  * the poller has moved on without its response. */
 bool poll_call_is_current(const struct call *c);
+/* Restarts the timeout of the current stage, because a response in several pages is arriving. */
+void poll_extend_stage(struct poll *p);
 /* Sends DescribeCluster instead of Metadata when bootstrapped from controllers (KIP-919). */
 void poll_request_controllers(struct poll *p);
 

@@ -90,10 +90,11 @@ static bool high_watermark_is_stale(const struct model_group *g, const struct mo
 
 static void derive_group(const struct model *m, struct model_group *g)
 {
+    const struct model_topic *topic = NULL;
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
-        const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
-        /* Some screens refresh high watermarks but not committed offsets. Keep the high watermark
+        const struct model_partition *p = model_consumed_partition(m, o, &topic);
+        /* A poll may refresh high watermarks but not committed offsets. Keep the high watermark
          * that was read together with the committed offset, or newer writes would appear as
          * consumer lag. */
         if (p == NULL || !model_known(o->end_offset) || o->ends_read_ms <= g->offsets_read_ms) {
@@ -179,7 +180,8 @@ void model_derive(struct model *draft)
             derive_partition(draft, p, any_silent);
             if (draft->unreachable_ms != 0 || p->leader == MODEL_NO_BROKER ||
                 (any_silent && is_silent(draft, p->leader))) {
-                p->rate_milli = MODEL_UNKNOWN; /* The last measured rate predates the failure. */
+                /* The last measured rates predate the failure. */
+                p->rate_milli = p->bytes_in_per_s = p->bytes_out_per_s = MODEL_UNKNOWN;
             }
         }
     }
@@ -320,13 +322,19 @@ bool model_leader_is_preferred(const struct model_partition *p)
     return p->replica_count > 0 && p->replicas[0].broker == p->leader;
 }
 
-/* Returns the number of records written in `gap_ms` at the given rate, rounded up. */
-static int64_t written_in(int64_t rate_milli, int64_t gap_ms)
+/* A follower that the leader saw caught up this recently only has records in flight. */
+enum { IN_FLIGHT_MS = 500 };
+
+bool model_partition_is_reported(const struct model_partition *p)
 {
-    if (!model_known(rate_milli) || gap_ms < 0) {
-        return MODEL_UNKNOWN;
-    }
-    return model_from_double((double)rate_milli * (double)gap_ms / 1e6 + 0.999);
+    return p->reporter == p->leader && p->leader != MODEL_NO_BROKER;
+}
+
+bool model_group_is_current(const struct model_group *g)
+{
+    return g->reporter == g->coordinator && g->reporter != MODEL_NO_BROKER && !g->members_changed &&
+           g->members_state == MODEL_READ && g->offsets_state == MODEL_READ && g->error == NULL &&
+           !model_group_is_share(g);
 }
 
 struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r)
@@ -338,10 +346,11 @@ struct model_lag model_lag_of(const struct model_partition *p, const struct mode
                             .taken_ms = end_ms < r->sampled_ms ? end_ms : r->sampled_ms,
                             .noise = MODEL_UNKNOWN};
     if (r != leader && model_known(lag.records) && lag.taken_ms != 0) {
-        int64_t gap_ms = end_ms - r->sampled_ms;
-        lag.noise = r->end_is_lower_bound            ? lag.records
-                    : gap_ms > MODEL_UNRESPONSIVE_MS ? 0
-                                                     : written_in(p->rate_milli, gap_ms);
+        int64_t caught_up_ms = model_replica_progress_of(r)->caught_up_ms;
+        /* An ISR member that was read before the leader may have kept up ever since. */
+        bool may_keep_up =
+            r->in_sync && (r->sampled_ms < end_ms || r->sampled_ms - caught_up_ms < IN_FLIGHT_MS);
+        lag.noise = r->end_is_lower_bound || may_keep_up ? lag.records : 0;
     }
     return lag;
 }

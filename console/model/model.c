@@ -134,7 +134,7 @@ struct model_group *model_set_groups(struct model *draft, int count)
     draft->groups = arena_array(&draft->arena, (size_t)count, sizeof *draft->groups);
     draft->group_count = count;
     for (int i = 0; i < count; i++) {
-        draft->groups[i].coordinator = MODEL_NO_BROKER;
+        draft->groups[i].coordinator = draft->groups[i].reporter = MODEL_NO_BROKER;
         draft->groups[i].rate_milli = MODEL_UNKNOWN;
         draft->groups[i].lag_ms = MODEL_UNKNOWN;
         draft->groups[i].eta_ms = MODEL_UNKNOWN;
@@ -192,6 +192,21 @@ static void *copy_array(struct arena *a, const void *items, int count, size_t it
     return count == 0 ? NULL : arena_dup(a, items, (size_t)count * item_bytes);
 }
 
+static void copy_settings(struct arena *a, struct model_settings *s)
+{
+    s->topic = copy_text(a, s->topic);
+    s->error = copy_text(a, s->error);
+    s->settings = copy_array(a, s->settings, s->count, sizeof *s->settings);
+    for (int i = 0; i < s->count; i++) {
+        struct model_setting *one = &s->settings[i];
+        one->name = copy_text(a, one->name);
+        one->value = copy_text(a, one->value);
+        one->fallback = copy_text(a, one->fallback);
+        one->cluster_value = copy_text(a, one->cluster_value);
+        one->source = copy_text(a, one->source);
+    }
+}
+
 static void copy_topics(struct model *to, const struct model *from)
 {
     struct arena *a = &to->arena;
@@ -203,6 +218,10 @@ static void copy_topics(struct model *to, const struct model *from)
         t->error = copy_text(a, t->error);
         t->throttled_replicas[0] = copy_text(a, t->throttled_replicas[0]);
         t->throttled_replicas[1] = copy_text(a, t->throttled_replicas[1]);
+        if (t->overrides != NULL) {
+            t->overrides = arena_dup(a, t->overrides, sizeof *t->overrides);
+            copy_settings(a, t->overrides);
+        }
         t->partitions = copy_array(a, t->partitions, t->partition_count, sizeof *t->partitions);
         for (int j = 0; j < t->partition_count; j++) {
             struct model_partition *p = &t->partitions[j];
@@ -273,21 +292,6 @@ static void copy_dirs(struct arena *a, struct model_broker *b)
                 d->contents[k].topic = model_copy_name(a, &topic, d->contents[k].topic);
             }
         }
-    }
-}
-
-static void copy_settings(struct arena *a, struct model_settings *s)
-{
-    s->topic = copy_text(a, s->topic);
-    s->error = copy_text(a, s->error);
-    s->settings = copy_array(a, s->settings, s->count, sizeof *s->settings);
-    for (int i = 0; i < s->count; i++) {
-        struct model_setting *one = &s->settings[i];
-        one->name = copy_text(a, one->name);
-        one->value = copy_text(a, one->value);
-        one->fallback = copy_text(a, one->fallback);
-        one->cluster_value = copy_text(a, one->cluster_value);
-        one->source = copy_text(a, one->source);
     }
 }
 
@@ -395,7 +399,13 @@ static int by_offset(const void *a, const void *b)
 static void sort(void *items, int count, size_t item_bytes,
                  int (*compare)(const void *, const void *))
 {
-    if (count > 1) {
+    /* Most arrays are sorted already, and a large cluster has many. */
+    const char *at = items;
+    int sorted = 1;
+    for (; sorted < count && compare(at, at + item_bytes) <= 0; sorted++) {
+        at += item_bytes;
+    }
+    if (sorted < count) {
         qsort(items, (size_t)count, item_bytes, compare);
     }
 }
@@ -467,6 +477,16 @@ struct model_partition *model_find_partition(const struct model *m, const char *
 {
     const struct model_topic *t = model_find_topic(m, topic);
     return t == NULL ? NULL : model_partition_of(t, partition);
+}
+
+struct model_partition *model_consumed_partition(const struct model *m,
+                                                 const struct model_offset *o,
+                                                 const struct model_topic **topic)
+{
+    if (*topic == NULL || strcmp((*topic)->name, o->topic) != 0) {
+        *topic = model_find_topic(m, o->topic);
+    }
+    return *topic == NULL ? NULL : model_partition_of(*topic, o->partition);
 }
 
 struct model_replica *model_find_replica(const struct model_partition *p, int32_t broker)

@@ -229,8 +229,9 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     /* True if end_offset is only a lower bound. It was inferred from the high watermark, which
      * every ISR member must have reached. */
     bool end_is_lower_bound;
-    bool caught_up;     /* The follower has no lag, so it needs no `progress`. */
-    int64_t end_offset; /* Log end offset (ListOffsets with replica id -2). */
+    bool caught_up; /* The follower has no lag, so it needs no `progress`. */
+    bool reported;  /* The partition's reporter keeps end_offset up to date. It is not recorded. */
+    int64_t end_offset; /* The log end offset. */
     int64_t sampled_ms; /* When end_offset was sampled, or 0. */
     int64_t size_bytes;
     /* The replica's time lag and copy rate, or NULL. Read it with
@@ -278,6 +279,9 @@ struct model_topic {
     bool throttled;     /* The topic has throttled replicas configured. */
     /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
     const char *throttled_replicas[2];
+    /* The configs that are set on the topic. NULL unless poll_scope.topic_settings has asked for
+     * them, and in recordings. */
+    struct model_settings *overrides;
     /* Derived: the replication factor to which an internal topic should be raised, or 0. */
     int advised_replicas;
     struct model_partition *partitions;
@@ -315,8 +319,9 @@ struct model_backlog {
 struct model_offset {
     const char *topic;
     int32_t partition;
-    int64_t committed; /* MODEL_NONE if the group has no committed offset. */
-    int64_t commit_ms; /* When it was committed, or MODEL_UNKNOWN, as on Apache Kafka. */
+    int64_t committed;          /* MODEL_NONE if the group has no committed offset. */
+    int64_t commit_ms;          /* When it was committed, or MODEL_UNKNOWN, as on Apache Kafka. */
+    int32_t commit_interval_ms; /* The time between that commit and the one before, or 0. */
     /* The high watermark, log start offset and last stable offset at the time `committed` was read.
      * Records written later do not count as lag. */
     int64_t end_offset;
@@ -347,6 +352,11 @@ struct model_group {
     int32_t assigned_epoch;
     int members_behind; /* Members that have not reached their target assignment. */
     int32_t coordinator;
+    /* The coordinator that reports the group with DescribeStatistics, or MODEL_NO_BROKER, and what
+     * it said of the members. They are not recorded. */
+    int32_t reporter;
+    int64_t membership_version;
+    bool members_changed;
     enum model_state members_state;
     enum model_state offsets_state;
     int64_t members_read_ms; /* Time of the last successful response, or 0. */
@@ -576,6 +586,17 @@ struct model_group *model_find_group(const struct model *m, const char *group);
 struct model_offset *model_find_offset(const struct model_group *g, int count, const char *topic,
                                        int32_t partition);
 
+/* Returns the offset's partition, or NULL. *topic starts as NULL, and saves the search for the
+ * topic of a group's consecutive offsets. */
+struct model_partition *model_consumed_partition(const struct model *m,
+                                                 const struct model_offset *o,
+                                                 const struct model_topic **topic);
+/* Returns true if the leader keeps the partition's offsets up to date with DescribeStatistics. */
+bool model_partition_is_reported(const struct model_partition *p);
+/* Returns true if the coordinator does so for the group's offsets, and its members are unchanged.
+ */
+bool model_group_is_current(const struct model_group *g);
+
 /* A partition's health, from best to worst. */
 enum model_fault {
     MODEL_HEALTHY,
@@ -605,9 +626,8 @@ struct model_lag {
     /* The time of this lag measurement: the earlier of the times at which the leader's and the
      * follower's offsets were read. It is 0 if either offset is unknown. */
     int64_t taken_ms;
-    /* The lag's margin of error, in records. The follower's offset is read before the leader's, so
-     * records produced in between look like lag. The margin is 0 for an unresponsive follower. It
-     * equals the whole lag if that is only an upper bound. */
+    /* The lag's margin of error, in records: 0 if the follower is known to lack that many records,
+     * and the whole lag if it is only an upper bound or may be in flight. */
     int64_t noise;
 };
 /* Returns how far replica `r` is behind the partition's leader. */

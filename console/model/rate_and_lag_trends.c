@@ -2,7 +2,7 @@
  *
  * Happy path: each polled value is appended to its series, and the rate, trend and time lag are
  * stored in the new cluster snapshot. Partitions and groups that were not polled keep their
- * previous values.
+ * previous values. A partition has series only once it changes, since most are idle.
  * Failure modes: a series restarts when its log is truncated or recreated. The series of deleted
  * topics and groups expire after about an hour. While the series fill their budget, idle ones
  * expire after STALE_MS, and new objects have no trends. */
@@ -34,6 +34,8 @@ enum {
 
 enum kind {
     KIND_HIGH_WATERMARK,
+    KIND_BYTES_IN,
+    KIND_BYTES_OUT,
     KIND_END,
     KIND_LAG,
     KIND_COMMIT,
@@ -184,15 +186,30 @@ static enum model_trend trend_of(const struct time_series *t, int64_t noise)
     return to < from - slack ? MODEL_SHRINKING : MODEL_STEADY;
 }
 
+/* Returns how long ago the follower had all of the leader's records. `ends` may be NULL. */
+static int64_t time_lag_of(const struct model_replica *r, const struct time_series *ends)
+{
+    int64_t was_ms = r->progress->caught_up_ms;
+    if (was_ms == 0) {
+        bool exact = ends != NULL && !r->end_is_lower_bound;
+        was_ms = exact ? time_series_time_of(ends, r->end_offset) : MODEL_UNKNOWN;
+    }
+    return !model_known(was_ms) ? was_ms : r->sampled_ms > was_ms ? r->sampled_ms - was_ms : 0;
+}
+
 static void update_follower(struct trends *h, struct model *draft, const struct model_partition *p,
                             struct model_replica *r, const struct time_series *ends)
 {
     const struct model_lag lag = model_lag_of(p, r);
+    r->caught_up = lag.records == 0 && lag.taken_ms != 0;
     if (!model_known(lag.records) || lag.taken_ms == 0) {
         if (r->progress != NULL) {
             r->progress->lag_ms = MODEL_UNKNOWN;
             r->progress->lag_trend = MODEL_STEADY;
         }
+        return;
+    }
+    if (r->caught_up && r->progress == NULL) {
         return;
     }
     struct model_replica_progress *progress = model_set_replica_progress(draft, r);
@@ -201,11 +218,10 @@ static void update_follower(struct trends *h, struct model *draft, const struct 
         time_series_add(lags, lag.taken_ms, lag.records, point_limit(h));
     }
     progress->lag_trend = lags != NULL ? trend_of(lags, lag.noise) : MODEL_STEADY;
-    int64_t was_ms = time_series_time_of(ends, r->end_offset);
-    bool exact = model_known(was_ms) && !r->end_is_lower_bound;
-    int64_t behind_ms = exact ? r->sampled_ms - was_ms : MODEL_UNKNOWN;
-    progress->lag_ms =
-        lag.records == 0 || (model_known(behind_ms) && behind_ms < 0) ? 0 : behind_ms;
+    progress->lag_ms = r->caught_up ? 0 : time_lag_of(r, ends);
+    if (r->caught_up && progress->lag_trend == MODEL_STEADY && progress->size_ms == 0) {
+        r->progress = NULL;
+    }
 }
 
 /* Computes the copy rate of replicas that a reassignment is adding. */
@@ -260,51 +276,119 @@ static void update_record_size(const struct trends *h, const struct model *m,
     }
 }
 
-/* Computes a partition's produce rate. To save memory, a history of high watermarks is kept only
- * for partitions that are polled often or consumed by a group. For the others, the rate comes from
- * the last two readings. */
-static void update_produce_rate(struct trends *h, const struct model *m, struct model_partition *p)
+/* The last two samples of one of a partition's counters, such as its high watermark. */
+struct counter {
+    enum kind kind;
+    int64_t before_ms; /* 0 if the earlier sample is missing or not comparable. */
+    int64_t before;
+    bool was_idle; /* The rate was 0 at the earlier sample. */
+    int64_t value;
+};
+
+/* Returns the counter's rate in thousandths per second, and sets *series to its history or NULL. */
+static int64_t update_counter(struct trends *h, const struct model *m,
+                              const struct model_partition *p, struct counter c,
+                              struct time_series **series)
 {
-    const struct model_partition *previous =
-        h->last == NULL ? NULL : model_find_partition(h->last, p->topic->name, p->partition);
-    bool sampled =
-        previous != NULL && previous->sampled_ms != 0 && model_known(previous->high_watermark);
-    if (sampled && previous->sampled_ms == p->sampled_ms) {
-        return; /* The high watermark has not been fetched again since the previous poll. */
-    }
-    bool often = sampled && p->sampled_ms - previous->sampled_ms <= RATE_WINDOW_MS;
-    struct time_series *watermarks =
-        find_series(h, KIND_HIGH_WATERMARK, p->partition, 0, p->topic->name, "", often);
     struct time_series temporary = {0};
-    struct time_series *t = watermarks == NULL ? &temporary : watermarks;
-    if (t->count == 0 && sampled) {
-        add_monotonic(h, t, previous->sampled_ms, previous->high_watermark);
+    *series = find_series(h, c.kind, p->partition, 0, p->topic->name, "", c.before_ms != 0);
+    struct time_series *t = *series == NULL ? &temporary : *series;
+    if (c.before_ms == 0) {
+        time_series_clear(t);
     }
-    add_monotonic(h, t, p->sampled_ms, p->high_watermark);
-    p->rate_milli = time_series_rate_milli(t, RATE_WINDOW_MS);
+    if (c.before_ms != 0 && c.was_idle) {
+        /* Idle samples are not stored. Without one at the start of the window, a single record
+         * would count as if it arrived in every poll. */
+        int64_t idle_ms = p->sampled_ms - RATE_WINDOW_MS;
+        idle_ms = idle_ms > m->first_ms ? idle_ms : m->first_ms;
+        add_monotonic(h, t, idle_ms < c.before_ms ? idle_ms : c.before_ms, c.before);
+    }
+    if (c.before_ms != 0) {
+        add_monotonic(h, t, c.before_ms, c.before);
+    }
+    add_monotonic(h, t, p->sampled_ms, c.value);
+    int64_t rate_milli = time_series_rate_milli(t, RATE_WINDOW_MS);
     time_series_free(&temporary);
-    update_record_size(h, m, p,
-                       watermarks == NULL ? NULL : CONTAINER_OF(watermarks, struct entry, series));
+    return rate_milli;
 }
 
-static void update_partition(struct trends *h, struct model *m, struct model_partition *p)
+static int64_t byte_rate_of(struct trends *h, const struct model *m,
+                            const struct model_partition *p, struct counter c, int64_t last_rate)
+{
+    struct time_series *series;
+    if (!model_partition_is_reported(p) || !model_known(c.value) || !model_known(c.before)) {
+        return MODEL_UNKNOWN;
+    }
+    if (c.before_ms != 0 && c.value == c.before && last_rate <= 0) {
+        return 0;
+    }
+    c.was_idle = last_rate == 0;
+    int64_t rate_milli = update_counter(h, m, p, c, &series);
+    return model_known(rate_milli) ? (rate_milli + 999) / 1000 : rate_milli;
+}
+
+static void update_rates(struct trends *h, const struct model *m, struct model_partition *p,
+                         const struct model_partition *before)
+{
+    struct time_series *watermarks = NULL;
+    if (p->high_watermark == before->high_watermark && before->rate_milli <= 0) {
+        p->rate_milli = 0;
+    } else {
+        struct counter c = {KIND_HIGH_WATERMARK, before->sampled_ms, before->high_watermark,
+                            before->rate_milli == 0, p->high_watermark};
+        p->rate_milli = update_counter(h, m, p, c, &watermarks);
+    }
+    update_record_size(h, m, p,
+                       watermarks == NULL ? NULL : CONTAINER_OF(watermarks, struct entry, series));
+    /* Each leader counts its own bytes. */
+    int64_t before_ms = before->reporter == p->reporter ? before->sampled_ms : 0;
+    struct counter in = {KIND_BYTES_IN, before_ms, before->bytes_in, false, p->bytes_in};
+    struct counter out = {KIND_BYTES_OUT, before_ms, before->bytes_out, false, p->bytes_out};
+    p->bytes_in_per_s = byte_rate_of(h, m, p, in, before->bytes_in_per_s);
+    p->bytes_out_per_s = byte_rate_of(h, m, p, out, before->bytes_out_per_s);
+}
+
+/* Returns the history of the leader's log end, from which the followers' time lag is estimated.
+ * Returns NULL if the leader reports that lag, or if the partition is idle and has none. */
+static const struct time_series *update_log_ends(struct trends *h, const struct model_partition *p,
+                                                 const struct model_replica *leader,
+                                                 const struct model_partition *before)
+{
+    const struct model_replica *was =
+        before == NULL ? NULL : model_find_replica(before, before->leader);
+    bool has_history = was != NULL && was->sampled_ms != 0 && model_known(was->end_offset);
+    bool moved = has_history && was->end_offset != leader->end_offset;
+    if (model_partition_is_reported(p) || p->replica_count == 1 ||
+        (!moved && model_worst_lag(p) <= 0)) {
+        return NULL;
+    }
+    struct time_series *ends = get_series(h, KIND_END, p->partition, 0, p->topic->name, "");
+    if (ends != NULL && has_history) {
+        add_monotonic(h, ends, was->sampled_ms, was->end_offset);
+    }
+    if (ends != NULL) {
+        add_monotonic(h, ends, leader->sampled_ms, leader->end_offset);
+    }
+    return ends;
+}
+
+/* `before` is the partition in the previous snapshot, or NULL. */
+static void update_partition(struct trends *h, struct model *m, struct model_partition *p,
+                             const struct model_partition *before)
 {
     update_copy_rates(h, p);
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
     struct model_replica *leader = model_find_replica(p, p->leader);
-    if (m->taken_ms - p->sampled_ms > STALE_MS) {
-        p->rate_milli = MODEL_UNKNOWN;
-    } else if (p->sampled_ms >= since_ms && model_known(p->high_watermark)) {
-        update_produce_rate(h, m, p);
+    if (m->taken_ms - p->sampled_ms > STALE_MS + m->sweep_ms) {
+        p->rate_milli = p->bytes_in_per_s = p->bytes_out_per_s = MODEL_UNKNOWN;
+    } else if (before != NULL && before->sampled_ms != 0 && before->sampled_ms != p->sampled_ms &&
+               model_known(before->high_watermark) && model_known(p->high_watermark)) {
+        update_rates(h, m, p, before);
     }
     if (leader == NULL || leader->sampled_ms < since_ms || !model_known(leader->end_offset)) {
         return;
     }
-    struct time_series *ends = get_series(h, KIND_END, p->partition, 0, p->topic->name, "");
-    if (ends == NULL) {
-        return;
-    }
-    add_monotonic(h, ends, leader->sampled_ms, leader->end_offset);
+    const struct time_series *ends = update_log_ends(h, p, leader, before);
     for (int i = 0; i < p->replica_count; i++) {
         if (&p->replicas[i] != leader) {
             update_follower(h, m, p, &p->replicas[i], ends);
@@ -316,13 +400,17 @@ static void update_topics(struct trends *h, struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
         struct model_topic *t = &draft->topics[i];
-        for (int j = 0; name_fits_key(t->name) && j < t->partition_count; j++) {
-            update_partition(h, draft, &t->partitions[j]);
+        const struct model_topic *was = h->last == NULL ? NULL : model_find_topic(h->last, t->name);
+        int count = name_fits_key(t->name) ? t->partition_count : 0;
+        for (int j = 0; j < count; j++) {
+            struct model_partition *p = &t->partitions[j];
+            update_partition(h, draft, p,
+                             was == NULL ? NULL : model_partition_of(was, p->partition));
         }
     }
     struct model_throughput sum = model_broker_throughput(draft, MODEL_NO_BROKER);
     draft->rate_milli = sum.rate_milli;
-    /* While no offsets are polled, the graphs get a gap instead of repeating the last rate. */
+    /* While no broker returns offsets, the graphs get a gap instead of repeating the last rate. */
     int64_t read_ms = draft->parts[MODEL_OFFSETS].read_ms;
     if (read_ms != 0 && draft->taken_ms - read_ms > MODEL_UNRESPONSIVE_MS) {
         sum.rate_milli = sum.bytes_per_s = MODEL_UNKNOWN;

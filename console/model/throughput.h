@@ -2,7 +2,8 @@
  *
  * The Kafka protocol reports no rates. The record rate is the growth of the high watermarks, so it
  * includes transaction markers and aborted records. The byte rate is an estimate, and should be
- * shown as one: the record rate times the stored (compressed) bytes per offset. */
+ * shown as one: the record rate times the stored (compressed) bytes per offset. A leader that has
+ * DescribeStatistics counts the bytes instead. */
 #ifndef CONSOLE_MODEL_THROUGHPUT_H
 #define CONSOLE_MODEL_THROUGHPUT_H
 
@@ -12,8 +13,13 @@ struct model_throughput {
     int64_t rate_milli;  /* Thousandths of a record per second, or MODEL_UNKNOWN. */
     int64_t bytes_per_s; /* MODEL_UNKNOWN if no partition with traffic has a known record size. */
     bool complete;       /* False if a partition is missing from a sum, which is then too low. */
+    bool exact;          /* No part of bytes_per_s is an estimate. */
+    /* Bytes per second to consumers. MODEL_UNKNOWN unless every online partition's leader counts.
+     */
+    int64_t bytes_out_per_s;
 };
 
+struct model_throughput model_partition_throughput(const struct model_partition *p);
 struct model_throughput model_topic_throughput(const struct model_topic *t);
 /* Sums the partitions that `broker` leads, or all partitions for MODEL_NO_BROKER. This visits every
  * partition, so call it when a view loads and not for every cell. */

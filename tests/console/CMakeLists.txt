@@ -58,3 +58,7 @@ set_tests_properties(console_cluster console_resource_use console_evacuate PROPE
 add_test(NAME console_log_dirs COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_log_dirs.py -v)
 set_tests_properties(console_log_dirs PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+
+add_test(NAME console_realistic_cluster COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_realistic_cluster.py -v)
+set_tests_properties(console_realistic_cluster PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

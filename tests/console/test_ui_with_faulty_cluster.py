@@ -77,6 +77,11 @@ class ConsoleOnAMock(unittest.TestCase):
                 rows = list(csv.reader(lines.splitlines()))
                 self.assertEqual({len(row) for row in rows}, {len(rows[0])}, view)
 
+    def test_topic_list_does_not_wait_for_a_lagging_group(self):
+        with Mock() as mock:
+            subprocess.run([BARNABAS, '-b', mock.bootstrap, 'topic', 'list'], capture_output=True, check=True)
+            self.assertEqual(mock.counts()['ListGroups'], len(SMALL['brokers']))
+
     def test_missing_resource_is_an_error(self):
         with Mock() as mock:
             for args, message in ((('partitions', 'nosuch'), 'topic nosuch: not found'), (('group', 'nosuch'), 'group nosuch: not found'),

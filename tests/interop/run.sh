@@ -200,6 +200,7 @@ long_tests() {
     TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
     try migration-check python3 -B $HERE/migration_check.py
     console_transaction_tests console-kafka "$JARS"
+    TIME_LIMIT=600 try console-realistic env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_realistic_cluster.py
     try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }
 

@@ -34,6 +34,8 @@ const struct setting_def client_config_defs[] = {
     ROW("cluster.id", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "the id by which protected and read.only recognize this cluster at other addresses; by "
         "default the console asks bootstrap.servers for it"),
+    ROW("standard.apis", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
+        "poll only with Kafka's APIs, even if the brokers have DescribeStatistics"),
     ROW("password.file", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
         "a file whose first line is the password of the user in sasl.jaas.config"),
     {.name = "certificate.warning.days",

@@ -267,6 +267,7 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
     t->context_is_inferred = !r.any;
     t->address_from_context = r.any && t->bootstrap == NULL;
     e = merge_sources(t, c, r.any, text);
+    t->standard_apis = t->standard_apis || settings_bool(c->settings, "standard.apis");
     if (e == ERR_NONE && !t->address_from_context) {
         inherit_all_restrictions(t, c);
     }

@@ -50,7 +50,8 @@ struct target {
     bool context_is_inferred;  /* The user did not select `context`; it only shares an address. */
     bool address_from_context; /* `bootstrap` comes from the context, not from -b. */
     bool read_only;
-    bool is_protected; /* True if the user must type the cluster's name to confirm each change. */
+    bool standard_apis; /* The poller must not use DescribeStatistics. */
+    bool is_protected;  /* True if the user must type the cluster's name to confirm each change. */
     /* The other contexts that may turn out to be this cluster. See target_for_cluster(). */
     const struct context_restriction *restrictions;
     int restriction_count;

@@ -122,6 +122,11 @@ static void keep_samples(struct model_partition *p, const struct model_partition
     p->sampled_ms = old->sampled_ms;
     p->rate_milli = old->rate_milli;
     p->record_bytes = old->record_bytes;
+    p->bytes_in_per_s = old->bytes_in_per_s;
+    p->bytes_out_per_s = old->bytes_out_per_s;
+    p->bytes_in = old->bytes_in;
+    p->bytes_out = old->bytes_out;
+    p->reporter = old->reporter;
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *previous = model_find_replica(old, p->replicas[i].broker);
         if (previous != NULL) {
@@ -130,6 +135,8 @@ static void keep_samples(struct model_partition *p, const struct model_partition
             p->replicas[i].sampled_ms = previous->sampled_ms;
             p->replicas[i].size_bytes = previous->size_bytes;
             p->replicas[i].eligible = previous->eligible;
+            p->replicas[i].caught_up = previous->caught_up;
+            p->replicas[i].reported = previous->reported;
             /* The replica's progress data needs no deep copy, because the old and new replica
              * structs belong to the same arena. */
             p->replicas[i].progress = previous->progress;
@@ -176,6 +183,7 @@ static void read_partition(struct model *draft, struct model_partition *p,
     for (int i = 0; i < p->replica_count; i++) {
         struct model_replica *r = &p->replicas[i];
         r->in_sync = contains(from->isr_nodes.items, from->isr_nodes.count, r->broker);
+        r->eligible = r->eligible && !r->in_sync;
         r->offline =
             contains(from->offline_replicas.items, from->offline_replicas.count, r->broker);
     }
@@ -217,6 +225,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     /* A different topic id means that the topic was recreated, so the old data does not apply. */
     previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
     t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
+    t->overrides = previous == NULL ? NULL : previous->overrides;
     t->throttled = previous != NULL && previous->throttled;
     for (int i = 0; i < 2 && t->throttled; i++) {
         const char *list = previous->throttled_replicas[i];
@@ -319,10 +328,51 @@ static void raise_isr_end_offsets(struct model *draft)
             struct model_partition *p = &draft->topics[i].partitions[j];
             for (int k = 0; k < p->replica_count && model_known(p->high_watermark); k++) {
                 struct model_replica *r = &p->replicas[k];
-                if (r->in_sync && model_known(r->end_offset) && r->end_offset < p->high_watermark) {
+                bool is_exact = r->reported && model_partition_is_reported(p);
+                if (r->in_sync && !is_exact && model_known(r->end_offset) &&
+                    r->end_offset < p->high_watermark) {
                     r->end_offset = p->high_watermark;
                     r->end_is_lower_bound = true;
                 }
+            }
+        }
+    }
+}
+
+/* Returns the only follower that can be keeping the high watermark below the leader's log end, or
+ * NULL. The other ISR members were beyond the high watermark before it was read. */
+static struct model_replica *high_watermark_holder(const struct model_partition *p)
+{
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    struct model_replica *holder = NULL;
+    if (leader == NULL || !model_known(p->high_watermark) ||
+        p->high_watermark >= leader->end_offset || p->sampled_ms < leader->sampled_ms ||
+        model_partition_fault(p) >= MODEL_UNDER_MIN_ISR) {
+        return NULL;
+    }
+    for (int i = 0; i < p->replica_count; i++) {
+        struct model_replica *r = &p->replicas[i];
+        if (r->in_sync && r->end_offset <= p->high_watermark) {
+            if (holder != NULL) {
+                return NULL;
+            }
+            holder = r;
+        }
+    }
+    return holder != NULL && holder->sampled_ms < leader->sampled_ms ? holder : NULL;
+}
+
+void apply_high_watermark_holders(struct model *draft)
+{
+    for (int i = 0; i < draft->topic_count; i++) {
+        for (int j = 0; j < draft->topics[i].partition_count; j++) {
+            const struct model_partition *p = &draft->topics[i].partitions[j];
+            struct model_replica *r =
+                model_partition_is_reported(p) ? NULL : high_watermark_holder(p);
+            if (r != NULL) {
+                r->end_offset = p->high_watermark;
+                r->end_is_lower_bound = false;
+                r->sampled_ms = p->sampled_ms;
             }
         }
     }
@@ -482,7 +532,7 @@ static int64_t offset_or_sentinel(int16_t error_code, int64_t offset)
 }
 
 static void read_offset(struct model_partition *p, enum offset_kind kind, int32_t broker,
-                        int64_t value, int64_t now_ms)
+                        int64_t value, int64_t sent_ms, int64_t now_ms)
 {
     struct model_replica *replica = model_find_replica(p, broker);
     if (value == MODEL_UNKNOWN) {
@@ -494,7 +544,11 @@ static void read_offset(struct model_partition *p, enum offset_kind kind, int32_
         if (replica != NULL) {
             replica->end_offset = value;
             replica->end_is_lower_bound = false;
-            replica->sampled_ms = now_ms;
+            /* With these times, a follower that seems to be read after its leader really was. */
+            replica->sampled_ms = broker == p->leader ? now_ms : sent_ms;
+            if (replica->progress != NULL) {
+                replica->progress->caught_up_ms = 0;
+            }
         }
         break;
     case OFFSET_HIGH_WATERMARK:
@@ -511,7 +565,7 @@ static void read_offset(struct model_partition *p, enum offset_kind kind, int32_
 }
 
 void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t broker,
-                        const struct list_offsets_response *r, int64_t now_ms)
+                        const struct list_offsets_response *r, int64_t sent_ms, int64_t now_ms)
 {
     for (int32_t i = 0; i < r->topics.count; i++) {
         const struct list_offsets_response_topic *t = &r->topics.items[i];
@@ -522,7 +576,7 @@ void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t brok
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
             if (p != NULL) {
                 read_offset(p, kind, broker, offset_or_sentinel(from->error_code, from->offset),
-                            now_ms);
+                            sent_ms, now_ms);
             }
         }
         arena_free(&scratch);

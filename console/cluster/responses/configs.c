@@ -266,6 +266,35 @@ void apply_all_configs(struct model *draft, const struct describe_configs_respon
     apply_part_status(draft, MODEL_SETTINGS, "DescribeConfigs", error, now_ms);
 }
 
+void apply_topic_overrides(struct model *draft, const struct describe_configs_response *r,
+                           int64_t now_ms)
+{
+    for (int32_t i = 0; i < r->results.count; i++) {
+        const struct describe_configs_response_result *from = &r->results.items[i];
+        const char *name = wire_str_dup(&draft->arena, from->resource_name);
+        struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
+        if (t == NULL || from->error_code != KAFKA_NONE) {
+            continue;
+        }
+        size_t count = 0;
+        for (int32_t j = 0; j < from->configs.count; j++) {
+            count += from->configs.items[j].config_source == SOURCE_TOPIC;
+        }
+        struct model_settings *s = t->overrides = arena_alloc(&draft->arena, sizeof *s);
+        *s = (struct model_settings){
+            .broker = MODEL_NO_BROKER,
+            .read_ms = now_ms,
+            .settings = arena_array(&draft->arena, count + 1, sizeof *s->settings)};
+        for (int32_t j = 0; j < from->configs.count; j++) {
+            const struct describe_configs_response_config *c = &from->configs.items[j];
+            if (c->config_source == SOURCE_TOPIC && c->name.size > 0) {
+                read_setting(draft, &s->settings[s->count++], true, c);
+            }
+        }
+        model_sort_settings(s);
+    }
+}
+
 static void summarize_dir(struct model *draft, struct model_dir *to,
                           const struct describe_log_dirs_response_result *dir)
 {

@@ -9,6 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
 #include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/statistics.h"
 
 #define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
@@ -336,6 +337,7 @@ static struct model_group *begin_group_update(struct model *draft, const char *a
     if (g != NULL) {
         g->members_state = MODEL_READ;
         g->members_read_ms = now_ms;
+        g->members_changed = false;
         g->error = NULL;
         g->epoch = g->assigned_epoch = 0;
         g->members_behind = 0;
@@ -448,7 +450,11 @@ static void keep_trends(struct model_offset *o, const struct model_group *old)
         o->lag_ms = previous->lag_ms;
         o->progress = previous->progress;
         o->lag_read = previous->lag_read;
-        o->backlog = o->committed == previous->committed ? previous->backlog : NULL;
+        if (o->committed == previous->committed) {
+            o->backlog = previous->backlog;
+            o->commit_ms = previous->commit_ms;
+            o->commit_interval_ms = previous->commit_interval_ms;
+        }
     }
 }
 
@@ -602,6 +608,129 @@ void apply_share_offsets(struct model *draft, const struct describe_share_group_
                           estimate_bytes(&wire_describe_share_group_offsets_response, r, i))) {
             read_share_offsets(draft, g, from);
             merge_assignments(draft, g);
+        }
+    }
+}
+
+static void read_commit(struct model_offset *o,
+                        const struct describe_statistics_response_offset *from,
+                        const struct describe_statistics_response *r, int64_t now_ms)
+{
+    int64_t committed = committed_of(KAFKA_NONE, from->committed_offset);
+    o->backlog = committed == o->committed ? o->backlog : NULL;
+    o->committed = committed;
+    /* The commit's age is applied to the console's clock, which may differ from the broker's. */
+    bool has_time = from->commit_time_ms > 0 && from->commit_time_ms <= r->now_ms &&
+                    r->now_ms - from->commit_time_ms < now_ms;
+    o->commit_ms = has_time ? now_ms - (r->now_ms - from->commit_time_ms) : MODEL_UNKNOWN;
+    o->commit_interval_ms = from->commit_interval_ms > 0 ? from->commit_interval_ms : 0;
+}
+
+/* Updates the offsets in place. Returns false if the group lacks an entry for one of them. */
+static bool update_commits(struct model *draft, const struct model_group *g,
+                           const struct describe_statistics_response_group *from,
+                           const struct describe_statistics_response *r, int64_t now_ms)
+{
+    bool complete = true;
+    for (int32_t i = 0; i < from->topics.count; i++) {
+        const struct describe_statistics_response_group_topic *t = &from->topics.items[i];
+        const char *topic = topic_named(draft, t->name);
+        for (int32_t j = 0; topic != NULL && j < t->offsets.count; j++) {
+            struct model_offset *o =
+                model_find_offset(g, g->offset_count, topic, t->offsets.items[j].partition);
+            if (o != NULL) {
+                read_commit(o, &t->offsets.items[j], r, now_ms);
+            }
+            complete = complete && o != NULL;
+        }
+    }
+    return complete;
+}
+
+/* Adds the offsets that the group lacks. With has_all_offsets, drops those that are not listed. */
+static void replace_commits(struct model *draft, struct model_group *g,
+                            const struct describe_statistics_response_group *from,
+                            const struct describe_statistics_response *r, int64_t now_ms)
+{
+    const struct model_group old = *g;
+    int kept = from->has_all_offsets ? 0 : old.offset_count;
+    size_t count = (size_t)kept;
+    for (int32_t i = 0; i < from->topics.count; i++) {
+        count += (size_t)from->topics.items[i].offsets.count;
+    }
+    if (!admit_offsets(draft, g, count * PARTITION_BYTES)) {
+        return;
+    }
+    g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
+    for (g->offset_count = 0; g->offset_count < kept; g->offset_count++) {
+        g->offsets[g->offset_count] = old.offsets[g->offset_count];
+    }
+    for (int32_t i = 0; i < from->topics.count; i++) {
+        const struct describe_statistics_response_group_topic *t = &from->topics.items[i];
+        const char *topic = topic_named(draft, t->name);
+        for (int32_t j = 0; topic != NULL && j < t->offsets.count; j++) {
+            int32_t partition = t->offsets.items[j].partition;
+            const struct model_offset *known =
+                model_find_offset(&old, old.offset_count, topic, partition);
+            if (known == NULL || from->has_all_offsets) {
+                struct model_offset *o = &g->offsets[g->offset_count++];
+                *o = known != NULL ? *known : model_offset_of(topic, partition);
+                read_commit(o, &t->offsets.items[j], r, now_ms);
+            }
+        }
+    }
+    g->offsets_state = from->has_all_offsets ? MODEL_READ : g->offsets_state;
+    merge_assignments(draft, g);
+}
+
+static void add_reported_groups(struct model *draft, const struct describe_statistics_response *r)
+{
+    const struct model old = *draft;
+    int count = old.group_count;
+    for (int32_t i = 0; i < r->groups.count; i++) {
+        const struct describe_statistics_response_group *from = &r->groups.items[i];
+        if (from->error_code == KAFKA_GROUP_ID_NOT_FOUND || from->group_id.size < 0 ||
+            group_named(&old, from->group_id) != NULL) {
+            continue;
+        }
+        if (count == old.group_count) {
+            model_set_groups(draft, old.group_count + r->groups.count);
+            for (int j = 0; j < old.group_count; j++) {
+                draft->groups[j] = old.groups[j];
+            }
+        }
+        draft->groups[count++].group = wire_str_dup(&draft->arena, from->group_id);
+    }
+    draft->group_count = count;
+    if (count > old.group_count) {
+        model_sort(draft);
+    }
+}
+
+void apply_group_statistics(struct model *draft, int32_t broker,
+                            const struct describe_statistics_response *r, int64_t now_ms)
+{
+    add_reported_groups(draft, r);
+    for (int32_t i = 0; i < r->groups.count; i++) {
+        const struct describe_statistics_response_group *from = &r->groups.items[i];
+        struct model_group *g = group_named(draft, from->group_id);
+        if (g == NULL) {
+            continue;
+        }
+        if (from->error_code == KAFKA_GROUP_ID_NOT_FOUND) {
+            g->reporter = MODEL_NO_BROKER;
+            continue;
+        }
+        g->members_changed = g->members_changed || g->reporter != broker ||
+                             g->membership_version != from->membership_version ||
+                             from->error_code != KAFKA_NONE;
+        g->membership_version = from->membership_version;
+        g->reporter = g->coordinator = broker;
+        g->state = text_or_null(&draft->arena, from->state);
+        g->type = text_or_null(&draft->arena, from->group_type);
+        if (from->error_code == KAFKA_NONE && !model_group_is_share(g) &&
+            (from->has_all_offsets || !update_commits(draft, g, from, r, now_ms))) {
+            replace_commits(draft, g, from, r, now_ms);
         }
     }
 }

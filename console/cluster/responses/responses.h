@@ -37,15 +37,21 @@ void apply_controllers(struct model *draft, const struct describe_cluster_respon
                        int64_t now_ms);
 
 enum offset_kind { OFFSET_REPLICA_END, OFFSET_HIGH_WATERMARK, OFFSET_STABLE, OFFSET_LOG_START };
-/* Applies a ListOffsets response from `broker`. */
+/* Applies a ListOffsets response from `broker` to a request that was sent at `sent_ms`. */
 void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t broker,
-                        const struct list_offsets_response *r, int64_t now_ms);
+                        const struct list_offsets_response *r, int64_t sent_ms, int64_t now_ms);
+/* Infers the log end of an in-sync follower that did not respond in this poll: if it alone can be
+ * holding back the high watermark, its log ends there. */
+void apply_high_watermark_holders(struct model *draft);
 /* Applies a ListOffsets response for the timestamp `at_ms`. */
 void apply_offsets_for_time(struct model *draft, int64_t at_ms,
                             const struct list_offsets_response *r);
 /* Applies the topic configs that affect health: min.insync.replicas and replication throttles. */
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
                           int64_t now_ms);
+/* Stores the configs that are set on each topic. The request must have asked for all configs. */
+void apply_topic_overrides(struct model *draft, const struct describe_configs_response *r,
+                           int64_t now_ms);
 /* Takes the voters from a broker's controller.quorum.voters, unless they are already known. */
 void apply_static_voters(struct model *draft, const struct describe_configs_response *r);
 /* Applies a full DescribeConfigs listing of topics or brokers. */

@@ -375,6 +375,7 @@ static void visit_offset(struct codec *c, struct model_offset *o, int members)
                       time_slot(c, p == NULL ? MODEL_NO_BROKER : p->leader, false));
     if (c->version >= FORMAT_STATISTICS) {
         visit_int64(c, &o->commit_ms);
+        visit_int32(c, &o->commit_interval_ms);
         c->failed = c->failed || (model_known(o->commit_ms) && (uint64_t)o->commit_ms > MAX_MS);
     }
     o->member = visit_enum(c, o->member + 1, members + 1) - 1;

@@ -257,6 +257,8 @@ static size_t compress_snapshot(struct recorder *r, const struct bytes *plain, b
             log++;
         }
         ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_windowLog, log);
+        /* The fast match finder alone forgets most of a large dictionary. */
+        ZSTD_CCtx_setParameter(r->compressor, ZSTD_c_enableLongDistanceMatching, 1);
         ZSTD_CCtx_refPrefix(r->compressor, r->previous.data, r->previous.size);
     }
     size_t compressed = ZSTD_compress2(r->compressor, out->data + RECORDING_HEADER_BYTES, bound,

@@ -173,12 +173,6 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     return index == 0;
 }
 
-static const struct model_group *lagging_group(const struct view *v, size_t index)
-{
-    const struct overview *o = v->extra;
-    return o != NULL && index < (size_t)o->groups.count ? o->groups.top[index].item : NULL;
-}
-
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)
 {
     const struct overview_line *l = row->item;
@@ -195,7 +189,6 @@ const struct view_ops view_overview = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_GROUPS | 1u << MODEL_QUORUM |
              1u << MODEL_OFFSETS | 1u << MODEL_MEMBERS | 1u << MODEL_LOG_DIRS,
     .elects = VIEW_ELECTS_ALL,
-    .lagging_group = lagging_group,
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,

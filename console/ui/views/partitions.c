@@ -129,6 +129,23 @@ static void rate_value(const struct row *row, struct cell *c)
     cell_rate(c, p->rate_milli);
 }
 
+static void size_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p = row->item;
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    cell_size(c, leader == NULL ? MODEL_UNKNOWN : leader->size_bytes);
+}
+
+static void bytes_in_value(const struct row *row, struct cell *c)
+{
+    view_byte_rate(c, model_partition_throughput(row->item));
+}
+
+static void bytes_out_value(const struct row *row, struct cell *c)
+{
+    view_byte_rate_out(c, model_partition_throughput(row->item));
+}
+
 static void age_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
@@ -171,16 +188,19 @@ static const struct column columns[] = {
     {"topic", 12, 0, TEXT_NAME, 0, topic_value},
     {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
     {"leader", 6, 0, TEXT_LEFT, 0, leader_value},
-    {"epoch", 5, 0, TEXT_RIGHT, 8, epoch_value},
+    {"epoch", 5, 0, TEXT_RIGHT, 9, epoch_value},
     {"replicas", 8, 24, TEXT_LEFT, 6, replicas_value},
     {"ISR", 5, 24, TEXT_LEFT, 1, isr_value},
     {"follower lag", 12, 48, TEXT_LEFT, 0, lag_value},
     {"lag bytes", 9, 0, TEXT_RIGHT, 10, bytes_value},
-    {"log start", 9, 0, TEXT_RIGHT, 7, start_value},
+    {"log start", 9, 0, TEXT_RIGHT, 9, start_value},
     {"LSO", 9, 0, TEXT_RIGHT, 11, stable_value},
     {"HW", 6, 0, TEXT_RIGHT, 5, end_value},
     {"rec/s", 5, 0, TEXT_RIGHT, 5, rate_value},
-    {"age", 3, 0, TEXT_RIGHT, 9, age_value},
+    {"bytes in", 8, 0, TEXT_RIGHT, 6, bytes_in_value},
+    {"bytes out", 9, 0, TEXT_RIGHT, 8, bytes_out_value},
+    {"size", 9, 0, TEXT_RIGHT, 6, size_value},
+    {"age", 3, 0, TEXT_RIGHT, 10, age_value},
     {"state", 16, 16, TEXT_LEFT, 3, state_value},
 };
 

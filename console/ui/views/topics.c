@@ -127,6 +127,11 @@ static void byte_rate_value(const struct row *row, struct cell *c)
     view_byte_rate(c, model_topic_throughput(row->item));
 }
 
+static void bytes_out_value(const struct row *row, struct cell *c)
+{
+    view_byte_rate_out(c, model_topic_throughput(row->item));
+}
+
 static void consumer_lag_value(const struct row *row, struct cell *c)
 {
     const struct consumers *of = row->owner;
@@ -158,8 +163,7 @@ static void lag_value(const struct row *row, struct cell *c)
 static void overrides_value(const struct row *row, struct cell *c)
 {
     const struct model_topic *t = row->item;
-    const struct consumers *of = row->owner;
-    const struct model_settings *s = model_find_settings(of->m, t->name, MODEL_NO_BROKER);
+    const struct model_settings *s = t->overrides;
     int count = 0;
     if (s == NULL || s->read_ms == 0) {
         cell_text(c, NULL);
@@ -184,6 +188,7 @@ static const struct column columns[] = {
     {"size", 9, 0, TEXT_RIGHT, 5, size_value},
     {"rec/s", 5, 0, TEXT_RIGHT, 2, rate_value},
     {"bytes/s", 12, 0, TEXT_RIGHT, 9, byte_rate_value},
+    {"bytes out", 9, 0, TEXT_RIGHT, 10, bytes_out_value},
     {"follower lag", 12, 0, TEXT_RIGHT, 6, lag_value},
     {"consumer lag", 12, 0, TEXT_RIGHT, 1, consumer_lag_value},
     {"slowest group", 13, 32, TEXT_NAME, 7, groups_value},
@@ -252,23 +257,15 @@ static bool has_problem(const struct row *row)
            count_unresponsive_leaders(row) > 0;
 }
 
-static const struct model_group *lagging_group(const struct view *v, size_t index)
-{
-    const struct table *t = &v->table;
-    const struct consumers *of = index < t->shown_count ? t->rows[t->shown[index]].owner : NULL;
-    return of == NULL ? NULL : of->slowest;
-}
-
 const struct view_ops view_topics = {
     .name = "topics",
     .columns = columns,
     .column_count = sizeof columns / sizeof *columns,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS |
-             1u << MODEL_OFFSETS | 1u << MODEL_SETTINGS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
+             1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
     .elects = VIEW_ELECTS_TOPIC,
     .has_settings = true,
     .deletes = true,
-    .lagging_group = lagging_group,
     .load = load,
     .has_problem = has_problem,
     .open = view_open_topic,

@@ -308,9 +308,16 @@ void view_byte_rate(struct cell *c, struct model_throughput throughput)
     text_add(c->text, "%s", model_known(c->number) ? "/s" : "");
     if (!throughput.complete) {
         view_mark_lower_bound(c);
-    } else if (c->number > 0) {
+    } else if (c->number > 0 && !throughput.exact) {
         add_prefix(c, "~");
     }
+}
+
+void view_byte_rate_out(struct cell *c, struct model_throughput throughput)
+{
+    throughput.bytes_per_s = throughput.bytes_out_per_s;
+    throughput.exact = true;
+    view_byte_rate(c, throughput);
 }
 
 struct column view_column(const struct view_ops *ops, const char *title, int rank)

@@ -155,9 +155,6 @@ struct view_ops {
     /* Writes line number `index` of the text above the table to `line`, or returns false if there
      * is no such line. This callback may be NULL. */
     bool (*head)(const struct view *v, int index, struct cell *line);
-    /* Returns the group whose lag appears at position `index` of a view that does not list groups,
-     * or NULL, so that the group is polled. This callback may be NULL. */
-    const struct model_group *(*lagging_group)(const struct view *v, size_t index);
     /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
 };
@@ -230,6 +227,7 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m);
 void view_mark_lower_bound(struct cell *c);
 void view_record_rate(struct cell *c, struct model_throughput throughput);
 void view_byte_rate(struct cell *c, struct model_throughput throughput);
+void view_byte_rate_out(struct cell *c, struct model_throughput throughput);
 /* Returns a compact copy of a view's column with another rank, so that a panel shows a value
  * exactly as that view does. The column must exist. */
 struct column view_column(const struct view_ops *ops, const char *title, int rank);

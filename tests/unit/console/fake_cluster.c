@@ -138,6 +138,15 @@ static void respond_committed(const struct sent_request *q)
     q->request.done(q->request.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
+static void respond_members(const struct sent_request *q)
+{
+    const struct describe_groups_request *body = q->request.body;
+    struct describe_groups_response_group group = {.group_id = body->groups.items[0],
+                                                   .group_state = wire_str("Empty")};
+    struct describe_groups_response r = {.groups = {&group, 1}};
+    q->request.done(q->request.ctx, &(struct client_result){.error_message = "", .response = &r});
+}
+
 static void fail_request(const struct sent_request *q)
 {
     q->request.done(q->request.ctx, &(struct client_result){.error = ERR_REFUSED,
@@ -174,6 +183,19 @@ static void respond_as_controller(const struct sent_request *q)
     q->request.done(q->request.ctx, &result);
 }
 
+static void respond_statistics(const struct sent_request *q)
+{
+    struct client_result result = {.error = ERR_UNSUPPORTED, .error_message = "not supported"};
+    struct describe_statistics_response r = {0};
+    struct arena arena = {0};
+    if (fake->statistics != NULL) {
+        fake->statistics(q->broker, q->request.body, &r, &arena);
+        result = (struct client_result){.error_message = "", .response = &r};
+    }
+    q->request.done(q->request.ctx, &result);
+    arena_free(&arena);
+}
+
 static void on_idle(uv_idle_t *idle)
 {
     struct admin_client *a = idle->data;
@@ -184,7 +206,8 @@ static void on_idle(uv_idle_t *idle)
     for (int i = 0; i < count; i++) {
         struct sent_request q = a->log[i];
         bool hangs = a->quorum_hangs && q.request.api_key == WIRE_DESCRIBE_QUORUM;
-        if (q.completed || hangs || (a->follower_is_dead && q.broker == FOLLOWER) ||
+        bool is_local = q.request.api_key == WIRE_DESCRIBE_STATISTICS && a->statistics == NULL;
+        if (q.completed || hangs || (a->follower_is_dead && q.broker == FOLLOWER && !is_local) ||
             ((a->first_hangs || a->first_fails_late) && i == 0)) {
             continue;
         }
@@ -201,8 +224,12 @@ static void on_idle(uv_idle_t *idle)
             respond_metadata(&q);
         } else if (q.request.api_key == WIRE_LIST_OFFSETS) {
             respond_offsets(&q);
+        } else if (q.request.api_key == WIRE_DESCRIBE_STATISTICS) {
+            respond_statistics(&q);
         } else if (q.request.api_key == WIRE_LIST_GROUPS) {
             respond_listing(&q);
+        } else if (q.request.api_key == WIRE_DESCRIBE_GROUPS && a->statistics != NULL) {
+            respond_members(&q);
         } else if (q.request.api_key == WIRE_OFFSET_FETCH) {
             respond_committed(&q);
         } else if (q.request.api_key == WIRE_DESCRIBE_QUORUM && a->quorum) {
@@ -225,6 +252,7 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
         const struct list_offsets_request *body = request->body;
         q->replica_id = body->replica_id;
         q->timestamp = body->topics.items[0].partitions.items[0].timestamp;
+        q->partition_count = body->topics.items[0].partitions.count;
     }
     a->idle.data = a;
     uv_idle_start(&a->idle, on_idle);

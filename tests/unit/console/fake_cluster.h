@@ -5,6 +5,7 @@
 
 #include <uv.h>
 
+#include "common/wire/messages.h"
 #include "console/cluster/admin_client.h"
 
 enum { LEADER = 1, FOLLOWER = 2, MAX_REQUESTS = 400 };
@@ -14,6 +15,7 @@ struct sent_request {
     int32_t broker;
     int32_t replica_id;
     int64_t timestamp;
+    int partition_count; /* Of a ListOffsets request. */
     bool completed;
     uint64_t at_ms; /* Event-loop time at which the request was sent. */
 };
@@ -32,6 +34,9 @@ struct admin_client {
     /* If true, the first Metadata request gets no response until the console has sent ListOffsets,
      * and then fails. */
     bool first_fails_late;
+    /* Fills in a DescribeStatistics response. If it is NULL, the brokers lack that API. */
+    void (*statistics)(int32_t broker, const struct describe_statistics_request *request,
+                       struct describe_statistics_response *response, struct arena *arena);
     uv_idle_t idle;
 };
 

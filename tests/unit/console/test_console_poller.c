@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
+#include "common/wire/statistics.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/poller.h"
 #include "tests/unit/console/fake_cluster.h"
@@ -50,16 +51,28 @@ static void stop_loop(uv_timer_t *timer)
     uv_stop(timer->loop);
 }
 
-static void begin(struct run *r, unsigned parts, int rounds)
+static void begin_with(struct run *r, struct poll_scope scope, int rounds)
 {
     struct err_text text;
-    struct poll_scope scope = {.everything = true, .parts = parts};
     memset(r, 0, sizeof *r);
     r->rounds_wanted = rounds;
     uv_loop_init(&r->loop);
     assert_int_equal(poll_new(&r->loop, "x", NULL, 30, 1000, &events, r, &r->poll, &text),
                      ERR_NONE);
     poll_set_scope(r->poll, &scope);
+    uv_run(&r->loop, UV_RUN_DEFAULT);
+}
+
+static void begin(struct run *r, unsigned parts, int rounds)
+{
+    begin_with(r, (struct poll_scope){.everything = true, .parts = parts}, rounds);
+}
+
+/* Runs one periodic poll. */
+static void run_next_poll(struct run *r)
+{
+    r->rounds_wanted = r->rounds + 1;
+    poll_set_interval(r->poll, POLL_MIN_GAP_MS);
     uv_run(&r->loop, UV_RUN_DEFAULT);
 }
 
@@ -101,14 +114,14 @@ static int64_t lag_of(const struct model_partition *p, int32_t broker)
     return model_lag_of(p, model_find_replica(p, broker)).records;
 }
 
-static void test_followers_are_sampled_first(void **state)
+static void test_followers_are_sampled_after_leaders(void **state)
 {
     (void)state;
     struct run r;
     begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 1);
     int follower = index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2);
     int leader = index_of(WIRE_LIST_OFFSETS, LEADER, -2);
-    assert_true(follower >= 0 && leader > follower);
+    assert_true(leader >= 0 && follower > leader);
     const struct model_partition *p = model_find_partition(r.model, "orders", 0);
     assert_int_equal(p->high_watermark, 70);
     assert_int_equal(p->log_start_offset, 0);
@@ -534,10 +547,192 @@ static void test_full_snapshot_takes_only_metadata(void **state)
     end(&r);
 }
 
+/* Without any priority, the polls cover every partition, each within the budget. */
+static void test_partitions_take_turns(void **state)
+{
+    (void)state;
+    struct run r;
+    fake->partitions = 3 * POLL_MIN_BUDGET - 1;
+    begin_with(&r, (struct poll_scope){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS}, 1);
+    int turns = 0;
+    for (int i = 0; i < fake->count; i++) {
+        turns += fake->log[i].broker == FOLLOWER ? fake->log[i].partition_count : 0;
+    }
+    assert_int_equal(turns, POLL_MIN_BUDGET);
+    assert_true(r.model->sweep_ms > 0);
+    run_next_poll(&r);
+    assert_true(r.poll->sampling.all.cursor >= (size_t)2 * POLL_MIN_BUDGET);
+    end(&r);
+}
+
+static void test_rotation_wraps_and_skips(void **state)
+{
+    (void)state;
+    static const uint32_t costs[] = {1, 0, 5, 1, 1};
+    static const uint8_t expected[][5] = {{1, 0, 1, 0, 0}, {1, 0, 0, 1, 1}, {0, 0, 1, 0, 0}};
+    struct rotation rotation = {0};
+    for (int i = 0; i < 3; i++) {
+        uint8_t marks[5] = {0};
+        rotation_select(&rotation, costs, 5, 3, marks, 1);
+        assert_memory_equal(marks, expected[i], sizeof marks);
+    }
+}
+
+/* What the fake brokers report with DescribeStatistics. Their cursor is one byte, `sequence`. */
+static struct {
+    uint8_t sequence; /* Partition 0 and the group are reported to any other cursor. */
+    int64_t end_offset;
+    int64_t committed;
+    int64_t topics_version;
+    int64_t membership_version;
+    int32_t changed_partition;
+    int16_t error_code;
+} reported;
+
+static void report_group(struct describe_statistics_response *r, bool all, struct arena *arena)
+{
+    struct describe_statistics_response_offset offset = {.committed_offset = reported.committed};
+    struct describe_statistics_response_group_topic topic = {
+        .name = wire_str("orders"), .offsets = {arena_dup(arena, &offset, sizeof offset), 1}};
+    struct describe_statistics_response_group group = {
+        .group_id = wire_str("one"),
+        .group_type = wire_str("classic"),
+        .membership_version = reported.membership_version,
+        .has_all_offsets = all,
+        .topics = {arena_dup(arena, &topic, sizeof topic), 1}};
+    r->groups.items = arena_dup(arena, &group, sizeof group);
+    r->groups.count = 1;
+}
+
+static void report(int32_t broker, const struct describe_statistics_request *request,
+                   struct describe_statistics_response *r, struct arena *arena)
+{
+    static struct describe_statistics_response_follower follower = {
+        .broker_id = FOLLOWER, .log_end_offset = 60, .behind_since_ms = 1000};
+    bool all = request->cursor.size <= 0;
+    r->error_code = reported.error_code;
+    r->cursor = (struct wire_bytes){&reported.sequence, 1};
+    r->topics_version = reported.topics_version;
+    r->uptime_ms = 9000;
+    r->reset_sections = all ? request->sections : 0;
+    if (broker != LEADER || (!all && request->cursor.data[0] == reported.sequence)) {
+        return;
+    }
+    int32_t count = all ? fake->partitions + 1 : 1;
+    struct describe_statistics_response_topic topic = {.name = wire_str("orders")};
+    topic.partitions.items = arena_array(arena, (size_t)count, sizeof *topic.partitions.items);
+    topic.partitions.count = count;
+    for (int32_t i = 0; i < count; i++) {
+        topic.partitions.items[i] = (struct describe_statistics_response_partition){
+            .partition = all ? i : reported.changed_partition,
+            .is_leader = true,
+            .high_watermark = reported.end_offset,
+            .log_end_offset = reported.end_offset,
+            .followers = {&follower, 1}};
+    }
+    r->topics.items = arena_dup(arena, &topic, sizeof topic);
+    r->topics.count = 1;
+    if ((request->sections & STATISTICS_GROUPS) != 0) {
+        report_group(r, all, arena);
+    }
+}
+
+static void begin_with_statistics(struct run *r, int partitions, unsigned parts)
+{
+    memset(&reported, 0, sizeof reported);
+    reported.end_offset = 500;
+    reported.committed = 50;
+    fake->statistics = report;
+    fake->partitions = partitions - 1;
+    begin_with(r, (struct poll_scope){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS | parts},
+               1);
+}
+
+/* A large cluster needs one request per broker, until a broker says that the metadata changed. */
+static void test_statistics_replace_other_requests(void **state)
+{
+    (void)state;
+    struct run r;
+    begin_with_statistics(&r, POLL_SMALL_PARTITIONS + 1, 0);
+    run_next_poll(&r); /* The first Metadata response is older than the first versions. */
+    int sent = fake->count;
+    reported.sequence++;
+    reported.end_offset = 900;
+    run_next_poll(&r);
+    assert_int_equal(fake->count - sent, 2);
+    const struct model_partition *p = r.model->topics[0].partitions;
+    assert_int_equal(lag_of(&p[0], FOLLOWER), 840);
+    assert_int_equal(lag_of(&p[1], FOLLOWER), 440);
+    assert_int_equal(p[1].sampled_ms, p[0].sampled_ms);
+    assert_int_equal(model_replica_progress_of(&p[0].replicas[1])->lag_ms, 8000);
+    assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 0);
+    reported.topics_version++;
+    run_next_poll(&r);
+    run_next_poll(&r);
+    assert_int_equal(count_of(WIRE_METADATA, -1, 0), 3);
+    end(&r);
+}
+
+static void test_statistics_error_falls_back(void **state)
+{
+    (void)state;
+    struct run r;
+    begin_with_statistics(&r, 1, 0);
+    assert_true(model_find_broker(r.model, LEADER)->reports_statistics);
+    reported.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    run_next_poll(&r);
+    assert_false(model_find_broker(r.model, LEADER)->reports_statistics);
+    assert_int_equal(lag_of(r.model->topics[0].partitions, FOLLOWER), 30);
+    end(&r);
+}
+
+/* The broker reports a new partition once, before the console's metadata has it. */
+static void test_unknown_partition_is_requested_again(void **state)
+{
+    (void)state;
+    struct run r;
+    begin_with_statistics(&r, 1, 0);
+    reported.sequence++;
+    reported.changed_partition = 1;
+    run_next_poll(&r);
+    fake->partitions = 1;
+    run_next_poll(&r);
+    assert_int_equal(model_find_partition(r.model, "orders", 1)->high_watermark, 500);
+    end(&r);
+}
+
+static void test_members_are_read_when_they_change(void **state)
+{
+    (void)state;
+    struct run r;
+    begin_with_statistics(&r, 1, 1u << MODEL_MEMBERS);
+    reported.sequence++;
+    reported.committed = 420;
+    run_next_poll(&r);
+    assert_int_equal(model_group_lag(model_find_group(r.model, "one")), 80);
+    assert_int_equal(count_of(WIRE_DESCRIBE_GROUPS, LEADER, 0), 1);
+    reported.sequence++;
+    reported.membership_version++;
+    run_next_poll(&r);
+    assert_int_equal(count_of(WIRE_DESCRIBE_GROUPS, LEADER, 0), 2);
+    end(&r);
+}
+
+static void test_standard_apis(void **state)
+{
+    (void)state;
+    struct run r;
+    fake->statistics = report;
+    begin_with(&r, (struct poll_scope){.parts = POLL_MONITORED_PARTS, .standard_apis = true}, 1);
+    assert_int_equal(count_of(WIRE_DESCRIBE_STATISTICS, LEADER, 0), 0);
+    assert_int_equal(lag_of(r.model->topics[0].partitions, FOLLOWER), 30);
+    end(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_followers_are_sampled_first, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_followers_are_sampled_after_leaders, setup, teardown),
         cmocka_unit_test_setup_teardown(test_full_snapshot_takes_only_metadata, setup, teardown),
         cmocka_unit_test_setup_teardown(test_dead_follower_does_not_block, setup, teardown),
         cmocka_unit_test_setup_teardown(test_pending_broker_is_skipped, setup, teardown),
@@ -558,6 +753,13 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_minimum_gap_between_rounds, setup, teardown),
         cmocka_unit_test_setup_teardown(test_bootstrap_from_controllers, setup, teardown),
         cmocka_unit_test(test_config_scope_is_deduplicated),
+        cmocka_unit_test(test_rotation_wraps_and_skips),
+        cmocka_unit_test_setup_teardown(test_partitions_take_turns, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_statistics_replace_other_requests, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_statistics_error_falls_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_unknown_partition_is_requested_again, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_members_are_read_when_they_change, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_standard_apis, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

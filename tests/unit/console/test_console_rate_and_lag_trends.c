@@ -286,34 +286,34 @@ static void test_recreated_log_resets_rate(void **state)
     end(&s);
 }
 
-static void test_lag_error_margin(void **state)
-{
-    (void)state;
-    struct fixture s = begin();
-    s.follower_early = 500;
-    for (int i = 0; i < 5; i++) {
-        /* At 50 records/s, reading the follower's offset 500 ms early gives a margin of error of 25
-         * records. */
-        step(&s, 100, 100, 100);
-    }
-    assert_int_equal(lag(&s).records, 0);
-    assert_int_equal(lag(&s).noise, 25);
-    assert_int_equal(progress(&s)->lag_ms, 0);
-    end(&s);
-}
-
-static void test_unresponsive_follower_has_no_margin(void **state)
+/* Records that were written after the follower was read are no evidence against it. */
+static void test_follower_read_before_leader_is_not_blamed(void **state)
 {
     (void)state;
     struct fixture s = begin();
     s.follower_early = MODEL_UNRESPONSIVE_MS + 1000;
-    for (int i = 0; i < 5; i++) {
-        /* The follower stops fetching after the first poll. The console normally allows a margin of
-         * error in follower lag, but must allow none for an unresponsive follower. */
-        step(&s, 100, i == 0 ? 100 : 0, 100);
-    }
-    assert_int_equal(lag(&s).records, 400);
+    step(&s, 3000, 0, 0);
+    assert_int_equal(lag(&s).records, 3000);
+    assert_int_equal(lag(&s).noise, 3000);
+    s.follower_out = true;
+    step(&s, 0, 0, 0);
     assert_int_equal(lag(&s).noise, 0);
+    end(&s);
+}
+
+static void test_idle_partition_has_no_history(void **state)
+{
+    (void)state;
+    struct fixture s = begin_with(MODEL_UNKNOWN);
+    for (int i = 0; i < 10; i++) {
+        step(&s, 0, 0, 0);
+    }
+    assert_int_equal(partition(&s)->rate_milli, 0);
+    assert_int_equal(progress(&s)->lag_ms, 0);
+    assert_int_equal(trends_bytes(s.trends), 0);
+    /* The first records are averaged over the whole window of ten seconds. */
+    step(&s, 100, 100, 0);
+    assert_int_equal(partition(&s)->rate_milli, 10000);
     end(&s);
 }
 
@@ -665,8 +665,8 @@ int main(void)
         cmocka_unit_test(test_rates_need_two_snapshots),
         cmocka_unit_test(test_rate_from_sparse_samples),
         cmocka_unit_test(test_recreated_log_resets_rate),
-        cmocka_unit_test(test_lag_error_margin),
-        cmocka_unit_test(test_unresponsive_follower_has_no_margin),
+        cmocka_unit_test(test_follower_read_before_leader_is_not_blamed),
+        cmocka_unit_test(test_idle_partition_has_no_history),
         cmocka_unit_test(test_stalled_follower_time_lag),
         cmocka_unit_test(test_group_status),
         cmocka_unit_test(test_last_member_leaves),

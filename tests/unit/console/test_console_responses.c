@@ -63,7 +63,7 @@ static void apply_offsets(struct model *m, enum offset_kind kind, int32_t broker
     struct list_offsets_response r = {0};
     r.topics.items = t;
     r.topics.count = 2;
-    apply_list_offsets(m, kind, broker, &r, 2000);
+    apply_list_offsets(m, kind, broker, &r, 2000, 2000);
 }
 
 static void test_metadata(void **state)
@@ -196,6 +196,31 @@ static void test_isr_membership_bounds_lag(void **state)
     model_unref(m);
 }
 
+/* Broker 2 stops responding, and the high watermark stops below the leader's log end. */
+static void test_silent_follower_holds_high_watermark(void **state)
+{
+    (void)state;
+    struct model *m = new_fixture();
+    struct model_partition *p = model_find_partition(m, "orders", 0);
+    struct model_replica *r = model_set_replicas(m, p, 3);
+    for (int i = 0; i < 3; i++) {
+        r[i] = (struct model_replica){
+            .broker = i + 1, .in_sync = true, .end_offset = 100, .sampled_ms = 1000};
+    }
+    apply_offsets(m, OFFSET_REPLICA_END, 1, KAFKA_NONE, 9000);
+    apply_offsets(m, OFFSET_HIGH_WATERMARK, 1, KAFKA_NONE, 200);
+    /* Either follower may be the one, until broker 3 has responded. */
+    apply_high_watermark_holders(m);
+    assert_int_equal(model_lag_of(p, &r[1]).noise, 8900);
+    assert_int_equal(model_lag_of(p, &r[2]).noise, 8900);
+    apply_offsets(m, OFFSET_REPLICA_END, 3, KAFKA_NONE, 9050);
+    apply_high_watermark_holders(m);
+    assert_int_equal(model_lag_of(p, &r[1]).records, 8800);
+    assert_int_equal(model_lag_of(p, &r[1]).noise, 0);
+    assert_int_equal(model_lag_of(p, &r[2]).records, 0);
+    model_unref(m);
+}
+
 static void test_offset_sentinels(void **state)
 {
     (void)state;
@@ -228,7 +253,7 @@ static void test_an_error_does_not_wipe_out_a_sample(void **state)
     topic.partitions.count = 1;
     r.topics.items = &topic;
     r.topics.count = 1;
-    apply_list_offsets(m, OFFSET_REPLICA_END, 2, &r, sampled_ms + 5000);
+    apply_list_offsets(m, OFFSET_REPLICA_END, 2, &r, sampled_ms + 5000, sampled_ms + 5000);
     assert_int_equal(model_find_replica(p, 2)->end_offset, 40);
     assert_int_equal(model_find_replica(p, 2)->sampled_ms, sampled_ms);
     model_unref(m);
@@ -722,6 +747,7 @@ int main(void)
         cmocka_unit_test(test_fenced_and_unregistered_brokers),
         cmocka_unit_test(test_offsets_survive_metadata_refresh),
         cmocka_unit_test(test_isr_membership_bounds_lag),
+        cmocka_unit_test(test_silent_follower_holds_high_watermark),
         cmocka_unit_test(test_offset_sentinels),
         cmocka_unit_test(test_an_error_does_not_wipe_out_a_sample),
         cmocka_unit_test(test_groups),

@@ -1,12 +1,12 @@
-/* Determines which cluster data to poll for the current screen and for any admin action in
- * progress. */
-#ifndef CONSOLE_APP_SELECT_DATA_TO_POLL_H
-#define CONSOLE_APP_SELECT_DATA_TO_POLL_H
+/* The poller samples the whole cluster. This file adds what the current screen and action need:
+ * priority for their partitions and groups, and the listings that are read only on demand. */
+#ifndef CONSOLE_APP_POLL_PRIORITIES_H
+#define CONSOLE_APP_POLL_PRIORITIES_H
 
 #include "console/cluster/poller.h"
 #include "console/ui/ui.h"
 
-/* Returns the set of cluster data to poll for what is visible on a terminal that is `rows` lines
+/* Returns the scope for a terminal that is `rows` lines
  * high. The caller must free the result or pass it to poll_set_scope(). */
 struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows);
 /* Extends `scope` so that the poller fetches the log offsets of every partition listed in `r`. `r`

@@ -1,23 +1,9 @@
-#include "console/app/select_data_to_poll.h"
+#include "console/app/poll_priorities.h"
 
 #include "console/actions/journal_entry.h"
 #include "console/actions/replication_throttle.h"
 
-enum { MAX_PARTITIONS = 500 }; /* Limit on partitions polled for the topics view. */
-
-/* Requests a topic's configs and partition offsets in the next poll. The topics table needs them to
- * show config overrides and follower lag. */
-static void add_topic(const struct ui *ui, const char *name, struct poll_scope *scope)
-{
-    const struct model_topic *t = ui->model == NULL ? NULL : model_find_topic(ui->model, name);
-    poll_scope_add_settings(scope, name, MODEL_NO_BROKER);
-    for (int i = 0; t != NULL && i < t->partition_count; i++) {
-        if (scope->partition_count < MAX_PARTITIONS) {
-            poll_scope_add_partition(scope, name, t->partitions[i].partition);
-        }
-    }
-}
-
+/* Gives priority to the partitions or groups on screen. */
 static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)
 {
     const struct view *v = ui_view(ui);
@@ -29,14 +15,6 @@ static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)
             poll_scope_add_partition(scope, id->name, (int32_t)id->number);
         } else if (v->ops->row_groups) {
             poll_scope_add_group(scope, id->name);
-        } else if (v->id == VIEW_TOPICS) {
-            add_topic(ui, id->name, scope);
-        }
-    }
-    for (size_t i = first; v->ops->lagging_group != NULL && i < first + (size_t)rows; i++) {
-        const struct model_group *g = v->ops->lagging_group(v, i);
-        if (g != NULL) {
-            poll_scope_add_group(scope, g->group);
         }
     }
 }
@@ -89,7 +67,6 @@ static void add_action(const struct action *a, struct poll_scope *scope)
         poll_scope_add_settings(scope, a->spec.topic, a->spec.broker);
     }
     if (a->spec.group[0] != '\0') {
-        scope->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
         poll_scope_add_group(scope, a->spec.group);
         poll_scope_add_entry(a->spec.selection, scope);
         poll_scope_add_entry(a->spec.entry, scope);
@@ -100,15 +77,10 @@ static void add_action(const struct action *a, struct poll_scope *scope)
 struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
 {
     const struct view *v = ui_view(ui);
-    /* Always poll the data needed to evaluate cluster health, which every screen displays. */
-    struct poll_scope scope = {.parts = v->ops->parts | MODEL_HEALTH_PARTS};
+    struct poll_scope scope = {.parts = v->ops->parts | POLL_MONITORED_PARTS};
     bool scoped = v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER;
     scope.restart_safety = v->id == VIEW_BROKERS;
-    /* In a small cluster, it costs little to keep the overview's graphs free of gaps. */
-    if (ui->model != NULL && ui->model->topic_count <= MAX_PARTITIONS &&
-        model_count(ui->model).partitions <= MAX_PARTITIONS) {
-        scope.parts |= 1u << MODEL_OFFSETS;
-    }
+    scope.topic_settings = v->id == VIEW_TOPICS;
     add_rows(ui, rows, &scope);
     if (v->scope.group != NULL) {
         poll_scope_add_group(&scope, v->scope.group);

@@ -1,0 +1,299 @@
+/* Polls the list of groups, their members and their committed offsets with Kafka's APIs.
+ *
+ * Happy path: a poll lists the groups, and reads those on screen and a share of the others. A group
+ * that its coordinator reports with DescribeStatistics is read only when its members have changed.
+ * Failure modes: the groups of a broker that does not respond keep their last values. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "console/cluster/poller_internal.h"
+#include "console/model/clock.h"
+
+enum { GROUPS_PER_REQUEST = 100 };
+/* In the units of poll_budget(), a group costs one fifth of a partition for each committed offset,
+ * and two partitions for its members. */
+enum { OFFSETS_PER_PARTITION = 5, MEMBERS_COST = 2 };
+
+static void on_listing(struct call *c, const void *response)
+{
+    const struct list_groups_response *r = response;
+    struct poll *p = c->poll;
+    if (!poll_call_is_current(c)) {
+        return; /* Ignore a ListGroups response that arrives after the group list has been built. */
+    }
+    if (r->error_code == KAFKA_NONE) {
+        group_listing_add(&p->listing, c->broker, r);
+        *MEM_PUSH(p->listed, p->listed_count, p->listed_capacity) = c->broker;
+    } else {
+        apply_part_status(p->draft, MODEL_GROUPS, "ListGroups", r->error_code, clock_ms());
+        poll_keep_error(c);
+    }
+}
+
+/* Returns true if DescribeStatistics has shown in this poll that the list of groups is complete. */
+static bool listing_is_current(const struct poll *p)
+{
+    bool current = p->statistics.groups_confirmed && !p->is_refresh &&
+                   p->round_began_ms - p->groups_listed_ms < POLL_LISTING_EVERY_MS &&
+                   p->draft->parts[MODEL_GROUPS].state == MODEL_READ;
+    for (int i = 0; current && i < p->draft->group_count; i++) {
+        current = p->draft->groups[i].reporter == p->draft->groups[i].coordinator;
+    }
+    return current;
+}
+
+void poll_request_group_list(struct poll *p)
+{
+    if (listing_is_current(p)) {
+        apply_part_status(p->draft, MODEL_GROUPS, "", KAFKA_NONE, clock_ms());
+        return;
+    }
+    p->groups_listed_ms = p->round_began_ms;
+    p->listing_round = p->round;
+    for (int i = 0; i < p->draft->broker_count; i++) {
+        int32_t id = p->draft->brokers[i].id;
+        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, id)) {
+            struct call *c = poll_call_new(p, id, WIRE_LIST_GROUPS, MODEL_GROUPS, on_listing);
+            poll_call_send(c, 0);
+        }
+    }
+}
+
+static bool has_listed(void *ctx, int32_t broker)
+{
+    const struct poll *p = ctx;
+    const struct model_broker *b = model_find_broker(p->draft, broker);
+    for (size_t i = 0; i < p->listed_count; i++) {
+        if (p->listed[i] == broker) {
+            return true;
+        }
+    }
+    /* Do not expect a ListGroups response from a broker that has left the cluster. */
+    return b == NULL;
+}
+
+/* Reports that the group list may be incomplete because a broker did not respond or a
+ * __consumer_offsets partition is offline. */
+static void check_listing_complete(struct poll *p)
+{
+    const struct model_topic *t = model_find_topic(p->draft, "__consumer_offsets");
+    char text[96] = "";
+    for (int i = 0; t != NULL && i < t->partition_count && text[0] == '\0'; i++) {
+        if (t->partitions[i].leader == MODEL_NO_BROKER) {
+            snprintf(text, sizeof text, "ListGroups: %s-%d is offline; its groups are unavailable",
+                     t->name, (int)t->partitions[i].partition);
+        }
+    }
+    for (int i = 0; p->listing_round == p->round && i < p->draft->broker_count && text[0] == '\0';
+         i++) {
+        const struct model_broker *b = &p->draft->brokers[i];
+        if (b->alive && !has_listed(p, b->id)) {
+            snprintf(text, sizeof text, "ListGroups, broker %d: request timed out", (int)b->id);
+        }
+    }
+    if (text[0] != '\0' && p->part_errors[MODEL_GROUPS] == NULL) {
+        p->part_errors[MODEL_GROUPS] = mem_strdup(text);
+    }
+}
+
+static void on_members(struct call *c, const void *response)
+{
+    apply_classic_groups(c->poll->draft, response, clock_ms());
+    apply_part_status(c->poll->draft, MODEL_MEMBERS, "DescribeGroups", KAFKA_NONE, clock_ms());
+}
+
+static void on_consumers(struct call *c, const void *response)
+{
+    apply_consumer_groups(c->poll->draft, response, clock_ms());
+    apply_part_status(c->poll->draft, MODEL_MEMBERS, "ConsumerGroupDescribe", KAFKA_NONE,
+                      clock_ms());
+}
+
+static void on_committed(struct call *c, const void *response)
+{
+    apply_committed_offsets(c->poll->draft, response, clock_ms());
+}
+
+struct names {
+    const char *items[GROUPS_PER_REQUEST];
+    int count;
+};
+
+/* Returns a copy of the group ids for use in a request. They are also saved in c->groups, so that a
+ * failure of the request can be reported for each group. */
+static struct wire_str *copy_names(struct call *c, const struct names *names)
+{
+    const char **copy = arena_array(&c->arena, (size_t)names->count + 1, sizeof *copy);
+    struct wire_str *texts = arena_array(&c->arena, (size_t)names->count + 1, sizeof *texts);
+    for (int i = 0; i < names->count; i++) {
+        copy[i] = arena_strdup(&c->arena, names->items[i]);
+        texts[i] = wire_str(copy[i]);
+    }
+    c->groups = copy;
+    return texts;
+}
+
+static void send_members(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_GROUPS, MODEL_MEMBERS, on_members);
+    struct describe_groups_request *r = c->request;
+    r->groups.items = copy_names(c, names);
+    r->groups.count = names->count;
+    poll_call_send(c, 0);
+}
+
+static void send_consumers(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c =
+        poll_call_new(p, broker, WIRE_CONSUMER_GROUP_DESCRIBE, MODEL_MEMBERS, on_consumers);
+    struct consumer_group_describe_request *r = c->request;
+    r->group_ids.items = copy_names(c, names);
+    r->group_ids.count = names->count;
+    poll_call_send(c, 0);
+}
+
+static void send_committed(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c = poll_call_new(p, broker, WIRE_OFFSET_FETCH, MODEL_MEMBERS, on_committed);
+    struct offset_fetch_request *r = c->request;
+    const struct wire_str *texts = copy_names(c, names);
+    r->groups.items = arena_array(&c->arena, (size_t)names->count, sizeof *r->groups.items);
+    r->groups.count = names->count;
+    for (int i = 0; i < names->count; i++) {
+        r->groups.items[i].group_id = texts[i];
+        r->groups.items[i].member_id = WIRE_STR_NULL;
+        r->groups.items[i].member_epoch = -1;
+        r->groups.items[i].topics.count = -1; /* A null array requests all committed offsets. */
+    }
+    poll_call_send(c, 8);
+}
+
+static void on_share_members(struct call *c, const void *response)
+{
+    apply_share_groups(c->poll->draft, response, clock_ms());
+    apply_part_status(c->poll->draft, MODEL_MEMBERS, "ShareGroupDescribe", KAFKA_NONE, clock_ms());
+}
+
+static void on_share_offsets(struct call *c, const void *response)
+{
+    apply_share_offsets(c->poll->draft, response, clock_ms());
+}
+
+static void send_share_groups(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c =
+        poll_call_new(p, broker, WIRE_SHARE_GROUP_DESCRIBE, MODEL_MEMBERS, on_share_members);
+    struct share_group_describe_request *members = c->request;
+    members->group_ids.items = copy_names(c, names);
+    members->group_ids.count = names->count;
+    poll_call_send(c, 1);
+
+    c = poll_call_new(p, broker, WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, MODEL_MEMBERS,
+                      on_share_offsets);
+    struct describe_share_group_offsets_request *offsets = c->request;
+    const struct wire_str *ids = copy_names(c, names);
+    offsets->groups.items =
+        arena_array(&c->arena, (size_t)names->count, sizeof *offsets->groups.items);
+    offsets->groups.count = names->count;
+    for (int i = 0; i < names->count; i++) {
+        offsets->groups.items[i].group_id = ids[i];
+        offsets->groups.items[i].topics.count = -1; /* A null array requests all partitions. */
+    }
+    poll_call_send(c, 0);
+}
+
+bool poll_group_has_priority(const struct poll *p, const struct model_group *g)
+{
+    for (int i = 0; i < p->scope.group_count; i++) {
+        if (strcmp(p->scope.groups[i].name, g->group) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool poll_samples_only_named_groups(const struct poll *p)
+{
+    return !p->scope.everything && !poll_part_in_scope(p, MODEL_OFFSETS);
+}
+
+/* Returns one flag for each group, which is set if this poll reads it. The caller frees them. */
+static uint8_t *select_groups(struct poll *p)
+{
+    size_t count = (size_t)p->draft->group_count;
+    uint8_t *due = mem_zalloc(count + 1);
+    uint32_t *costs = mem_array(count + 1, sizeof *costs);
+    for (size_t i = 0; i < count; i++) {
+        const struct model_group *g = &p->draft->groups[i];
+        bool needed = !model_group_is_current(g);
+        due[i] = needed && poll_group_has_priority(p, g);
+        costs[i] = needed && !poll_samples_only_named_groups(p)
+                       ? MEMBERS_COST + (uint32_t)g->offset_count / OFFSETS_PER_PARTITION
+                       : 0;
+    }
+    rotation_select(&p->group_rotation, costs, count, poll_budget(p), due, 1);
+    mem_free(costs);
+    return due;
+}
+
+static void send_names(struct poll *p, int32_t broker, struct names *all,
+                       void (*send)(struct poll *p, int32_t broker, const struct names *names))
+{
+    if (all->count > 0) {
+        send(p, broker, all);
+    }
+    all->count = 0;
+}
+
+/* Requests members and committed offsets from one coordinator. Classic, KIP-848 and share groups
+ * each have their own API. */
+static void request_from_coordinator(struct poll *p, int32_t broker, const uint8_t *selected)
+{
+    struct names all = {.count = 0};
+    struct names classic = {.count = 0};
+    struct names consumers = {.count = 0};
+    struct names shares = {.count = 0};
+    for (int i = 0; i < p->draft->group_count; i++) {
+        const struct model_group *g = &p->draft->groups[i];
+        bool due = g->coordinator == broker && selected[i];
+        if (due && model_group_is_share(g)) {
+            shares.items[shares.count++] = g->group;
+        } else if (due) {
+            struct names *batch = model_group_is_consumer(g) ? &consumers : &classic;
+            batch->items[batch->count++] = g->group;
+            all.items[all.count++] = g->group;
+        }
+        if (all.count + shares.count == GROUPS_PER_REQUEST || i + 1 == p->draft->group_count) {
+            send_names(p, broker, &classic, send_members);
+            send_names(p, broker, &consumers, send_consumers);
+            send_names(p, broker, &all, send_committed);
+            send_names(p, broker, &shares, send_share_groups);
+        }
+    }
+}
+
+static void request_groups(struct poll *p)
+{
+    uint8_t *selected = select_groups(p);
+    for (int i = 0; i < p->draft->broker_count; i++) {
+        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, p->draft->brokers[i].id)) {
+            request_from_coordinator(p, p->draft->brokers[i].id, selected);
+        }
+    }
+    mem_free(selected);
+}
+
+void poll_request_groups(struct poll *p)
+{
+    if (poll_part_in_scope(p, MODEL_GROUPS) && p->listed_count > 0) {
+        apply_group_listing(p->draft, &p->listing, has_listed, p, clock_ms());
+    }
+    if (poll_part_in_scope(p, MODEL_GROUPS)) {
+        check_listing_complete(p);
+    }
+    if (poll_part_in_scope(p, MODEL_MEMBERS)) {
+        request_groups(p);
+    }
+}
