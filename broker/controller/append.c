@@ -66,7 +66,7 @@ static void track_uncommitted(struct controller *controller, struct image *image
     ASSERT(last_offset > controller->appended_offset);
     /* The log also has control records, which the controller's image has not counted. */
     image_set_position(image, last_offset, controller->epoch, env_wall_ms(controller->env));
-    image_free(controller->image);
+    controller_discard_image(controller, controller->image);
     controller->image = image;
     struct uncommitted_batch *appended = mem_zalloc(sizeof *appended);
     appended->last_offset = last_offset;
@@ -99,7 +99,7 @@ static enum err append_batch(struct controller *controller, const struct record_
         track_uncommitted(controller, image, last);
         return ERR_NONE;
     }
-    image_free(image);
+    controller_discard_image(controller, image);
     if (error != ERR_TOO_LARGE) {
         resign(controller, error, text.text);
     }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/image_slices.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
  * eligible leader replicas (KIP-966) and cordoned directories. Kafka's other features (share groups
@@ -59,6 +60,30 @@ static void run_completions(struct env_post *post)
     }
 }
 
+static void free_discarded(struct env_post *post)
+{
+    struct controller *controller = CONTAINER_OF(post, struct controller, free_discarded);
+    int32_t slice_items = controller->config.slice_items;
+    int64_t items_left = slice_items > 0 ? slice_items : INT64_MAX;
+    while (controller->discarded_count > 0) {
+        if (!image_free_slice(controller->discarded[controller->discarded_count - 1],
+                              &items_left)) {
+            env_post(controller->env, post);
+            return;
+        }
+        controller->discarded_count--;
+    }
+}
+
+void controller_discard_image(struct controller *controller, struct image *image)
+{
+    if (image != NULL) {
+        *MEM_PUSH(controller->discarded, controller->discarded_count,
+                  controller->discarded_capacity) = image;
+        free_discarded(&controller->free_discarded);
+    }
+}
+
 struct controller *controller_new(struct env *env, const struct controller_config *config,
                                   const struct controller_writer *writer)
 {
@@ -81,6 +106,7 @@ struct controller *controller_new(struct env *env, const struct controller_confi
     list_init(&controller->waiting);
     list_init(&controller->completed);
     env_post_init(&controller->completion, run_completions);
+    env_post_init(&controller->free_discarded, free_discarded);
     tasks_init(controller);
     return controller;
 }
@@ -111,6 +137,11 @@ void controller_free(struct controller *controller)
     drop_uncommitted(controller);
     image_free(controller->image);
     image_free(controller->committed);
+    env_post_cancel(controller->env, &controller->free_discarded);
+    while (controller->discarded_count > 0) {
+        image_free(controller->discarded[--controller->discarded_count]);
+    }
+    mem_free((void *)controller->discarded);
     mem_free(controller);
 }
 
@@ -133,7 +164,9 @@ void controller_committed(struct controller *controller, const struct image *ima
     if (controller->image != NULL && controller->task == NULL &&
         list_empty(&controller->uncommitted) && !image_in_transaction(image) &&
         image_offset(image) == image_offset(controller->image)) {
+        struct image *own = image_clone(controller->image);
         image_replace(controller->image, image_clone(image));
+        controller_discard_image(controller, own);
     }
     calls_committed(controller, last_offset);
 }

@@ -101,6 +101,11 @@ struct controller {
     struct list node_tasks;
     struct list client_tasks;
     struct env_post resume;
+    /* Images that are being freed in slices. */
+    struct image **discarded;
+    size_t discarded_count;
+    size_t discarded_capacity;
+    struct env_post free_discarded;
     /* requests that are waiting for their records to commit, in offset order */
     struct list waiting;
     struct list completed; /* finished requests whose completion callback has not run yet */
@@ -173,6 +178,8 @@ enum err controller_append(struct controller *controller, const struct record_li
  * NULL if one of them is invalid. The caller frees the clone. */
 struct image *controller_image_with(const struct controller *controller,
                                     const struct record_list *records, size_t from);
+/* Frees an image, which may be NULL. If that takes more than a slice, it continues later. */
+void controller_discard_image(struct controller *controller, struct image *image);
 const struct logger *controller_logger(const struct controller *controller);
 /* Adds an audit line for the request that is being handled. `fmt` begins with a verb. The line is
  * written when the request's records are committed, and discarded if they are not appended. */

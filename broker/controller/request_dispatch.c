@@ -225,7 +225,7 @@ static void task_free(struct controller_task *task)
     list_remove(&task->node);
     scheduler_cancel_turn(&task->turn);
     record_list_free(&task->records);
-    image_free(task->image);
+    controller_discard_image(task->controller, task->image);
     mem_free(task->state);
     mem_free(task);
 }

@@ -34,8 +34,8 @@ struct publication {
     void *batches;
     struct image_batch_reader reader;
     struct image_delta changes;
-    /* These references keep superseded metadata from being freed all at once. */
-    struct image *old_images[2];
+    /* This reference keeps the superseded metadata from being freed all at once. */
+    struct image *old_image;
     bool is_finished;
     int64_t published_offset;
     int64_t base_offset;
@@ -253,8 +253,7 @@ void node_publication_free(struct broker *broker)
     env_post_cancel(broker->env, &p->resume);
     image_delta_clear(&p->changes);
     image_free(p->next_image);
-    image_free(p->old_images[0]);
-    image_free(p->old_images[1]);
+    image_free(p->old_image);
     mem_free(p->batches);
     mem_free(p);
 }
@@ -265,24 +264,12 @@ static void finish_publication(struct publication *p, enum outcome outcome)
     p->is_finished = true;
     p->published_offset = image_offset(broker->image);
     if (p->next_image == NULL) {
-        p->old_images[1] = image_clone(controller_image(broker->controller));
         controller_committed(broker->controller, broker->image, p->last_offset);
     }
     if (outcome == DONE) {
         update_registration(broker, p->delta);
     }
     image_delta_clear(&p->changes);
-}
-
-static bool free_old_images(struct publication *p)
-{
-    for (int i = 0; i < 2; i++) {
-        if (!image_free_slice(p->old_images[i], &p->items_left)) {
-            return false;
-        }
-        p->old_images[i] = NULL;
-    }
-    return true;
 }
 
 static void run_slice(struct env_post *post)
@@ -298,9 +285,10 @@ static void run_slice(struct env_post *post)
             finish_publication(p, outcome);
         }
     }
-    bool is_over = p->is_finished && free_old_images(p);
+    bool is_over = p->is_finished && image_free_slice(p->old_image, &p->items_left);
     quorum_pause_delivery(broker->quorum, !is_over);
     if (is_over) {
+        p->old_image = NULL;
         node_publication_free(broker);
     } else {
         env_post(broker->env, post);
@@ -314,7 +302,7 @@ static void on_committed(void *ctx, const struct quorum_committed *committed)
     *p = (struct publication){.broker = broker,
                               .delta = &p->changes,
                               .next_image = image_clone(broker->image),
-                              .old_images = {image_clone(broker->image)},
+                              .old_image = image_clone(broker->image),
                               .batches = mem_dup(committed->batches, committed->size_bytes),
                               .published_offset = image_offset(broker->image),
                               .base_offset = committed->base_offset,
