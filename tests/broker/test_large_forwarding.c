@@ -1,5 +1,6 @@
 /* Tests a forwarded request whose response is so large that workers encode and decode it. */
 #include "broker/server/server_internal.h"
+#include "common/base/assert.h"
 #include "tests/broker/three_broker_fixture.h"
 
 enum { TOPICS = 200 };
@@ -45,7 +46,9 @@ static void test_response_and_disconnection(void **state)
     struct raw_conn *c = raw_conn_new(forwarder);
     raw_conn_send(c, WIRE_CREATE_TOPICS, 7, validate_topics(&arena));
     assert_true(sim_run_until(t->sim, is_decoding, forwarder->broker, 5000, 0));
-    node_conn_close(pending_request(forwarder->broker)->conn, LOGGER_INFO, "closed by the test");
+    const struct request *request = pending_request(forwarder->broker);
+    ASSERT(request != NULL);
+    node_conn_close(request->conn, LOGGER_INFO, "closed by the test");
     brokers_run(t, 1000);
     assert_int_equal(c->received, 0);
     raw_conn_free(c);
