@@ -2,5 +2,5 @@
 foreach(dir env memory regex config metadata metrics security log quorum inspect controller replica coordinator api server os)
   add_subdirectory(${dir})
 endforeach()
-program(barnabasd SOURCES main.c configuration.c monitoring.c options.c reload.c service.c USES os server inspect config secrets)
+program(barnabasd SOURCES main.c configuration.c monitoring.c options.c reload.c service.c USES os server inspect config secrets build_version)
 install(TARGETS barnabasd RUNTIME DESTINATION bin COMPONENT barnabasd)

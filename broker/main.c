@@ -17,6 +17,7 @@
 #include "broker/configuration.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/base/version.h"
 #include "common/secrets/secrets.h"
 
 struct program {
@@ -252,7 +253,7 @@ int main(int argc, char **argv)
         return report_error(BROKER_EXIT_USAGE, text.text);
     }
     if (options.version) {
-        puts("barnabasd " BARNABAS_VERSION);
+        printf("barnabasd %s\n", version_string());
         return BROKER_EXIT_OK;
     }
     if (options.help && !options.help_settings && !options.help_man) {

@@ -3,3 +3,11 @@ pkg_check_modules(OPENSSL REQUIRED IMPORTED_TARGET GLOBAL openssl>=3)
 foreach(dir base wire acl sasl secrets client net)
   add_subdirectory(${dir})
 endforeach()
+
+set(build_version_source ${PROJECT_BINARY_DIR}/generated/build_version.c)
+add_custom_target(build_version_source BYPRODUCTS ${build_version_source} COMMENT "Reading the commit id"
+  COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DOUTPUT=${build_version_source}
+    -P ${CMAKE_CURRENT_SOURCE_DIR}/build_version.cmake)
+add_library(build_version OBJECT ${build_version_source})
+target_link_libraries(build_version PRIVATE barnabas_flags)
+add_dependencies(build_version build_version_source)

@@ -23,5 +23,5 @@ module(console_ui FOLDERS ui USES console_actions console_views)
 module(console_app FOLDERS app USES console_ui console_requests console_recording console_mock console_migration
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
-program(barnabas SOURCES main.c USES console_app LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
+program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 install(TARGETS barnabas RUNTIME DESTINATION bin COMPONENT barnabas)

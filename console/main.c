@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/version.h"
 #include "common/secrets/secrets.h"
 #include "console/app/interactive_main_loop.h"
 #include "console/app/health_check.h"
@@ -177,7 +178,7 @@ int main(int argc, char **argv)
         return shell_completion_print_script(o.words[0]);
     }
     if (o.version) {
-        printf("barnabas %s\n", BARNABAS_VERSION);
+        printf("barnabas %s\n", version_string());
         return 0;
     }
     char next[APP_NEXT_BYTES] = "";

@@ -10,6 +10,7 @@
 #include "broker/log/batch_cache.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "common/base/version.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"
 
@@ -286,7 +287,7 @@ void node_start_dirs(struct broker *broker)
     if (broker->format_only) {
         open_dirs(broker);
     } else if (listener_tls_load_all(broker)) {
-        logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", BARNABAS_VERSION,
+        logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", version_string(),
                     broker->node_id);
         node_preflight(broker, broker->settings->metadata_dir, open_dirs);
     }

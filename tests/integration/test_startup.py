@@ -21,7 +21,7 @@ def run(*args, seconds=30):
 
 class Arguments(unittest.TestCase):
     def test_version_and_help(self):
-        self.assertRegex(run('--version').stdout, r'^barnabasd \d+\.\d+\.\d+\n$')
+        self.assertRegex(run('--version').stdout, r'^barnabasd \d+\.\d+\.\d+(\+[0-9a-f]{8,})?\n$')
         text = run('--help').stdout
         for word in ('--config', '--data-dir', '--set', '--check-config', '--version', '--help', 'exit codes'):
             self.assertIn(word, text)

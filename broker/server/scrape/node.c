@@ -3,6 +3,7 @@
 #include "broker/memory/budget.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/server/status.h"
+#include "common/base/version.h"
 
 _Static_assert((int)QUOTA_KINDS <= (int)COUNTED_QUOTAS, "every quota needs a counter");
 
@@ -161,7 +162,7 @@ bool scrape_node(struct scrape *scrape)
 {
     const struct broker *broker = scrape->broker;
     struct samples *out = scrape->samples;
-    const struct labels *labels = samples_label(out, NULL, "version", BARNABAS_VERSION);
+    const struct labels *labels = samples_label(out, NULL, "version", version_string());
     labels =
         samples_label(out, labels, "node_id", arena_printf(&out->arena, "%d", broker->node_id));
     samples_add(out, METRIC_BUILD_INFO,
