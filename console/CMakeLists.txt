@@ -12,7 +12,7 @@ module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
 module(console_config FOLDERS cluster/config USES sasl_client client net_layers net secrets
   LINKS PkgConfig::CURL PkgConfig::JANSSON)
 module(console_responses FOLDERS cluster/responses USES console_model wire)
-module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV)
+module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
 module(console_records FOLDERS records USES console_cluster
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::AVRO PkgConfig::CURL)

@@ -12,6 +12,7 @@
 #include "console/app/interactive_main_loop.h"
 #include "console/app/health_check.h"
 #include "console/app/migration_check.h"
+#include "console/app/mute_group.h"
 #include "console/app/print_view_once.h"
 #include "console/app/options.h"
 #include "console/app/run_action.h"
@@ -93,6 +94,9 @@ static int dispatch(struct options *o, char next[APP_NEXT_BYTES])
     }
     if (o->command == COMMAND_TOPIC_PRODUCE) {
         return topic_produce_run(o);
+    }
+    if (o->command == COMMAND_MUTE || o->command == COMMAND_UNMUTE) {
+        return mute_group_run(o);
     }
     if (o->command != COMMAND_NONE) {
         return run_action(o);

@@ -113,3 +113,21 @@ size_t utf8_prefix_size(const char *data, size_t size, size_t max_bytes)
     }
     return max_bytes;
 }
+
+int32_t utf8_java_hash_abs(const char *data, size_t size)
+{
+    /* Java hashes UTF-16 code units, so the UTF-8 string must be decoded. */
+    uint32_t hash = 0;
+    for (size_t i = 0; i < size;) {
+        uint32_t c;
+        i += utf8_next(UTF8_INTERNAL, data + i, size - i, &c);
+        if (c >= 0x10000) {
+            c -= 0x10000;
+            hash = 31 * hash + (0xD800 + (c >> 10));
+            c = 0xDC00 + (c & 0x3FF);
+        }
+        hash = 31 * hash + c;
+    }
+    /* Kafka's Utils.abs: the absolute value, or 0 for INT32_MIN. */
+    return (int32_t)(hash <= INT32_MAX ? hash : hash == 0x80000000U ? 0 : 0U - hash);
+}

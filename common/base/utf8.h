@@ -36,6 +36,10 @@ size_t utf8_convert(enum utf8_form from, const char *data, size_t size, enum utf
 /* Returns the string's length in UTF-16 code units, as Java's String.length does. */
 size_t utf8_utf16_length(const char *data, size_t size);
 
+/* Returns Utils.abs(String.hashCode()) of an internal string. Kafka takes this modulo the partition
+ * count to find the coordinator of a group or transactional id. */
+int32_t utf8_java_hash_abs(const char *data, size_t size);
+
 /* Returns the length in bytes to which a string must be truncated to fit in `max_bytes` without
  * splitting a character. */
 size_t utf8_prefix_size(const char *data, size_t size, size_t max_bytes);

@@ -61,17 +61,7 @@ static enum err fail(struct err_text *text, const char *what, const char *path)
 
 enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text)
 {
-    const char *state = getenv("XDG_STATE_HOME");
-    const char *home = getenv("HOME");
-    int size = -1;
-    out[0] = '\0';
-    if (state != NULL && state[0] == '/') {
-        size = snprintf(out, JOURNAL_PATH_BYTES, "%s/barnabas", state);
-    } else if (home != NULL && home[0] == '/') {
-        size = snprintf(out, JOURNAL_PATH_BYTES, "%s/.local/state/barnabas", home);
-    }
-    if (size < 0 || size + 64 > JOURNAL_PATH_BYTES) {
-        out[0] = '\0';
+    if (!state_directory(out)) {
         err_set(text,
                 "cannot write the action journal: set XDG_STATE_HOME or HOME to an absolute path");
         return ERR_NOT_FOUND;

@@ -6,8 +6,9 @@
 #include <stdbool.h>
 
 #include "console/actions/journal_entry.h"
+#include "console/model/state_directory.h"
 
-enum { JOURNAL_PATH_BYTES = 4096, JOURNAL_MAX_PLANS = 1000 };
+enum { JOURNAL_PATH_BYTES = STATE_PATH_BYTES, JOURNAL_MAX_PLANS = 1000 };
 
 /* Writes the journal's directory to `out`. Fails if neither XDG_STATE_HOME nor HOME is usable. */
 enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text);

@@ -1,5 +1,9 @@
 #include "console/app/health_check.h"
 
+#include <string.h>
+#include <strings.h>
+#include <sys/param.h>
+
 #include "console/app/json_output.h"
 #include "console/app/print_view_once.h"
 #include "console/model/causes.h"
@@ -8,6 +12,8 @@
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
  * is still there after this long. */
 enum { RECHECK_MS = 1500 };
+/* A dedicated controller does not reveal whether it will join the quorum, so it gets this long. */
+enum { OBSERVER_GRACE_MS = 10000 };
 
 static enum model_health check_broker(const struct model *m, int32_t id, char summary[TEXT_MAX])
 {
@@ -32,12 +38,13 @@ static enum model_health check_group(const struct model *m, const char *name,
 {
     const struct model_group *g = model_find_group(m, name);
     struct model_cause cause;
-    if (g == NULL || model_current_progress(m, g) == MODEL_PROGRESS_UNKNOWN) {
+    if (g == NULL || (model_current_progress(m, g) == MODEL_PROGRESS_UNKNOWN && !g->in_outage)) {
         struct model_freshness f = model_freshness_of(m, 1u << MODEL_GROUPS);
         text_add(summary, "group %s: %s", name,
-                 g == NULL          ? (f.complete ? "not found" : f.why)
-                 : g->error != NULL ? g->error
-                                    : "too few commits or samples to determine its status");
+                 g == NULL ? (f.complete ? "not found" : f.why)
+                 : g->error != NULL
+                     ? g->error
+                     : "too few commits or samples to determine its status; use a longer --sample");
         return MODEL_HEALTH_UNKNOWN;
     }
     if (model_group_cause(g, &cause)) {
@@ -46,6 +53,31 @@ static enum model_health check_group(const struct model *m, const char *name,
     }
     text_add(summary, "group %s is keeping up", name);
     return MODEL_HEALTH_OK;
+}
+
+static const char *setting_of(const struct model *m, int32_t broker, const char *name)
+{
+    const struct model_settings *all = model_find_settings(m, NULL, broker);
+    const struct model_setting *s = all == NULL ? NULL : model_find_setting(all, name);
+    return s == NULL || s->value == NULL ? "" : s->value;
+}
+
+/* Returns an observer that is about to become a voter by itself (KIP-853), or MODEL_NO_BROKER. */
+static int32_t find_joining_controller(const struct model *m)
+{
+    for (int i = 0; i < m->quorum.node_count; i++) {
+        const struct model_voter *v = &m->quorum.nodes[i];
+        bool joins =
+            model_find_broker(m, v->node) == NULL
+                ? model_now_ms(m) - m->first_ms < OBSERVER_GRACE_MS
+                : strstr(setting_of(m, v->node, "process.roles"), "controller") != NULL &&
+                      strcasecmp(setting_of(m, v->node, "controller.quorum.auto.join.enable"),
+                                 "true") == 0;
+        if (!v->voter && model_voter_is_active(m, v) && joins) {
+            return v->node;
+        }
+    }
+    return MODEL_NO_BROKER;
 }
 
 /* Returns the result for the broker, group or cluster that the options select. */
@@ -60,22 +92,36 @@ static enum model_health check(const struct options *o, const struct model *m,
         return check_group(m, o->check_group, summary);
     }
     text_add(summary, "cluster %s", m->cluster_id == NULL ? glyph(GLYPH_MISSING) : m->cluster_id);
+    if (!o->wait_healthy) {
+        return model_evaluate_health(m);
+    }
     /* Waiting does not add replicas, and their number is the same before and after a restart. */
-    return model_evaluate_health_without(m, o->wait_healthy ? MODEL_REASON_FEW_REPLICAS
-                                                            : MODEL_REASON_NONE);
+    enum model_health health = model_evaluate_health_without(m, MODEL_REASON_FEW_REPLICAS);
+    int32_t node = find_joining_controller(m);
+    /* An observer that may never join must not fail a wait that is shorter than its grace. */
+    if (health == MODEL_HEALTH_OK && node != MODEL_NO_BROKER &&
+        model_find_broker(m, node) != NULL) {
+        text_add(summary, ": controller %d is not a voter yet", (int)node);
+        return MODEL_HEALTH_WARNING;
+    }
+    return health;
 }
 
 static int64_t poll_duration_ms(const struct options *o, const struct model *m)
 {
     char summary[TEXT_MAX];
     enum model_health health = check(o, m, summary);
+    bool of_cluster = o->check_broker == MODEL_NO_BROKER && o->check_group == NULL;
+    int64_t broker_ms = of_cluster ? once_broker_sampling_ms(o, m) : 0;
     if (o->wait_healthy) {
-        return health == MODEL_HEALTH_OK ? 0 : o->timeout_ms;
+        bool awaits_voter = of_cluster && find_joining_controller(m) != MODEL_NO_BROKER;
+        return health == MODEL_HEALTH_OK && !awaits_voter ? MIN(broker_ms, o->timeout_ms)
+                                                          : o->timeout_ms;
     }
     /* Sampling the groups must not delay the report of an outage. */
     int64_t sample_ms = health == MODEL_HEALTH_CRITICAL && m->quorum.unanswered_ms == 0
                             ? 0
-                            : once_sampling_ms(o, m, o->check_group);
+                            : MAX(broker_ms, once_sampling_ms(o, m, o->check_group));
     return health != MODEL_HEALTH_OK && sample_ms < RECHECK_MS ? RECHECK_MS : sample_ms;
 }
 
@@ -109,11 +155,18 @@ int health_check_run(const struct options *o)
                                .restart_safety = of_broker};
     /* A rolling restart that replaces certificates must not wait for their warning to end. */
     scope.ignore_certificates = o->wait_healthy;
+    if (o->wait_healthy && !of_broker && o->check_group == NULL) {
+        scope.broker_settings = true;
+        scope.parts |= 1u << MODEL_SETTINGS;
+    }
     if (o->check_group != NULL) {
         poll_scope_add_group(&scope, o->check_group);
     }
     if (o->check_group != NULL || (!of_broker && !o->wait_healthy && o->sample_ms > 0)) {
         scope.parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
+    }
+    if (!of_broker && !o->wait_healthy && o->check_group == NULL && o->sample_ms > 0) {
+        scope.parts |= 1u << MODEL_OFFSETS; /* For the lag of in-sync followers. */
     }
     if (poll_snapshot_once(o, &scope, poll_duration_ms, &m, why) != 0) {
         return CHECK_UNKNOWN;
@@ -123,6 +176,9 @@ int health_check_run(const struct options *o)
         return CHECK_UNKNOWN;
     }
     enum model_health health = check(o, m, summary);
+    if (m->mute_error != NULL) {
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(m->mute_error, safe));
+    }
     if (o->format == FORMAT_JSON) {
         json_print_check(m, health, summary, stdout);
     } else {

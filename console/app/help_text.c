@@ -279,6 +279,7 @@ static void man_files(struct bytes *to)
     man_term(to, "$XDG_STATE_HOME/barnabas/plans/",
              "the plan of each change, saved before it starts so that an interrupted change can be "
              "resumed or undone");
+    man_term(to, "$XDG_STATE_HOME/barnabas/muted-groups.json", "the muted groups of each cluster");
     man_term(to, "$XDG_STATE_HOME/barnabas/history/",
              "the cluster state recorded during the last hour, up to 64 MB, for playback; it "
              "contains no record keys, record values or configs");

@@ -14,6 +14,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/app/multi_cluster_monitor.h"
+#include "console/app/mute_group.h"
 #include "console/mock/mock.h"
 #include "console/model/clock.h"
 #include "console/actions/requests/action_executor.h"
@@ -152,6 +153,7 @@ static void process_ui_output(struct app *app)
         return;
     }
     journal_lookup_run(&app->ui, app->journal);
+    mute_group_run_pending(&app->ui);
     update_poll_scope(app);
     executor_advance(&app->executor);
     record_session_update(&app->records);

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/json_strings.h"
 #include "console/actions/broker_load.h"
@@ -119,6 +120,41 @@ static json_t *overview(const struct model *m, const struct view_target *target)
     return o;
 }
 
+static json_t *names_of(const char *list)
+{
+    json_t *names = list == NULL ? json_null() : json_array();
+    for (const char *at = list; at != NULL && *at != '\0'; at += strspn(at, ", ")) {
+        char name[TEXT_MAX] = "";
+        text_add(name, "%.*s", (int)strcspn(at, ","), at);
+        json_array_append_new(names, json_text_encode(name));
+        at += strcspn(at, ",");
+    }
+    return names;
+}
+
+static void set_broker_status(json_t *o, const struct model *m, const struct model_broker *b)
+{
+    static const char *const rates[TRAFFIC_KINDS] = {"bytes_in_per_second", "bytes_out_per_second",
+                                                     "replication_bytes_in_per_second",
+                                                     "replication_bytes_out_per_second"};
+    static const char *const latencies[LATENCY_KINDS] = {"produce_latency", "request_latency",
+                                                         "fsync_latency", "event_loop_latency"};
+    bool responds = model_broker_responds(m, b->id);
+    const struct broker_status *s = broker_status_of(responds ? b : &(struct model_broker){0});
+    set(o, "version", json_text_encode(broker_status_of(b)->version));
+    set(o, "uptime_ms", number_of(model_age_ms(m, s->started_ms)));
+    set(o, "restart_settings", names_of(s->restart_settings));
+    set(o, "response_us", number_of(responds ? broker_response_us(b) : MODEL_UNKNOWN));
+    for (int i = 0; i < TRAFFIC_KINDS; i++) {
+        set(o, rates[i], number_of(s->bytes_per_s[i]));
+    }
+    for (int i = 0; i < LATENCY_KINDS; i++) {
+        set(o, latencies[i],
+            json_pack("{s:o,s:o}", "mean_us", number_of(s->mean_us[i]), "p99_us",
+                      number_of(s->p99_us[i])));
+    }
+}
+
 static json_t *brokers(const struct model *m, const struct view_target *target)
 {
     (void)target;
@@ -150,6 +186,7 @@ static json_t *brokers(const struct model *m, const struct view_target *target)
         set(o, "size_bytes", number_of(b->size_bytes));
         set(o, "disk_total_bytes", number_of(b->total_bytes));
         set(o, "disk_usable_bytes", number_of(b->usable_bytes));
+        set_broker_status(o, m, b);
         json_array_append_new(list, o);
     }
     return list;
@@ -351,6 +388,10 @@ static json_t *groups(const struct model *m, const struct view_target *target)
             model_group_is_consumer(g) ? json_integer(g->members_behind) : json_null());
         set(o, "coordinator", broker_of(g->coordinator));
         set(o, "progress", progress_of(model_current_progress(m, g)));
+        set(o, "commit_interval_ms",
+            g->commit_interval_ms > 0 ? json_integer(g->commit_interval_ms) : json_null());
+        set(o, "blocked_by_outage", json_boolean(g->in_outage));
+        set(o, "muted", json_boolean(g->muted));
         set(o, "members", members_of(g));
         set(o, "offsets", offsets_of(g));
         json_array_append_new(list, o);

@@ -5,7 +5,11 @@
 #include <string.h>
 
 #include "common/base/ini.h"
+#include "console/model/group_progress.h"
 #include "console/model/units.h"
+
+/* A check of one group must outlast the time after which any group is stalled by default. */
+enum { DEFAULT_SAMPLE_MS = 15000, GROUP_SAMPLE_MS = GROUP_DEFAULT_STALL_MS + 5000 };
 
 static const char *parse_confirm(struct options *o, const char *value)
 {
@@ -192,8 +196,9 @@ static const struct option_row rows[] = {
      "no, 3 unknown)",
      FIELD(check_group)},
     {"sample", 0, "SECONDS",
-     "how long --once and --check may observe lagging groups to determine their status (default: "
-     "15; 0 does not wait)",
+     "how long --once and --check may observe groups and brokers to determine their status "
+     "(default: "
+     "15, or 80 with --group; 0 does not wait)",
      .parse = parse_sample},
     {"dry-run", 0, NULL,
      "preview a change without making it; the broker validates new topics, partitions, settings "
@@ -464,7 +469,8 @@ static enum err check_options_apply(const struct options *o, const struct comman
                 "--broker and --group require --check or --wait-healthy, and exclude each other");
         return ERR_INVALID;
     }
-    if (o->dry_run && (o->command == COMMAND_NONE || o->command == COMMAND_FORGET)) {
+    if (o->dry_run && (o->command == COMMAND_NONE || o->command == COMMAND_FORGET ||
+                       o->command == COMMAND_MUTE || o->command == COMMAND_UNMUTE)) {
         err_set(text, "--dry-run requires a command that changes the cluster; see --help");
         return ERR_INVALID;
     }
@@ -473,10 +479,8 @@ static enum err check_options_apply(const struct options *o, const struct comman
 
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text)
 {
-    *out = (struct options){.timeout_ms = 5000,
-                            .interval_ms = 2000,
-                            .sample_ms = 15000,
-                            .check_broker = MODEL_NO_BROKER};
+    *out = (struct options){
+        .timeout_ms = 5000, .interval_ms = 2000, .sample_ms = -1, .check_broker = MODEL_NO_BROKER};
     const char *words[COMMANDS_MAX_WORDS] = {NULL};
     bool seen[OPTION_COUNT] = {false};
     bool options_ended = false;
@@ -500,6 +504,9 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
             err_set(text, "too many arguments: a command has at most %d words", OPTIONS_MAX_WORDS);
             return ERR_INVALID;
         }
+    }
+    if (out->sample_ms < 0) {
+        out->sample_ms = out->check_group == NULL ? DEFAULT_SAMPLE_MS : GROUP_SAMPLE_MS;
     }
     enum err e = parse_operands(out, words, count, text);
     return e != ERR_NONE || out->help

@@ -2,12 +2,14 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/app/multi_cluster_monitor.h"
+#include "console/model/broker_status.h"
 #include "console/model/clock.h"
 #include "console/app/recording_playback.h"
 #include "console/model/damage.h"
@@ -143,7 +145,9 @@ static void on_timeout(uv_timer_t *timer)
 /* Returns true if more samples would give the group a status or, with `rates`, a consume rate. */
 static bool needs_samples(const struct model *m, const struct model_group *g, bool rates)
 {
-    for (int i = 0; !model_sample_is_stale(m, g->offsets_read_ms) && i < g->offset_count; i++) {
+    for (int i = 0;
+         !g->in_outage && !model_sample_is_stale(m, g->offsets_read_ms) && i < g->offset_count;
+         i++) {
         const struct model_offset *o = &g->offsets[i];
         if (model_known(o->lag) && (o->progress == MODEL_PROGRESS_UNKNOWN ||
                                     (rates && o->member >= 0 && !model_known(o->rate_milli)))) {
@@ -171,6 +175,9 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     }
     for (int i = 0; i < m->group_count; i++) {
         const struct model_group *g = &m->groups[i];
+        if (group == NULL && g->muted) {
+            continue;
+        }
         if ((group == NULL || strcmp(group, g->group) == 0) &&
             needs_samples(m, g, group != NULL && o->once)) {
             return o->sample_ms;
@@ -184,8 +191,26 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     return needed_ms;
 }
 
+int64_t once_broker_sampling_ms(const struct options *o, const struct model *m)
+{
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_broker *b = &m->brokers[i];
+        /* The first poll only connects, and a broker that is often frozen may have passed it. */
+        bool is_unmeasured =
+            !o->wait_healthy && m->taken_ms == m->first_ms && model_broker_responds(m, b->id);
+        if (is_unmeasured || broker_needs_samples(m, b)) {
+            return o->sample_ms;
+        }
+    }
+    return 0;
+}
+
 static int64_t view_duration_ms(const struct options *o, const struct model *m)
 {
+    if ((o->view == VIEW_BROKERS || o->view == VIEW_OVERVIEW) && !model_quorum_is_lost(m) &&
+        once_broker_sampling_ms(o, m) > 0) {
+        return MAX(o->sample_ms, once_sampling_ms(o, m, NULL));
+    }
     return once_sampling_ms(o, m, o->view == VIEW_GROUP ? o->words[0] : NULL);
 }
 
@@ -470,6 +495,9 @@ int print_snapshot_run(const struct options *options)
     }
     if (target.id == VIEW_TOPICS || target.id == VIEW_PARTITIONS) {
         scope.parts |= 1u << MODEL_QUORUM; /* Without a controller, the states are out of date. */
+    }
+    if (target.id == VIEW_BROKERS && options->sample_ms > 0) {
+        scope.parts |= 1u << MODEL_OFFSETS; /* For Apache Kafka's estimated traffic. */
     }
     scope.topic_settings = target.id == VIEW_TOPICS;
     scope.broker_settings = target.id == VIEW_REASSIGNMENTS;

@@ -17,6 +17,8 @@ typedef int64_t once_duration(const struct options *o, const struct model *m);
 /* Returns the time needed to reach the live screen's conclusions about the quorum and about
  * `group` (NULL for all groups), or 0 if `m` already has them. */
 int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group);
+/* Returns the time needed to tell whether a broker is slow, or 0 if `m` already shows it. */
+int64_t once_broker_sampling_ms(const struct options *o, const struct model *m);
 
 /* Polls the cluster for as long as `duration_ms` requires, or once if it is NULL. Gives up if no
  * poll succeeds within o->timeout_ms. `scope` selects the data to fetch; this function takes

@@ -181,6 +181,21 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     return ERR_NONE;
 }
 
+struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,
+                                         int32_t port)
+{
+    struct arena scratch = {0};
+    struct err_text text;
+    struct admin_client *created = NULL;
+    const char *address =
+        arena_printf(&scratch, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, (int)port);
+    if (admin_client_new(a->loop, address, a->connection, &created, &text) == ERR_NONE) {
+        created->read_only = a->read_only;
+    }
+    arena_free(&scratch);
+    return created;
+}
+
 static void on_closed_handle(uv_handle_t *handle)
 {
     struct admin_client *a = handle->data;

@@ -16,6 +16,10 @@ struct connection_options;
 enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
                           struct connection_options *connection, struct admin_client **out,
                           struct err_text *text);
+/* Creates a client with the settings of `a` that starts at one address. Returns NULL if the address
+ * is invalid. */
+struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,
+                                         int32_t port);
 /* Frees the client without calling the callbacks of pending requests. Do not call this from such a
  * callback. The libuv loop must run afterwards to close the client's timers. */
 void admin_client_free(struct admin_client *a);

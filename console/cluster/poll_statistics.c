@@ -144,6 +144,7 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
             p->statistics.changed_parts |= 1u << MODEL_LOG_DIRS;
         }
         s->has_log_dirs = true;
+        apply_broker_statistics(p->draft, b, r, now_ms);
     }
     if (!apply_partition_statistics(p->draft, b, r, now_ms)) {
         if (s->missed_round == 0) {

@@ -15,6 +15,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/clock.h"
+#include "console/cluster/muted_groups.h"
 #include "console/cluster/poller_internal.h"
 
 static void add_name(struct poll_name **names, int *count, const char *name, int64_t number)
@@ -187,7 +188,7 @@ static void on_round_timer(uv_timer_t *timer)
     start_round(p);
 }
 
-static void count_request(struct poll *p, int32_t broker)
+void poll_count_request(struct poll *p, int32_t broker)
 {
     size_t i = 0;
     p->sent++;
@@ -266,6 +267,7 @@ static int64_t sweep_ms(const struct poll *p)
 static void publish(struct poll *p)
 {
     report_overdue_calls(p);
+    poll_note_overdue_requests(p);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         if (p->part_errors[i] != NULL) {
             p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->part_errors[i]);
@@ -282,6 +284,7 @@ static void publish(struct poll *p)
         done->sweep_ms = sweep_ms(p);
     }
     poll_read_identities(p);
+    muted_groups_apply(p->muted, done);
     model_derive(done);
     if (p->stage == STAGE_COUNT) {
         trends_update(p->trends, done);
@@ -468,6 +471,7 @@ static void start_round(struct poll *p)
     p->stage = STAGE_CLUSTER;
     p->outstanding = 0;
     p->metadata_retried = false;
+    poll_send_probes(p);
     if (!cluster_is_due(p)) {
         next_stage(p);
         return;
@@ -601,7 +605,7 @@ void poll_call_send(struct call *c, int16_t min_version)
     r.max_version = c->max_version;
     c->awaited = poll_call_is_current(c) && !broker_is_late(c->poll, c->broker);
     c->poll->outstanding += c->awaited;
-    count_request(c->poll, c->broker);
+    poll_count_request(c->poll, c->broker);
     admin_client_send(c->poll->client,
                       c->destination == ANY_BROKER ? cluster_any() : cluster_broker(c->destination),
                       &r);
@@ -630,7 +634,10 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
     p->forwarder = ANY_BROKER;
     p->draft = model_new();
     p->trends = trends_new();
+    p->muted = muted_groups_new();
     list_init(&p->calls);
+    list_init(&p->probes);
+    uv_loop_configure(loop, UV_METRICS_IDLE_TIME);
     uv_timer_init(loop, &p->round_timer);
     uv_timer_init(loop, &p->stage_timer);
     p->round_timer.data = p;
@@ -651,6 +658,7 @@ static void on_closed(uv_handle_t *handle)
 void poll_free(struct poll *p)
 {
     admin_client_free(p->client);
+    poll_free_probes(p);
     LIST_FOREACH(node, &p->calls) {
         call_free(CONTAINER_OF(node, struct call, link));
     }
@@ -668,6 +676,7 @@ void poll_free(struct poll *p)
     mem_free(p->sent_to);
     model_unref(p->draft);
     trends_free(p->trends);
+    muted_groups_free(p->muted);
     uv_close((uv_handle_t *)&p->round_timer, on_closed);
     uv_close((uv_handle_t *)&p->stage_timer, on_closed);
 }

@@ -92,9 +92,11 @@ struct poll {
     enum stage stage;
     /* The number of responses still needed before the poll moves to its next stage. */
     int outstanding;
-    struct list calls; /* All requests in flight, including those of earlier polls. */
+    struct list calls;  /* All requests in flight, including those of earlier polls. */
+    struct list probes; /* One for each broker; see poll_probes.c. */
     struct model *draft;
     struct trends *trends;
+    struct muted_groups *muted;
     struct offset_sampling sampling;
     struct rotation group_rotation;
     struct statistics_poll statistics;
@@ -186,6 +188,10 @@ void poll_request_eligible(struct poll *p);
 void poll_request_reassignment_sizes(struct poll *p);
 /* Reads controller.quorum.voters, for a console that starts when the quorum is already lost. */
 void poll_request_static_voters(struct poll *p, int32_t broker);
+/* See poll_probes.c. */
+void poll_send_probes(struct poll *p);
+void poll_note_overdue_requests(struct poll *p);
+void poll_free_probes(struct poll *p);
 /* See poll_security.c. */
 void poll_request_security(struct poll *p);
 void poll_read_identities(struct poll *p);
@@ -203,6 +209,8 @@ int64_t poll_partition_count(const struct poll *p);
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
                            void (*handler)(struct call *c, const void *response));
 void poll_call_send(struct call *c, int16_t min_version);
+/* Counts a request that does not use poll_call_send() towards the rate limit. */
+void poll_count_request(struct poll *p, int32_t broker);
 /* Returns true if request `c` belongs to the current stage of the current poll. Returns false if
  * the poller has moved on without its response. */
 bool poll_call_is_current(const struct call *c);

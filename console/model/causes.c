@@ -3,13 +3,35 @@
  * counted once. Conditions that no fault explains become causes of their own. */
 #include "console/model/causes.h"
 
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
 #include "common/base/assert.h"
+#include "console/model/broker_status.h"
 #include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
 #include "console/model/security.h"
 
+/* A fenced broker's directories are read every five seconds while it still responds. */
+enum { CURRENT_DISK_MS = 10000 };
+
 /* Broker faults, the most basic first. */
-enum fault { DOWN, UNRESPONSIVE, DIR_FAILED, DISK_FULL, LAGGING, EVACUATED, EMPTY, NO_FAULT };
+enum fault {
+    DOWN_AND_FULL,
+    DOWN,
+    UNRESPONSIVE,
+    DIR_FAILED,
+    DISK_FULL,
+    SLOW,
+    DISK_SLOW,
+    DISK_LOW,
+    LAGGING,
+    SLOW_IN_ISR,
+    EVACUATED, /* This fault and those below are only notices. */
+    EMPTY,
+    NO_FAULT
+};
 
 static const struct {
     enum model_reason_id reason;
@@ -17,16 +39,28 @@ static const struct {
     const char *plural;
     const char *remedy;
 } faults[NO_FAULT] = {
+    [DOWN_AND_FULL] = {MODEL_REASON_DISK_FULL, "is down", "are down with full disks",
+                       "free space on the disk, then start the broker if it has stopped"},
     [DOWN] = {MODEL_REASON_FENCED, "is down", "are down",
               "start the broker, or check why it sends no heartbeats"},
     [UNRESPONSIVE] = {MODEL_REASON_UNRESPONSIVE, "is not responding", "are not responding",
                       "check the process, the network and advertised.listeners"},
     [DIR_FAILED] = {MODEL_REASON_DIR_FAILED, "has a failed log directory",
                     "have failed log directories", "repair the disk, then restart the broker"},
-    [DISK_FULL] = {MODEL_REASON_DIR_FULL, "is low on disk space", "are low on disk space",
+    [DISK_FULL] = {MODEL_REASON_DISK_FULL, "has a full disk", "have full disks",
                    "free space, lower retention or move replicas"},
+    [SLOW] = {MODEL_REASON_SLOW_BROKER, "answers in", "answer in up to",
+              "check the broker's CPU, memory and network, or move its leaders away with: barnabas "
+              "evacuate BROKER"},
+    [DISK_SLOW] = {MODEL_REASON_SLOW_DISK, "has a slow disk", "have slow disks",
+                   "check the disk and what else writes to it, or move replicas off it"},
+    [DISK_LOW] = {MODEL_REASON_DIR_FULL, "is low on disk space", "are low on disk space",
+                  "free space, lower retention or move replicas"},
     [LAGGING] = {MODEL_REASON_OUT_OF_SYNC, "has lagging replicas", "have lagging replicas",
                  "check the broker's disk and network, and any replication throttle"},
+    [SLOW_IN_ISR] = {MODEL_REASON_SLOW_FOLLOWER, "is a slow follower", "are slow followers",
+                     "acks=all writes wait for it; check the broker's disk, network and replica "
+                     "fetch settings"},
     [EVACUATED] = {MODEL_REASON_IDLE, "leads no replicated partitions",
                    "lead no replicated partitions",
                    "after maintenance, run: barnabas balance leaders"},
@@ -54,12 +88,20 @@ static const struct model_dir *find_dir(const struct model_broker *b, enum model
 
 static enum fault fault_of(const struct model_broker *b)
 {
-    return b == NULL                                      ? NO_FAULT
-           : !b->alive                                    ? DOWN
-           : b->unresponsive_since_ms != 0                ? UNRESPONSIVE
+    if (b == NULL) {
+        return NO_FAULT;
+    }
+    if (!b->alive) {
+        return broker_full_dir(b) != NULL ? DOWN_AND_FULL : DOWN;
+    }
+    return b->unresponsive_since_ms != 0                  ? UNRESPONSIVE
            : find_dir(b, MODEL_REASON_DIR_FAILED) != NULL ? DIR_FAILED
-           : find_dir(b, MODEL_REASON_DIR_FULL) != NULL   ? DISK_FULL
+           : broker_full_dir(b) != NULL                   ? DISK_FULL
+           : broker_is_slow(b, SLOW_RESPONSES)            ? SLOW
+           : broker_is_slow(b, SLOW_DISK)                 ? DISK_SLOW
+           : find_dir(b, MODEL_REASON_DIR_FULL) != NULL   ? DISK_LOW
            : b->out_of_sync > 0                           ? LAGGING
+           : broker_is_slow(b, SLOW_FOLLOWER)             ? SLOW_IN_ISR
            : !b->idle                                     ? NO_FAULT
            : b->replicas > 0                              ? EVACUATED
                                                           : EMPTY;
@@ -134,9 +176,65 @@ static int count_lost_voters(const struct model *m, enum fault fault)
     return count;
 }
 
+/* Returns the measurement behind a fault, or 0 if the fault is no kind of slowness. */
+static int64_t slowness_ms_of(const struct model_broker *b, enum fault fault)
+{
+    const struct slowness *s = broker_status_of(b)->slowness;
+    return fault == SLOW          ? s[SLOW_RESPONSES].worst_ms
+           : fault == DISK_SLOW   ? s[SLOW_DISK].worst_ms
+           : fault == SLOW_IN_ISR ? s[SLOW_FOLLOWER].worst_ms
+                                  : 0;
+}
+
+/* Describes the slowest of the brokers that have the fault. */
+static void add_slowness(const struct model_broker *b, enum fault fault, struct model_cause *c)
+{
+    const struct broker_status *s = broker_status_of(b);
+    char time[TEXT_MAX];
+    broker_latency_text(slowness_ms_of(b, fault) * 1000, time);
+    if (fault == SLOW) {
+        text_add(c->what, " %s", time);
+    } else if (fault == DISK_SLOW && s->slow_dir != NULL) {
+        text_add(c->symptoms, "%sa write or fsync takes %s in %s", separator(c->symptoms), time,
+                 s->slow_dir);
+    } else if (fault == SLOW_IN_ISR && s->slow_topic != NULL) {
+        text_add(c->symptoms, "still in the ISR, but up to %s behind in %s-%d", time, s->slow_topic,
+                 (int)s->slow_partition);
+    }
+}
+
+/* Describes the disks of the only broker that has the fault. */
+static void add_disk_state(const struct model *m, const struct model_broker *b, enum fault fault,
+                           struct model_cause *c)
+{
+    const struct model_dir *failed = find_dir(b, MODEL_REASON_DIR_FAILED);
+    const struct model_dir *low = find_dir(b, MODEL_REASON_DIR_FULL);
+    const char *full = broker_full_dir(b);
+    int64_t read_ms = MAX(b->dirs_read_ms, broker_status_of(b)->read_ms);
+    char age[TEXT_MAX];
+    if (fault == DOWN_AND_FULL) {
+        c->what[0] = '\0';
+        text_add(c->what, "broker %d is %s; its disk ", (int)b->id, b->fenced ? "fenced" : "down");
+        if (model_age_ms(m, read_ms) > CURRENT_DISK_MS) {
+            text_add(c->what, "was full %s ago", text_age(model_age_ms(m, read_ms), age));
+        } else {
+            text_add(c->what, "is full");
+        }
+    }
+    if (fault == DIR_FAILED && failed != NULL) {
+        text_add(c->symptoms, "%s%s is offline", separator(c->symptoms), failed->path);
+    }
+    if (full != NULL) {
+        text_add(c->symptoms, "%sno space in %s", separator(c->symptoms), full);
+    } else if (low != NULL) {
+        text_add(c->symptoms, "%s%lld%% used in %s", separator(c->symptoms),
+                 (long long)model_dir_used_percent(low), low->path);
+    }
+}
+
 static void add_broker_cause(struct diagnosis *d, enum fault fault)
 {
-    const struct model_broker *first = NULL;
+    const struct model_broker *worst = NULL;
     char ids[TEXT_MAX] = "";
     int count = 0;
     int64_t leaders = 0;
@@ -144,32 +242,31 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
     for (int i = 0; i < d->m->broker_count; i++) {
         const struct model_broker *b = &d->m->brokers[i];
         if (fault_of(b) == fault) {
-            first = first == NULL ? b : first;
+            worst = worst == NULL || slowness_ms_of(b, fault) > slowness_ms_of(worst, fault)
+                        ? b
+                        : worst;
             leaders += b->leaders;
             if (++count <= MAX_LISTED) {
                 text_add(ids, "%s%d", separator(ids), (int)b->id);
             }
         }
     }
-    if (first == NULL) {
+    if (worst == NULL) {
         return;
     }
     if (count > MAX_LISTED) {
         text_add(ids, " and %d more", count - MAX_LISTED);
     }
     struct model_cause *c =
-        add_cause(d, fault == DOWN && !first->fenced ? MODEL_REASON_MISSING : faults[fault].reason,
-                  fault <= LAGGING ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, faults[fault].remedy);
+        add_cause(d, fault == DOWN && !worst->fenced ? MODEL_REASON_MISSING : faults[fault].reason,
+                  fault < EVACUATED ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, faults[fault].remedy);
     text_add(c->what, "broker%s %s %s", count == 1 ? "" : "s", ids,
              count == 1 ? faults[fault].singular : faults[fault].plural);
     add_partition_symptoms(d, fault, c, c->symptoms);
     add_partitions(c->symptoms, fault == UNRESPONSIVE ? leaders : 0, "without a reachable leader");
-    const struct model_dir *dir = count == 1 ? find_dir(first, c->reason) : NULL;
-    if (dir != NULL && fault == DISK_FULL) {
-        text_add(c->symptoms, "%s%lld%% used in %s", separator(c->symptoms),
-                 (long long)model_dir_used_percent(dir), dir->path);
-    } else if (dir != NULL) {
-        text_add(c->symptoms, "%s%s is offline", separator(c->symptoms), dir->path);
+    add_slowness(worst, fault, c);
+    if (count == 1) {
+        add_disk_state(d->m, worst, fault, c);
     }
     if (count_lost_voters(d->m, fault) > 0) {
         struct model_voters n = model_count_voters(d->m);
@@ -227,15 +324,35 @@ static void add_hidden_cause(struct diagnosis *d)
     security_hidden(d->m, ~(unsigned)MODEL_SECURITY_PARTS, c->what);
 }
 
-/* Returns true if the condition is a symptom of a broker fault or of a lost quorum. */
-static bool is_symptom(const struct model *m, const struct model_reason *r)
+/* A broker that owes responses makes several kinds of data incomplete. Returns true if `r` is the
+ * error of a request to such a broker, and another cause already tells of that broker. */
+static bool repeats_late_broker(const struct diagnosis *d, const struct model_reason *r)
 {
+    for (int i = 0; i < d->m->broker_count; i++) {
+        const struct model_broker *b = &d->m->brokers[i];
+        char name[32]; /* As the poller writes it into a request's error. */
+        snprintf(name, sizeof name, ", broker %d: ", (int)b->id);
+        bool is_slow = broker_is_slow(b, SLOW_RESPONSES);
+        if ((is_slow || broker_status_of(b)->waiting_ms > 0) && strstr(r->what, name) != NULL) {
+            return is_slow || (d->count > 0 && strstr(d->causes[d->count - 1].what, name) != NULL);
+        }
+    }
+    return false;
+}
+
+/* Returns true if the condition is a symptom of a broker fault or of a lost quorum. */
+static bool is_symptom(const struct diagnosis *d, const struct model_reason *r)
+{
+    const struct model *m = d->m;
     switch ((int)r->id) {
     case MODEL_REASON_VOTER_UNRESPONSIVE:
-        return count_lost_voters(m, DOWN) + count_lost_voters(m, UNRESPONSIVE) == r->count;
+        return count_lost_voters(m, DOWN_AND_FULL) + count_lost_voters(m, DOWN) +
+                   count_lost_voters(m, UNRESPONSIVE) ==
+               r->count;
     case MODEL_REASON_UNREAD:
-        return model_quorum_is_lost(m) || (m->counted[MODEL_REASON_UNRESPONSIVE] > 0 &&
-                                           model_evaluate_health(m) != MODEL_HEALTH_UNKNOWN);
+        return model_quorum_is_lost(m) || repeats_late_broker(d, r) ||
+               (m->counted[MODEL_REASON_UNRESPONSIVE] > 0 &&
+                model_evaluate_health(m) != MODEL_HEALTH_UNKNOWN);
     default:
         return health_condition_of(r->id)->is_symptom;
     }
@@ -245,6 +362,24 @@ static bool is_symptom(const struct model *m, const struct model_reason *r)
 static int rank_of(const struct model_cause *c)
 {
     return c->severity == MODEL_HEALTH_OK ? -1 : (int)c->severity;
+}
+
+/* Moves the line for blocked groups under the outage, and gives it the outage's severity. */
+static void place_blocked_groups(struct diagnosis *d)
+{
+    int under = -1;
+    for (int i = 0; i < d->count; i++) {
+        struct model_cause c = d->causes[i];
+        if (c.reason == MODEL_REASON_GROUP_OUTAGE && under >= 0) {
+            c.severity = d->causes[under].severity;
+            memmove(&d->causes[under + 2], &d->causes[under + 1],
+                    (size_t)(i - under - 1) * sizeof c);
+            d->causes[under + 1] = c;
+        } else if (health_condition_of(c.reason)->is_symptom && c.severity > MODEL_HEALTH_OK &&
+                   (under < 0 || c.severity == MODEL_HEALTH_CRITICAL)) {
+            under = i;
+        }
+    }
 }
 
 int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES])
@@ -270,7 +405,7 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
             condition->describe(m, add_cause(&d, r->id, r->severity, r->advice));
         } else if (is_hidden(m, r)) {
             any_hidden = true;
-        } else if (!is_symptom(m, r)) {
+        } else if (!is_symptom(&d, r)) {
             struct model_cause *c = add_cause(&d, r->id, r->severity, r->advice);
             c->since_ms = r->since_ms;
             if (r->count > 0 && r->named[0] == '\0') {
@@ -292,6 +427,7 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
             out[j - 1] = moved;
         }
     }
+    place_blocked_groups(&d);
     return d.count;
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
 #include "console/model/rate_and_lag_trends.h"
@@ -72,8 +73,7 @@ static void compare_brokers(struct comparison *c)
         if (strcmp(broker_state(previous), broker_state(b)) != 0) {
             snprintf(name, sizeof name, "broker %d", (int)b->id);
             add_event(c,
-                      b->alive && b->unresponsive_since_ms == 0 ? MODEL_HEALTH_OK
-                                                                : MODEL_HEALTH_WARNING,
+                      strcmp(broker_state(b), "up") == 0 ? MODEL_HEALTH_OK : MODEL_HEALTH_WARNING,
                       name, "%s -> %s", broker_state(previous), broker_state(b));
         }
     }
@@ -82,6 +82,23 @@ static void compare_brokers(struct comparison *c)
         if (model_find_broker(c->after, previous->id) == NULL) {
             snprintf(name, sizeof name, "broker %d", (int)previous->id);
             add_event(c, MODEL_HEALTH_WARNING, name, "%s -> removed", broker_state(previous));
+        }
+    }
+}
+
+static void compare_slowness(struct comparison *c, const struct model_broker *b)
+{
+    static const char *const labels[SLOWNESS_KINDS] = {
+        [SLOW_DISK] = "disk", [SLOW_FOLLOWER] = "replication"};
+    char name[32];
+    const struct model_broker *previous = model_find_broker(c->before, b->id);
+    snprintf(name, sizeof name, "broker %d", (int)b->id);
+    for (enum broker_slowness kind = SLOW_DISK;
+         previous != NULL && b->alive && kind < SLOWNESS_KINDS; kind++) {
+        bool is_slow = broker_is_slow(b, kind);
+        if (is_slow != broker_is_slow(previous, kind)) {
+            add_event(c, is_slow ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, name, "%s is %s",
+                      labels[kind], is_slow ? "slow" : "no longer slow");
         }
     }
 }
@@ -303,7 +320,7 @@ static void compare_groups(struct comparison *c)
             add_event(c, MODEL_HEALTH_OK, name, "members %d -> %d", previous->member_count,
                       g->member_count);
         }
-        if (previous->progress != g->progress &&
+        if (previous->progress != g->progress && g->progress != MODEL_PROGRESS_UNKNOWN &&
             model_reason_of_group(MODEL_REASON_GROUP_BEHIND, g)) {
             add_event(c, MODEL_HEALTH_WARNING, name, "%s", model_progress_name(g->progress));
         }
@@ -339,6 +356,7 @@ void events_compare(const struct model *before, struct model *draft)
     compare_brokers(&c); /* Broker events come first, since they usually cause the others. */
     compare_quorum(&c);
     for (int i = 0; i < draft->broker_count; i++) {
+        compare_slowness(&c, &draft->brokers[i]);
         compare_damage(&c, &draft->brokers[i]);
     }
     compare_topics(&c);

@@ -36,6 +36,10 @@ static const struct command table[] = {
     {"group delete ", COMMAND_RESOURCE, 2, 2, "GROUP",
      "delete an empty group and its committed offsets", .confirm = "GROUP",
      .example = "billing --confirm billing"},
+    {"group mute ", COMMAND_MUTE, 2, 2, "GROUP",
+     "stop reporting the problems of a retired group on this machine", .example = "billing"},
+    {"group unmute ", COMMAND_UNMUTE, 2, 2, "GROUP", "report a muted group's problems again",
+     .example = "billing"},
     {"reset-offsets ", COMMAND_RESET, 2, 3, "GROUP TO [TOPIC[-PARTITION]]",
      "reset a group's committed offsets. TO is earliest, latest, an offset, a shift (+N or -N), a "
      "time such as 14:30 or 2h (ago), @FILE to read offsets from a CSV file, or none to delete the "

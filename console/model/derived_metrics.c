@@ -3,8 +3,10 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/model/broker_status.h"
 #include "console/model/model.h"
 #include "console/model/freshness.h"
+#include "console/model/group_progress.h"
 
 static int64_t lag_behind(int64_t end, int64_t own)
 {
@@ -193,6 +195,7 @@ void model_derive(struct model *draft)
     for (int i = 0; i < draft->group_count; i++) {
         derive_group(draft, &draft->groups[i]);
     }
+    group_flag_outages(draft);
     int64_t leader_end = MODEL_UNKNOWN;
     for (int i = 0; i < draft->quorum.node_count; i++) {
         const struct model_voter *v = &draft->quorum.nodes[i];
@@ -251,7 +254,9 @@ bool model_at_open_transaction(const struct model_offset *o)
 const char *model_broker_state(const struct model_broker *b)
 {
     if (b->alive) {
-        return b->unresponsive_since_ms != 0 ? "no answer" : "up";
+        return b->unresponsive_since_ms != 0       ? "no answer"
+               : broker_is_slow(b, SLOW_RESPONSES) ? "slow"
+                                                   : "up";
     }
     return b->fenced ? "fenced" : "missing";
 }

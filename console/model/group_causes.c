@@ -1,6 +1,7 @@
 /* Describes the status of a group in words. */
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/group_progress.h"
 
 static const struct {
     const char *name;
@@ -9,7 +10,7 @@ static const struct {
 } statuses[MODEL_BEYOND_END + 1] = {
     [MODEL_KEEPS_UP] = {"ok", NULL, NULL},
     [MODEL_STOPPED] = {"no member", "has lag but no assigned member",
-                       "start its consumers, unless they assign partitions themselves"},
+                       "start its consumers, or mute the group if it is retired"},
     [MODEL_FALLS_BEHIND] = {"falls behind", "is falling behind",
                             "add consumers or speed up their processing"},
     [MODEL_REWOUND] = {"rewound", "was rewound", "expect records to be processed again"},
@@ -73,7 +74,48 @@ const char *model_group_status(const struct model *m, const struct model_group *
     const struct model_offset *worst = model_worst_offset(g, &count);
     struct model_offset shown = worst != NULL ? *worst : model_offset_of("", 0);
     shown.progress = model_current_progress(m, g);
-    return model_offset_status(&shown, out);
+    char age[TEXT_MAX];
+    out[0] = '\0';
+    if (g->in_outage && shown.progress <= MODEL_STALLED) {
+        text_add(out, "blocked by outage");
+    } else if (model_offset_status(&shown, out) == NULL && g->waiting_ms >= GROUP_MIN_OBSERVED_MS &&
+               !model_sample_is_stale(m, g->offsets_read_ms)) {
+        text_add(out, "no commit for %s", text_age(g->waiting_ms, age));
+    }
+    if (g->muted) {
+        char status[TEXT_MAX] = "";
+        text_add(status, "%s", out);
+        out[0] = '\0';
+        text_add(out, "muted%s%s", status[0] == '\0' ? "" : ": ", status);
+    }
+    return out[0] == '\0' ? NULL : out;
+}
+
+/* Returns the partition with the oldest unread record among those without a status. */
+static const struct model_offset *oldest_backlog(const struct model_group *g)
+{
+    const struct model_offset *oldest = NULL;
+    for (int i = 0; i < g->offset_count; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        if (o->progress == MODEL_PROGRESS_UNKNOWN &&
+            (oldest == NULL || o->lag_ms > oldest->lag_ms)) {
+            oldest = o;
+        }
+    }
+    return oldest;
+}
+
+static void describe_suspicion(const struct model_group *g, const struct model_offset *o,
+                               struct model_cause *out)
+{
+    char text[TEXT_MAX];
+    *out = (struct model_cause){
+        .reason = MODEL_REASON_GROUP_BEHIND, .severity = MODEL_HEALTH_OK, .group = g->group};
+    text_add(out->what, "group %s may be stalled", g->group);
+    text_add(out->symptoms, "no commit for %s", text_age(g->waiting_ms, text));
+    text_add(out->symptoms, ", and the next record of %s-%d is %s old", o->topic, (int)o->partition,
+             text_age(o->lag_ms, text));
+    text_add(out->remedy, "to observe it for longer, run: barnabas --check --group GROUP");
 }
 
 bool model_group_cause(const struct model_group *g, struct model_cause *out)
@@ -81,6 +123,18 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     char number[TEXT_MAX];
     int count;
     const struct model_offset *o = model_worst_offset(g, &count);
+    const struct model_offset *suspect = g->may_be_stalled ? oldest_backlog(g) : NULL;
+    if (g->in_outage && g->progress <= MODEL_STALLED) {
+        *out = (struct model_cause){
+            .reason = MODEL_REASON_GROUP_OUTAGE, .severity = MODEL_HEALTH_OK, .group = g->group};
+        text_add(out->what, "group %s is blocked by an outage", g->group);
+        text_add(out->remedy, "restore the partitions that it consumes or commits to");
+        return true;
+    }
+    if (suspect != NULL) {
+        describe_suspicion(g, suspect, out);
+        return true;
+    }
     if (g->progress <= MODEL_KEEPS_UP || o == NULL) {
         return false;
     }
@@ -101,6 +155,9 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     }
     if (count > 1) {
         text_add(out->symptoms, ", and %d more partition%s", count - 1, count == 2 ? "" : "s");
+    }
+    if (g->progress == MODEL_STALLED && g->waiting_ms > 0) {
+        text_add(out->symptoms, ", no commit for %s", text_age(g->waiting_ms, number));
     }
     text_add(out->remedy, "%s",
              g->progress == MODEL_BLOCKED && model_backlog_of(o)->hanging

@@ -1,6 +1,7 @@
 #include "console/model/health_conditions.h"
 
 #include "common/base/assert.h"
+#include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
@@ -56,6 +57,26 @@ static bool is_unresponsive(const struct model_broker *b)
     return b->alive && b->unresponsive_since_ms != 0;
 }
 
+static bool has_full_disk(const struct model_broker *b)
+{
+    return broker_full_dir(b) != NULL;
+}
+
+static bool is_slow(const struct model_broker *b)
+{
+    return broker_is_slow(b, SLOW_RESPONSES);
+}
+
+static bool has_slow_disk(const struct model_broker *b)
+{
+    return broker_is_slow(b, SLOW_DISK);
+}
+
+static bool is_slow_follower(const struct model_broker *b)
+{
+    return broker_is_slow(b, SLOW_FOLLOWER);
+}
+
 static bool is_idle(const struct model_broker *b)
 {
     return b->idle;
@@ -71,13 +92,38 @@ static bool is_nearly_full(const struct model_dir *d)
     return model_dir_used_percent(d) > NEARLY_FULL_PERCENT;
 }
 
+static bool is_in_outage(const struct model_group *g)
+{
+    return g->in_outage && !g->muted;
+}
+
 /* A group without consumers is reported only while its lag grows. */
 static bool is_behind(const struct model_group *g)
 {
+    if (g->muted || (g->in_outage && g->progress <= MODEL_STALLED)) {
+        return false;
+    }
     if (g->progress == MODEL_STOPPED) {
         return g->lag_trend == MODEL_GROWING;
     }
-    return g->progress > MODEL_STOPPED && (g->progress != MODEL_BELOW_START || g->member_count > 0);
+    return g->may_be_stalled || (g->progress > MODEL_STOPPED &&
+                                 (g->progress != MODEL_BELOW_START || g->member_count > 0));
+}
+
+static void describe_blocked_groups(const struct model *m, struct model_cause *out)
+{
+    enum { MAX_NAMED = 2 };
+    int count = 0;
+    for (int i = 0; i < m->group_count; i++) {
+        if (is_in_outage(&m->groups[i]) && ++count <= MAX_NAMED) {
+            text_add(out->symptoms, "%s%s", count == 1 ? "" : ", ", m->groups[i].group);
+        }
+    }
+    if (count > MAX_NAMED) {
+        text_add(out->symptoms, " and %d more", count - MAX_NAMED);
+    }
+    text_add(out->what, "%d %s blocked by this outage", count,
+             count == 1 ? "group is" : "groups are");
 }
 
 static int64_t count_damage(const struct model *m, enum model_reason_id reason)
@@ -225,6 +271,39 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .view = "brokers",
                                    .of_broker = is_unresponsive,
                                    .is_symptom = true},
+    [MODEL_REASON_DISK_FULL] = {.name = "full",
+                                .severity = MODEL_HEALTH_WARNING,
+                                .what = "brokers full",
+                                .cause = "a log directory has no space left, so it takes no writes",
+                                .advice = "free space, lower retention or move replicas",
+                                .view = "brokers",
+                                .of_broker = has_full_disk,
+                                .is_symptom = true},
+    [MODEL_REASON_SLOW_BROKER] = {.name = "slow",
+                                  .severity = MODEL_HEALTH_WARNING,
+                                  .what = "brokers slow",
+                                  .cause = "a broker keeps taking over a second to respond",
+                                  .advice = "check the CPU, memory and network of the broker",
+                                  .view = "brokers",
+                                  .of_broker = is_slow,
+                                  .is_symptom = true},
+    [MODEL_REASON_SLOW_DISK] = {.name = "slow-disk",
+                                .severity = MODEL_HEALTH_WARNING,
+                                .what = "brokers disk-bound",
+                                .cause = "writing to a log directory takes too long",
+                                .advice = "check the disk and what else uses it",
+                                .view = "brokers",
+                                .of_broker = has_slow_disk,
+                                .is_symptom = true},
+    [MODEL_REASON_SLOW_FOLLOWER] = {.name = "lagging",
+                                    .severity = MODEL_HEALTH_WARNING,
+                                    .what = "followers slow",
+                                    .cause =
+                                        "an in-sync follower lags, which delays acks=all writes",
+                                    .advice = "check the follower's disk and network",
+                                    .view = "brokers",
+                                    .of_broker = is_slow_follower,
+                                    .is_symptom = true},
     [MODEL_REASON_AT_MIN_ISR] = {.name = "at min ISR",
                                  .severity = MODEL_HEALTH_WARNING,
                                  .what = "partitions at min ISR",
@@ -299,6 +378,15 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .view = "topics",
                                    .of_topic = has_few_replicas,
                                    .describe = describe_few_replicas},
+    [MODEL_REASON_GROUP_OUTAGE] = {.name = "blocked",
+                                   .severity = MODEL_HEALTH_OK,
+                                   .what = "groups blocked by an outage",
+                                   .cause =
+                                       "a partition that they consume or commit to is unavailable",
+                                   .advice = "their consumers resume when the outage ends",
+                                   .view = "groups",
+                                   .of_group = is_in_outage,
+                                   .describe = describe_blocked_groups},
     [MODEL_REASON_GROUP_BEHIND] = {.name = "falling behind",
                                    .severity = MODEL_HEALTH_OK,
                                    .what = "groups falling behind",

@@ -5,7 +5,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/broker_status.h"
 #include "console/model/damage.h"
+#include "console/model/group_progress.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
 
@@ -258,6 +260,7 @@ static void copy_group(struct arena *a, struct model_group *g)
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
         o->topic = model_copy_name(a, &topic, o->topic);
+        o->history = o->history == NULL ? NULL : arena_dup(a, o->history, sizeof *o->history);
         if (o->backlog != NULL) {
             o->backlog = arena_dup(a, o->backlog, sizeof *o->backlog);
             o->backlog->transactional_id = copy_text(a, o->backlog->transactional_id);
@@ -303,6 +306,7 @@ struct model *model_copy(const struct model *from)
     to->taken_ms = from->taken_ms;
     to->unreachable_ms = from->unreachable_ms;
     to->unreachable_error = copy_text(a, from->unreachable_error);
+    to->mute_error = copy_text(a, from->mute_error);
     to->cluster_id = copy_text(a, from->cluster_id);
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         to->parts[i] = from->parts[i];
@@ -314,6 +318,7 @@ struct model *model_copy(const struct model *from)
         to->brokers[i].host = copy_text(a, to->brokers[i].host);
         to->brokers[i].rack = copy_text(a, to->brokers[i].rack);
         copy_dirs(a, &to->brokers[i]);
+        broker_status_copy(a, &to->brokers[i]);
     }
     copy_topics(to, from);
     to->groups = copy_array(a, from->groups, from->group_count, sizeof *to->groups);

@@ -63,8 +63,8 @@ enum model_progress {
     MODEL_STOPPED,      /* The partition has lag, no assigned member and no observed commit. */
     MODEL_FALLS_BEHIND, /* The group commits, but its lag keeps growing. */
     MODEL_REWOUND,      /* The committed offset moved backwards. */
-    /* The group has lag and is not committing, although it is active: the partition has a consumer,
-     * or the group is rebalancing. */
+    /* The group has lag and has not committed for much longer than usual, although it is active:
+     * the partition has a consumer, or the group is rebalancing. */
     MODEL_STALLED,
     MODEL_BLOCKED,     /* The group is waiting at the first offset of an open transaction. */
     MODEL_BELOW_START, /* Records were deleted before the group consumed them. */
@@ -107,7 +107,11 @@ enum model_reason_id {
     MODEL_REASON_MISSING, /* Brokers have replicas assigned but are not in the metadata. */
     MODEL_REASON_FENCED,
     MODEL_REASON_UNRESPONSIVE, /* Brokers are listed as up but do not respond. */
-    MODEL_REASON_AT_MIN_ISR,   /* Under-replicated partitions are exactly at min ISR. */
+    MODEL_REASON_DISK_FULL,
+    MODEL_REASON_SLOW_BROKER,
+    MODEL_REASON_SLOW_DISK,
+    MODEL_REASON_SLOW_FOLLOWER, /* Brokers lag as followers, but are still in the ISR. */
+    MODEL_REASON_AT_MIN_ISR,    /* Under-replicated partitions are exactly at min ISR. */
     MODEL_REASON_OUT_OF_SYNC,
     MODEL_REASON_REPAIRING, /* Damaged ranges are being copied from other replicas. */
     MODEL_REASON_VOTER_UNRESPONSIVE,
@@ -117,6 +121,7 @@ enum model_reason_id {
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     /* This condition and those below are informational and do not degrade the cluster's health. */
+    MODEL_REASON_GROUP_OUTAGE, /* Groups are blocked by one of the conditions above. */
     MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
     MODEL_REASON_NOT_PREFERRED,
@@ -194,7 +199,8 @@ struct model_broker {
     int64_t usable_bytes;   /* Free disk space. */
     struct model_dir *dirs; /* Log directories, in response order. */
     int dir_count;
-    int64_t dirs_read_ms; /* When the directories and all sizes were read, or 0. */
+    int64_t dirs_read_ms;         /* When the directories and all sizes were read, or 0. */
+    struct broker_status *status; /* May be NULL. Read it with broker_status_of(). */
 };
 
 /* A follower is considered unresponsive if the console's last reading of its log end offset is this
@@ -338,7 +344,8 @@ struct model_offset {
     /* True if lag_ms comes from a record's timestamp; false if it is estimated from past high
      * watermarks. */
     bool lag_read;
-    struct model_backlog *backlog; /* May be NULL. Read it with model_backlog_of(). */
+    struct model_backlog *backlog;  /* May be NULL. Read it with model_backlog_of(). */
+    struct commit_history *history; /* See group_progress.h. May be NULL, and is not recorded. */
     enum model_progress progress;
 };
 
@@ -371,6 +378,14 @@ struct model_group {
     int64_t eta_ms; /* Estimated time to catch up, or MODEL_UNKNOWN. */
     enum model_trend lag_trend;
     enum model_progress progress; /* The worst status of any partition. */
+    int64_t commit_interval_ms;   /* The longest recent time between commits, or 0 if unknown. */
+    /* The longest time for which a partition with that status has had lag and no commit, or 0. */
+    int64_t waiting_ms;
+    /* The status is still unknown, but the group has an old backlog and has not committed. */
+    bool may_be_stalled;
+    bool in_outage;    /* A failure in the cluster keeps its members from fetching or committing. */
+    int64_t outage_ms; /* When in_outage was last true, or 0. */
+    bool muted;        /* The operator has silenced the group's problems. */
 };
 
 struct model_voter {
@@ -488,6 +503,7 @@ struct model {
     int topic_count;
     struct model_group *groups;
     int group_count;
+    const char *mute_error; /* Why the list of muted groups is unreadable, or NULL. */
     struct model_quorum quorum;
     struct model_transactions transactions;
     struct model_security security;
@@ -567,7 +583,7 @@ const char *model_progress_name(enum model_progress progress);
 /* Returns Metadata's IsInternal flag, or false for an unknown topic. Any client may create a topic
  * whose name starts with two underscores, so the name does not tell. */
 bool model_topic_is_internal(const struct model *m, const char *name);
-/* Returns a display name such as "up", "fenced" or "missing". */
+/* Returns a display name such as "up", "slow", "fenced" or "missing". */
 const char *model_broker_state(const struct model_broker *b);
 struct model_broker *model_find_broker(const struct model *m, int32_t id);
 struct model_topic *model_find_topic(const struct model *m, const char *name);

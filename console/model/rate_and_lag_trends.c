@@ -14,6 +14,7 @@
 #include "common/base/hash.h"
 #include "common/base/list.h"
 #include "common/base/mem.h"
+#include "console/model/broker_status.h"
 #include "console/model/time_series.h"
 #include "console/model/throughput.h"
 #include "console/model/group_progress.h"
@@ -22,7 +23,6 @@ enum {
     RATE_WINDOW_MS = 10000,
     TREND_WINDOW_MS = 30000,
     COPY_WINDOW_MS = 20000,
-    STOPPED_WINDOW_MS = 600000,
     TREND_POINTS = 4,
     SPARK_EVERY_MS = 1000,
     STALE_MS = 90000,
@@ -38,8 +38,6 @@ enum kind {
     KIND_BYTES_OUT,
     KIND_END,
     KIND_LAG,
-    KIND_COMMIT,
-    KIND_GROUP_LAG,
     KIND_GROUP_SUM,
     KIND_SIZE
 };
@@ -430,33 +428,24 @@ static void update_topics(struct trends *h, struct model *draft)
     h->spark_ms = draft->taken_ms;
 }
 
-static void update_offset(struct trends *h, const struct model *m, const struct model_group *g,
-                          struct model_offset *o)
+static void update_time_lag(struct trends *h, const struct model *m, struct model_offset *o)
 {
-    bool is_known = model_known(o->committed) && model_known(o->lag);
-    struct time_series *commits =
-        is_known ? get_series(h, KIND_COMMIT, o->partition, 0, g->group, o->topic) : NULL;
-    struct time_series *lags =
-        commits != NULL ? get_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic) : NULL;
-    if (lags == NULL) {
-        o->lag_ms = o->rate_milli = MODEL_UNKNOWN;
+    if (!model_known(o->committed) || !model_known(o->lag) || o->lag == 0) {
+        o->lag_ms = o->lag == 0 ? 0 : MODEL_UNKNOWN;
         o->lag_read = false;
-        o->progress = MODEL_PROGRESS_UNKNOWN;
         return;
     }
     struct time_series *watermarks =
-        get_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "");
-    time_series_add(commits, g->offsets_read_ms, o->committed, point_limit(h));
-    time_series_add(lags, g->offsets_read_ms, o->lag, point_limit(h));
+        name_fits_key(o->topic) ? get_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "")
+                                : NULL;
     int64_t was_ms =
         watermarks != NULL ? time_series_time_of(watermarks, model_position(o)) : MODEL_UNKNOWN;
     int64_t record_ms = model_backlog_of(o)->record_ms;
-    o->lag_read = o->lag != 0 && !model_known(was_ms) && model_known(record_ms);
+    o->lag_read = !model_known(was_ms) && model_known(record_ms);
     was_ms = o->lag_read ? record_ms : was_ms;
-    o->lag_ms = o->lag == 0 || was_ms > m->taken_ms ? 0
-                : model_known(was_ms)               ? m->taken_ms - was_ms
-                                                    : MODEL_UNKNOWN;
-    group_progress_update(g, o, commits, lags);
+    o->lag_ms = was_ms > m->taken_ms  ? 0
+                : model_known(was_ms) ? m->taken_ms - was_ms
+                                      : MODEL_UNKNOWN;
 }
 
 /* A group's lag rises between commits and drops at each commit. Returns the height of that swing,
@@ -472,23 +461,6 @@ static int64_t commit_swing(const struct time_series *sums)
         fall = -change > fall ? -change : fall;
     }
     return rise > 0 && fall > 0 ? model_sum(rise, fall) : 0;
-}
-
-/* Returns true if records have arrived in a partition that no member of the group consumes. */
-static bool has_unconsumed_writes(struct trends *h, const struct model_group *g)
-{
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
-        const struct time_series *lags =
-            o->progress == MODEL_STOPPED
-                ? find_series(h, KIND_GROUP_LAG, o->partition, 0, g->group, o->topic, false)
-                : NULL;
-        if (lags != NULL && lags->count > 1 &&
-            o->lag > lags->points[time_series_window(lags, STOPPED_WINDOW_MS, 2)].value) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Estimates the time until the lag reaches 0 from its recent rate of decrease. */
@@ -510,59 +482,27 @@ static int64_t eta_of(const struct time_series *sums)
     return model_from_double((double)to->value / per_ms);
 }
 
-static void sum_group(struct trends *h, struct model_group *g)
+static void update_group(struct trends *h, struct model *draft, struct model_group *g)
 {
     int64_t lag = model_group_lag(g);
-    bool all_statuses = true;
-    bool all_rates = true;
-    g->rate_milli = g->lag_ms = g->eta_ms = MODEL_UNKNOWN;
+    g->lag_ms = g->eta_ms = MODEL_UNKNOWN;
     g->lag_trend = MODEL_STEADY;
-    g->progress = MODEL_PROGRESS_UNKNOWN;
     for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+        struct model_offset *o = &g->offsets[i];
+        update_time_lag(h, draft, o);
         g->lag_ms = o->lag_ms > g->lag_ms ? o->lag_ms : g->lag_ms;
-        g->progress = o->progress > g->progress ? o->progress : g->progress;
-        g->rate_milli = model_sum(g->rate_milli, o->rate_milli);
-        if (o->committed != MODEL_NONE) {
-            all_statuses = all_statuses && o->progress != MODEL_PROGRESS_UNKNOWN;
-            all_rates = all_rates && (model_known(o->rate_milli) || o->member < 0);
-        }
     }
-    g->rate_milli = all_rates ? g->rate_milli : MODEL_UNKNOWN;
-    if (g->progress == MODEL_KEEPS_UP && !all_statuses) {
-        g->progress = MODEL_PROGRESS_UNKNOWN;
-    }
-    struct time_series *sums =
-        model_known(lag) ? get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "") : NULL;
+    group_progress_update(draft, g, h->last == NULL ? NULL : model_find_group(h->last, g->group));
+    struct time_series *sums = model_known(lag) && name_fits_key(g->group)
+                                   ? get_series(h, KIND_GROUP_SUM, 0, 0, g->group, "")
+                                   : NULL;
     if (sums != NULL) {
         time_series_add(sums, g->offsets_read_ms, lag, point_limit(h));
         g->eta_ms = eta_of(sums);
-        g->lag_trend = g->progress != MODEL_STOPPED  ? trend_of(sums, commit_swing(sums))
-                       : has_unconsumed_writes(h, g) ? MODEL_GROWING
-                                                     : MODEL_STEADY;
+        g->lag_trend = trend_of(sums, commit_swing(sums));
     }
-}
-
-/* Discards the commit history when a group's last member leaves. Otherwise that member's recent
- * commits would be taken for those of a consumer that assigns partitions itself. */
-static void forget_departed_members(struct trends *h, const struct model_group *g)
-{
-    const struct model_group *previous =
-        h->last == NULL || g->member_count > 0 ? NULL : model_find_group(h->last, g->group);
-    if (previous == NULL || previous->member_count == 0 || g->members_state != MODEL_READ ||
-        !name_fits_key(g->group)) {
-        return;
-    }
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
-        for (enum kind kind = KIND_COMMIT; name_fits_key(o->topic) && kind <= KIND_GROUP_LAG;
-             kind++) {
-            struct time_series *t =
-                find_series(h, kind, o->partition, 0, g->group, o->topic, false);
-            if (t != NULL) {
-                time_series_clear(t);
-            }
-        }
+    if (g->progress == MODEL_STOPPED) {
+        g->lag_trend = group_has_unconsumed_writes(g) ? MODEL_GROWING : MODEL_STEADY;
     }
 }
 
@@ -571,15 +511,9 @@ static void update_groups(struct trends *h, struct model *draft)
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
     for (int i = 0; i < draft->group_count; i++) {
         struct model_group *g = &draft->groups[i];
-        forget_departed_members(h, g);
-        bool sampled = g->offsets_state == MODEL_READ && g->offsets_read_ms >= since_ms;
-        for (int j = 0; sampled && name_fits_key(g->group) && j < g->offset_count; j++) {
-            if (name_fits_key(g->offsets[j].topic)) {
-                update_offset(h, draft, g, &g->offsets[j]);
-            }
-        }
-        if ((sampled || g->offset_count == 0) && name_fits_key(g->group)) {
-            sum_group(h, g);
+        if ((g->offsets_state == MODEL_READ && g->offsets_read_ms >= since_ms) ||
+            g->offset_count == 0) {
+            update_group(h, draft, g);
         }
     }
 }
@@ -622,6 +556,7 @@ void trends_update(struct trends *h, struct model *draft)
     }
     update_topics(h, draft);
     update_groups(h, draft);
+    broker_status_update(draft, h->last);
     update_reasons(draft);
     if (h->last != NULL) {
         events_compare(h->last, draft);

@@ -97,6 +97,7 @@ static const struct key_binding table[] = {
     {INPUT_MOVE, "reassign", "reassign the partition's replicas to other brokers", {'m'}, 5},
     {INPUT_CANCEL, "cancel", "cancel the partition's reassignment or move, or a search", {'x'}, 6},
     {INPUT_RESET, "reset offsets", "reset the group's committed offsets", {'o'}, 7},
+    {INPUT_MUTE, "mute", "stop or resume reporting the group's problems", {'z'}, 13},
     {INPUT_ABORT, "abort", "abort the transaction", {'A'}, 3},
     {INPUT_EVACUATE, "evacuate", "move leadership off the broker, or restore it", {'E'}, 4},
     {INPUT_MOVE_DIR,

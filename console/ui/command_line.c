@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/mem.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/record_commands.h"
 #include "console/ui/views/security.h"
@@ -107,6 +108,35 @@ static void set_mouse(struct ui *ui, const char *word)
     ui_set_message(ui, STYLE_NORMAL, "the mouse is %s", word);
 }
 
+static void request_mute(struct ui *ui, const char *group, bool mutes)
+{
+    struct err_text why;
+    if (group[0] == '\0') {
+        commands_usage("group", mutes ? "mute" : "unmute", &why);
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+    } else if (ui->model == NULL || ui->recorded != NULL) {
+        ui_set_message(ui, STYLE_WARNING, "groups can be muted only while live data is shown");
+    } else {
+        mem_free(ui->mute_group);
+        ui->mute_group = mem_strdup(group);
+        ui->mutes = mutes;
+    }
+}
+
+void command_toggle_mute(struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = v->id == VIEW_GROUPS ? table_selected(&v->table) : NULL;
+    const char *name = v->id == VIEW_GROUP ? v->scope.group : row == NULL ? NULL : row->id.name;
+    const struct model_group *g =
+        name == NULL || v->model == NULL ? NULL : model_find_group(v->model, name);
+    if (g == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "select a group in the groups view (5) to mute it");
+    } else {
+        request_mute(ui, g->group, !g->muted);
+    }
+}
+
 /* Runs a command that does not change the cluster. `word` is its name and `rest` its arguments. */
 static void run_local_command(struct ui *ui, enum command_id id, const char *word, const char *rest)
 {
@@ -116,6 +146,11 @@ static void run_local_command(struct ui *ui, enum command_id id, const char *wor
     switch ((int)id) {
     case COMMAND_OPEN:
         open_named(ui, word, rest);
+        break;
+    case COMMAND_MUTE:
+    case COMMAND_UNMUTE:
+        rest += strcspn(rest, " ");
+        request_mute(ui, rest + strspn(rest, " "), id == COMMAND_MUTE);
         break;
     case COMMAND_AT:
         snprintf(ui->at, sizeof ui->at, "%s", rest[0] == '\0' ? "?" : rest);

@@ -5,6 +5,7 @@
 #include "common/base/mem.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/broker_detail.h"
 #include "console/ui/views/message_detail.h"
 #include "console/ui/views/replicas.h"
 #include "console/ui/views/security.h"
@@ -28,23 +29,24 @@ static struct area fitted_rows(struct area body, int rows, int wanted)
 static bool preview_target(const struct view *v, const struct row *row, struct view_target *to)
 {
     *to = (struct view_target){.broker = MODEL_NO_BROKER};
-    if (v->id == VIEW_BROKERS) {
-        to->id = VIEW_LOG_DIRS;
-        to->broker = (int32_t)row->id.number;
-        return true;
-    }
     return (v->id == VIEW_TOPICS || v->id == VIEW_GROUPS || v->id == VIEW_TRANSACTIONS) &&
            v->ops->open(v, row, to);
 }
 
-/* Shows another view in the rows that the table does not need, or in a third of a tall window. */
+/* Returns the rows that the table does not need, or a third of a tall window. */
+static int spare_rows(const struct view *v, struct area body)
+{
+    int rows = MAX(body.rows - (int)v->table.row_count - 2, body.rows / 3);
+    return rows < MIN_PREVIEW_ROWS ? 0 : rows;
+}
+
+/* Shows another view in the last `rows` rows. */
 static int draw_preview(const struct view *v, const struct view_target *to, struct screen *s,
-                        struct area body)
+                        struct area body, int rows)
 {
     char title[TEXT_MAX];
     char note[TEXT_MAX] = "";
-    int rows = MAX(body.rows - (int)v->table.row_count - 2, body.rows / 3);
-    if (rows < MIN_PREVIEW_ROWS) {
+    if (rows == 0) {
         return 0;
     }
     struct view *preview = view_new(to);
@@ -60,6 +62,24 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
         fitted_rows(body, rows, (int)MIN(preview->table.row_count, (size_t)rows) + 2 + boxed);
     table_draw_in(&preview->table, s, panel_draw(s, area, frame), TABLE_PLAIN_TITLES);
     view_free(preview);
+    return rows;
+}
+
+/* Shows the selected broker's statistics, and its log directories if they fit too. */
+static int draw_broker(const struct view *v, const struct model_broker *b, struct screen *s,
+                       struct area body)
+{
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int rows = spare_rows(v, body);
+    struct area detail = bottom_rows(body, rows);
+    int dir_rows = rows - broker_detail_rows(b, boxed);
+    if (dir_rows >= 3 + boxed) {
+        detail.rows -= draw_preview(v, &(struct view_target){.id = VIEW_LOG_DIRS, .broker = b->id},
+                                    s, body, dir_rows);
+    }
+    if (rows > 0) {
+        broker_detail_draw(v->model, b, s, detail, boxed);
+    }
     return rows;
 }
 
@@ -128,6 +148,9 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     if ((v->id == VIEW_USERS || v->id == VIEW_ACLS) && row != NULL) {
         return draw_security(v, row, s, body);
     }
+    if (v->id == VIEW_BROKERS && row != NULL) {
+        return draw_broker(v, row->item, s, body);
+    }
     if (v->id == VIEW_MESSAGES && row != NULL) {
         return draw_record(v, row->item, s, body);
     }
@@ -136,7 +159,7 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
         return draw_full_value(&v->table, s, body);
     }
     if (!picking && v->id != VIEW_PARTITIONS) {
-        return preview_target(v, row, &to) ? draw_preview(v, &to, s, body) : 0;
+        return preview_target(v, row, &to) ? draw_preview(v, &to, s, body, spare_rows(v, body)) : 0;
     }
     p = picking ? p : row->item;
     bool boxed = body.rows >= VIEW_BOXED_ROWS;

@@ -27,6 +27,7 @@ void ui_init(struct ui *ui, const char *bootstrap, int interval_ms)
 
 void ui_free(struct ui *ui)
 {
+    mem_free(ui->mute_group);
     view_stack_free(ui);
     prompt_free(&ui->prompt);
     model_unref(ui->model);
@@ -392,6 +393,9 @@ static void handle_key(struct ui *ui, enum input input)
         break;
     case INPUT_HELP:
         view_stack_toggle_help(ui);
+        break;
+    case INPUT_MUTE:
+        command_toggle_mute(ui);
         break;
     case INPUT_FORMAT:
         next_format(ui);

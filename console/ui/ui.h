@@ -125,6 +125,9 @@ struct ui {
     /* A confirmed record that the application should produce and then free, or NULL. */
     struct message *outgoing;
     char outgoing_topic[ACTION_TOPIC_BYTES];
+    /* A group that the application should mute or unmute, and then free, or NULL. */
+    char *mute_group;
+    bool mutes;
     enum ui_lookup lookup;
     int32_t lookup_broker;
     char lookup_id[ACTION_ENTRY_ID_BYTES];

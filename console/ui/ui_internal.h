@@ -34,6 +34,8 @@ void command_split(const char *text, struct command_words *out);
 /* Opens the `:` prompt, prefilled with `text`. */
 void command_open_prompt(struct ui *ui, const char *text);
 void command_run(struct ui *ui, const char *text);
+/* Mutes the open or selected group, or unmutes it if it is muted. */
+void command_toggle_mute(struct ui *ui);
 /* Lists the completions for the `:` prompt. `ctx` is the struct ui. */
 void command_complete(const void *ctx, struct prompt_choices *choices);
 /* Draws the open prompt on `row` and its help above. Returns the first row used. */

@@ -8,8 +8,10 @@ import json
 import os
 import signal
 import struct
+import subprocess
 import sys
 import threading
+import time
 import unittest
 
 from incident_fixture import IncidentTest
@@ -17,6 +19,7 @@ import cluster_fixture
 from kafka_client import Conn, text
 from test_disk_full import Disk, in_namespace
 from test_log_dir_failure import TwoDirs
+from workload_fixture import Workload
 
 DELETE_RECORDS, INCREMENTAL_ALTER_CONFIGS = 21, 44
 BROKER_RESOURCE = 4
@@ -48,6 +51,50 @@ def broker_hung(t):
     t.cluster.broker(1).process.send_signal(signal.SIGCONT)
 
 
+def start_workload(t):
+    workload = Workload({node.node_id: node.address for node in t.cluster.brokers})
+    t.addCleanup(workload.close)
+    return workload
+
+
+def broker_mostly_frozen(t):
+    # The active controller would lose its role, which is another incident.
+    node = t.cluster.broker(1 if t.cluster.console('quorum')['leader'] == 2 else 2)
+    stop = threading.Event()
+    t.addCleanup(stop.set)
+
+    def freeze():
+        while not stop.wait(0.15):
+            node.process.send_signal(signal.SIGSTOP)
+            stop.wait(2)
+            node.process.send_signal(signal.SIGCONT)
+    freezer = threading.Thread(target=freeze)
+    freezer.start()
+    yield
+    t.assertNotRegex(t.terminal.screen(), 'unknown +.*no response yet')
+    t.expect_on_screen('2', r'^ +%d .* slow .* \d\.\d s' % node.node_id)
+    stop.set()
+    freezer.join()
+
+
+def follower_slow_in_isr(t):
+    node = t.cluster.broker(1)
+    node.stop()
+    node.settings[:0] = ['replica.fetch.min.bytes=1000000', 'replica.fetch.wait.max.ms=3000']
+    node.start()
+    workload = start_workload(t)
+    workload.add_producer('shop', {('orders', partition): 20 for partition in range(3)}, acks=1, interval_s=0.2)
+    yield
+    version = subprocess.check_output([cluster_fixture.BARNABASD, '--version'], text=True).split()[1]
+    brokers = t.cluster.console('brokers', '--sample', '2')
+    t.assertEqual({broker['version'] for broker in brokers}, {version})
+    t.assertGreater(sum(broker['bytes_in_per_second'] for broker in brokers), 0)
+    workload.close()
+    node.stop()
+    del node.settings[:2]
+    node.start()
+
+
 def only_replica_lost(t):
     t.change('topic', 'create', 'single', '3', '1')
     t.cluster.broker(3).stop()
@@ -57,6 +104,8 @@ def only_replica_lost(t):
 
 
 def quorum_lost(t):
+    t.commit('waiting', 'letters', 3)
+    t.expect_on_screen('5', 'waiting +Stable')
     # A follower is the harder case: it keeps naming the dead leader.
     survivor = t.cluster.broker(2 if t.cluster.console('quorum')['leader'] == 1 else 1)
     others = [node for node in t.cluster.brokers if node is not survivor]
@@ -64,6 +113,7 @@ def quorum_lost(t):
     for node in others:
         node.kill9()
     yield
+    t.terminal.expect(r'critical +\d+ groups? (is|are) blocked by this outage', 60)
     t.expect_on_screen('6', 'no controller', '3 +voter, unreachable')
     t.expect_on_screen('2', 'no: no controller')
     t.expect_on_screen('3', r'^orders .* (leader silent|no controller|under|offline)')
@@ -75,10 +125,32 @@ def quorum_lost(t):
         node.start()
 
 
-def disk_full(t):
+def disk_low(t):
     t.fill(leave=5 << 20)
     yield
     os.unlink(t.filler)
+
+
+def disk_full(t):
+    t.fill(leave=0)
+    t.terminal.expect('broker 3 (has a full disk|is fenced; its disk is full)', 60)
+    topics = []
+
+    def is_fenced():
+        """The broker is fenced once it cannot extend its metadata log. It may have freed some space meanwhile."""
+        with open(t.filler, 'ab', buffering=0) as file, contextlib.suppress(OSError):
+            while file.write(bytes(4096)):
+                pass
+        if len(topics) < 5:
+            topics.append('large-%d' % len(topics))
+            t.barnabas('topic', 'create', topics[-1], '40', '2', status=None)
+        time.sleep(1)
+        return t.cluster.console('brokers')[2]['state'] == 'fenced'
+    t.cluster.until('broker 3 is fenced', is_fenced, 60)
+    yield
+    os.unlink(t.filler)
+    for topic in topics:
+        t.barnabas('topic', 'delete', topic, '--confirm', topic, status=None)
 
 
 def log_dir_failed(t):
@@ -121,13 +193,30 @@ def commit_beyond_end(t):
 
 
 def consumer_stuck(t):
+    """Also checks that a group which commits rarely is not stalled."""
+    workload = start_workload(t)
+    t.change('topic', 'create', 'clicks', '1', '3')
+    workload.add_producer('web', {('clicks', 0): 20})
+    workload.add_group('streams', [('clicks', 0)], members=1, commit_interval_s=15)
+    # Two commits reveal the commit interval.
+    t.commit('stuck', 'letters', 1, join=False)
     t.commit('stuck', 'letters', 2)
+    t.expect_on_screen('5', 'streams')
+    t.expect_output(['--check', '--group', 'streams'], 0, '^ok +group streams is keeping up')
     yield
-    t.expect_on_screen('5', 'stuck .* stalled')
-    group, = json.loads(t.barnabas('--once', 'group', 'stuck', '--sample', '60', '--format', 'json').stdout)
-    t.assertEqual((group['progress'], group['offsets'][0]['rate_milli']), ('stalled', 0))
-    t.assertGreater(group['offsets'][0]['lag_ms'], 0)
+    t.assertNotIn('streams', t.barnabas('--check', '--sample', '2').stdout)
+    t.terminal.expect_gone('group streams (is|may)', 0)
+    t.terminal.keys(':group streams', 'Enter')
+    t.terminal.expect(r'commits every 1\ds', 60)
+    t.terminal.keys(':group stuck', 'Enter', 'z')
+    t.expect_on_screen('5', 'stuck .* muted: stalled')
+    t.terminal.expect_gone('group stuck is stalled')
+    t.assertTrue(t.cluster.console('group', 'stuck', '--sample', '0')[0]['muted'])
+    t.change('group', 'unmute', 'stuck')
+    t.terminal.expect('group stuck is stalled')
     t.commit('stuck', 'letters', 3)
+    workload.close()
+    t.change('topic', 'delete', 'clicks', '--confirm', 'clicks')
 
 
 def consumer_gone(t):
@@ -167,7 +256,10 @@ INCIDENTS = [
     (broker_killed, 'warning', r'broker 2 is down: \d+ partitions under-replicated'),
     (broker_hung, 'warning', 'broker 1 is (down|not responding)'),
     (follower_lagging, 'warning', 'broker 2 has lagging replicas: 1 partition under-replicated'),
-    (disk_full, 'warning', 'broker 3 is low on disk space'),
+    (broker_mostly_frozen, 'warning', r'broker \d answers in \d\.\d s'),
+    (disk_low, 'warning', 'broker 3 is low on disk space'),
+    (follower_slow_in_isr, 'warning', r'broker 1 is a slow follower: still in the ISR, but up to [\d.]+ s behind in orders'),
+    (disk_full, 'warning', 'broker 3 is fenced; its disk is full'),
     (log_dir_failed, 'warning', 'broker 2 has a failed log directory'),
     (min_isr_raised, 'critical', 'broker 2 is down: 3 partitions under min ISR'),
     (only_replica_lost, 'critical', 'broker 3 is down: 1 partition offline'),

@@ -51,6 +51,11 @@ class LineCounter:
         return self.lines
 
 
+def no_sampling(view):
+    """Rates and response times take a second poll, which a test asks for with its own --sample."""
+    return ['--sample', '0'] if view == 'brokers' else []
+
+
 def free_ports(count):
     """Returns `count` distinct unused ports below the kernel's ephemeral range.
 
@@ -146,7 +151,7 @@ class Broker:
         return done.stdout
 
     def console(self, view, *args, seconds=30):
-        done = subprocess.run([BARNABAS, '-b', self.address, '--once', view, '--format', 'json'] + list(args),
+        done = subprocess.run([BARNABAS, '-b', self.address, '--once', view, '--format', 'json', *no_sampling(view), *args],
                               capture_output=True, timeout=seconds)
         if done.returncode != 0:
             raise AssertionError('barnabas --once %s: %s' % (view, done.stderr.decode()))
@@ -197,7 +202,7 @@ class Cluster:
 
     def console(self, view, *args):
         """Returns the JSON output of `barnabas --once VIEW`, or None if the cluster is unreachable."""
-        done = subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, '--once', view, '--format', 'json'] + list(args),
+        done = subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, '--once', view, '--format', 'json', *no_sampling(view), *args],
                               capture_output=True, timeout=60)
         if done.returncode not in (0, 3):
             raise AssertionError('barnabas --once %s: %s' % (view, done.stderr.decode()))

@@ -87,8 +87,8 @@ class Guide(unittest.TestCase):
         self.cluster_id = re.search(r'formatted for cluster (\S+):', self.step(CREATE, 2, self.nodes[0]))[1]
         for node in self.nodes[1:3]:
             self.step(CREATE, 3, node)
-        self.wait_for_voters()
         self.step(CREATE, 4, self.nodes[0])
+        self.assertEqual(len(self.cluster.console('quorum')['voters']), 3, '--wait-healthy must wait for the voters')
 
     def brokers_of(self, topic):
         return {replica['broker'] for row in self.cluster.partitions(topic).values() for replica in row['replicas']}

@@ -109,7 +109,7 @@ class Lifecycle(unittest.TestCase):
 
     def test_logs_version_and_unclean_shutdown(self):
         for _ in range(2):
-            self.assertRegex(self.broker.start().log(), r'INFO starting barnabasd [\d.]+ as node 1')
+            self.assertRegex(self.broker.start().log(), r'INFO starting barnabasd [\d.]+(\+\w+)? as node 1')
             self.broker.stop()
             self.assertNotRegex(self.broker.log(), ' (WARN|ERROR) ')
         self.broker.start().kill9()

@@ -8,21 +8,7 @@ enum { TIMER_RETRY_MS = 500 };
 int32_t coordinator_partition_for(struct wire_str key, int32_t count)
 {
     ASSERT(count > 0);
-    /* Java hashes UTF-16 code units, so the UTF-8 key must be decoded. */
-    uint32_t hash = 0;
-    for (int32_t i = 0; i < key.size;) {
-        uint32_t c;
-        i += (int32_t)utf8_next(UTF8_INTERNAL, key.data + i, (size_t)(key.size - i), &c);
-        if (c >= 0x10000) {
-            c -= 0x10000;
-            hash = 31 * hash + (0xD800 + (c >> 10));
-            c = 0xDC00 + (c & 0x3FF);
-        }
-        hash = 31 * hash + c;
-    }
-    /* Kafka's Utils.abs: the absolute value, or 0 for INT32_MIN. */
-    uint32_t magnitude = hash <= INT32_MAX ? hash : hash == 0x80000000U ? 0 : 0U - hash;
-    return (int32_t)(magnitude % (uint32_t)count);
+    return utf8_java_hash_abs(key.data, key.size > 0 ? (size_t)key.size : 0) % count;
 }
 
 struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,

@@ -450,6 +450,7 @@ static void keep_trends(struct model_offset *o, const struct model_group *old)
         o->lag_ms = previous->lag_ms;
         o->progress = previous->progress;
         o->lag_read = previous->lag_read;
+        o->history = previous->history;
         if (o->committed == previous->committed) {
             o->backlog = previous->backlog;
             o->commit_ms = previous->commit_ms;

@@ -24,5 +24,8 @@ bool apply_log_dir_statistics(struct model_broker *broker,
 void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, int64_t now_ms);
 /* Makes the broker no longer the reporter of anything in `sections`. The values stay. */
 void forget_statistics(struct model *draft, int32_t broker, int32_t sections);
+/* Updates the broker's status (broker_status.h) from r->broker, which must not be NULL. */
+void apply_broker_statistics(struct model *draft, struct model_broker *b,
+                             const struct describe_statistics_response *r, int64_t now_ms);
 
 #endif

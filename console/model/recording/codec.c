@@ -3,9 +3,12 @@
 #include "console/model/recording/codec.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
+#include "console/model/broker_status.h"
 #include "console/model/damage.h"
+#include "console/model/health_conditions.h"
 #include "console/model/transactions.h"
 
 /* The versions of a snapshot's encoding. The encoder always writes the latest. */
@@ -140,6 +143,15 @@ static void visit_time(struct codec *c, int64_t *at_ms)
     c->failed = c->failed || !model_known(*at_ms);
 }
 
+/* Encodes or decodes a duration, a rate or a sentinel. The bound leaves room for arithmetic. */
+static void visit_quantity(struct codec *c, int64_t *value)
+{
+    int64_t bounded = !model_known(*value) ? *value : MAX(0, MIN(*value, MAX_MS));
+    visit_int64(c, is_decoding(c) ? value : &bounded);
+    c->failed =
+        c->failed || (is_decoding(c) && model_known(*value) && (*value < 0 || *value > MAX_MS));
+}
+
 static void visit_bool(struct codec *c, bool *value)
 {
     if (is_decoding(c)) {
@@ -236,6 +248,36 @@ static void *visit_array(struct codec *c, void *items, int count, size_t item_by
     return count == 0 ? NULL : arena_array(&c->m->arena, (size_t)count, item_bytes);
 }
 
+static void visit_broker_status(struct codec *c, struct model_broker *b)
+{
+    struct broker_status copy = *broker_status_of(b);
+    struct broker_status *s = is_decoding(c) ? broker_status_set(c->m, b) : &copy;
+    visit_quantity(c, &s->response_us);
+    visit_quantity(c, &s->waiting_ms);
+    visit_time(c, &s->read_ms);
+    visit_string(c, &s->version);
+    visit_time(c, &s->started_ms);
+    visit_string(c, &s->restart_settings);
+    visit_quantity(c, &s->restart_count);
+    visit_quantity(c, &s->window_ms);
+    for (int i = 0; i < TRAFFIC_KINDS; i++) {
+        visit_quantity(c, &s->bytes_per_s[i]);
+    }
+    for (int i = 0; i < LATENCY_KINDS; i++) {
+        visit_quantity(c, &s->mean_us[i]);
+        visit_quantity(c, &s->p99_us[i]);
+    }
+    for (int i = 0; i < SLOWNESS_KINDS; i++) {
+        visit_bool(c, &s->slowness[i].is_reported);
+        s->slowness[i].worst_ms =
+            visit_enum(c, (int)MIN(s->slowness[i].worst_ms, INT32_MAX - 1), INT32_MAX);
+    }
+    visit_string(c, &s->full_dir);
+    visit_string(c, &s->slow_dir);
+    visit_string(c, &s->slow_topic);
+    visit_int32(c, &s->slow_partition);
+}
+
 static void visit_broker(struct codec *c, struct model_broker *b)
 {
     visit_int32(c, &b->id);
@@ -246,6 +288,7 @@ static void visit_broker(struct codec *c, struct model_broker *b)
     visit_bool(c, &b->fenced);
     if (c->version >= FORMAT_STATISTICS) {
         visit_bool(c, &b->reports_statistics);
+        visit_broker_status(c, b);
     }
     visit_time(c, &b->unresponsive_since_ms);
     visit_int64(c, &b->size_bytes);
@@ -417,6 +460,12 @@ static void visit_group(struct codec *c, struct model_group *g)
     visit_int64(c, &g->eta_ms);
     g->lag_trend = (enum model_trend)visit_enum(c, (int)g->lag_trend, MODEL_SHRINKING + 1);
     g->progress = (enum model_progress)visit_enum(c, (int)g->progress, MODEL_BEYOND_END + 1);
+    if (c->version >= FORMAT_STATISTICS) {
+        visit_quantity(c, &g->commit_interval_ms);
+        visit_quantity(c, &g->waiting_ms);
+        visit_bool(c, &g->may_be_stalled);
+        visit_bool(c, &g->muted);
+    }
     g->member_count = visit_count(c, g->member_count, 4);
     g->members = visit_array(c, g->members, g->member_count, sizeof *g->members);
     for (int i = 0; i < g->member_count && !c->failed; i++) {
@@ -497,6 +546,31 @@ static const enum model_reason_id base_reasons[] = {
 static const enum model_reason_id integrity_reasons[] = {
     MODEL_REASON_CONFLICT, MODEL_REASON_UNREPAIRABLE, MODEL_REASON_REPAIRING};
 
+/* Other conditions are identified by their label, so a new one needs no new format. */
+static void visit_start_times(struct codec *c, struct model *m)
+{
+    int count = 0;
+    for (int id = 0; id < MODEL_REASON_COUNT; id++) {
+        count += m->since_ms[id] != 0;
+    }
+    count = visit_count(c, count, 2);
+    for (int i = 0, id = 0; i < count && !c->failed; i++, id++) {
+        while (!is_decoding(c) && m->since_ms[id] == 0) {
+            id++;
+        }
+        const char *label =
+            is_decoding(c) ? "" : health_condition_of((enum model_reason_id)id)->what;
+        int64_t since_ms = is_decoding(c) ? 0 : m->since_ms[id];
+        visit_name(c, &label);
+        visit_time(c, &since_ms);
+        for (int k = 0; is_decoding(c) && label[0] != '\0' && k < MODEL_REASON_COUNT; k++) {
+            if (strcmp(label, health_condition_of((enum model_reason_id)k)->what) == 0) {
+                m->since_ms[k] = since_ms;
+            }
+        }
+    }
+}
+
 static void visit_trends(struct codec *c, struct model *m)
 {
     visit_int64(c, &m->rate_milli);
@@ -511,6 +585,9 @@ static void visit_trends(struct codec *c, struct model *m)
     visit_time(c, &m->first_ms);
     for (size_t i = 0; i < sizeof base_reasons / sizeof *base_reasons; i++) {
         visit_time(c, &m->since_ms[base_reasons[i]]);
+    }
+    if (c->version >= FORMAT_STATISTICS) {
+        visit_start_times(c, m);
     }
     m->event_count = visit_enum(c, m->event_count, MODEL_MAX_EVENTS + 1);
     m->events = visit_array(c, m->events, m->event_count, sizeof *m->events);

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
+#include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/transactions.h"
 
@@ -41,7 +42,7 @@ static void redact_name(const struct redactor *r, const char *kind, const char *
 
 static void redact_topic(const struct redactor *r, const char **name)
 {
-    if (!model_topic_is_internal(r->original, *name)) {
+    if (*name != NULL && !model_topic_is_internal(r->original, *name)) {
         redact_name(r, "topic", name);
     }
 }
@@ -105,6 +106,11 @@ const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT
         struct model_broker *b = &r.m->brokers[i];
         redact_name(&r, "host", &b->host);
         redact_name(&r, "rack", &b->rack);
+        if (b->status != NULL) {
+            redact_name(&r, "dir", &b->status->full_dir);
+            redact_name(&r, "dir", &b->status->slow_dir);
+            redact_topic(&r, &b->status->slow_topic);
+        }
         for (int j = 0; j < b->dir_count; j++) {
             redact_name(&r, "dir", &b->dirs[j].path);
             b->dirs[j].contents = NULL;

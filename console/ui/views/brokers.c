@@ -1,5 +1,6 @@
 #include <stdio.h>
 
+#include "console/model/broker_status.h"
 #include "console/ui/views/view.h"
 #include "console/model/freshness.h"
 
@@ -25,7 +26,8 @@ static void state_value(const struct row *row, struct cell *c)
     /* If no broker responds, a last known state of "up" cannot be trusted. */
     const char *state = b->alive && m->unreachable_ms != 0 ? "no answer" : model_broker_state(b);
     cell_text(c, !b->idle ? state : b->replicas > 0 ? "evacuated" : "empty");
-    c->style = b->idle                           ? STYLE_WARNING
+    c->style = b->idle || (model_broker_responds(m, b->id) && broker_is_slow(b, SLOW_RESPONSES))
+                   ? STYLE_WARNING
                : model_broker_responds(m, b->id) ? STYLE_GOOD
                                                  : STYLE_CRITICAL;
 }
@@ -140,19 +142,85 @@ static void restart_value(const struct row *row, struct cell *c)
     }
 }
 
+/* Returns the status, or one with unknown values if the broker's last report is out of date. */
+static const struct broker_status *current_status(const struct row *row)
+{
+    const struct model_broker *b = row->item;
+    return broker_status_of(model_broker_responds(row->owner, b->id) ? b
+                                                                     : &(struct model_broker){0});
+}
+
+static void traffic_value(const struct row *row, struct cell *c, enum broker_traffic kind)
+{
+    const struct broker_status *s = current_status(row);
+    char size[TEXT_MAX];
+    cell_size(c, s->bytes_per_s[kind]);
+    if (model_known(c->number)) {
+        c->text[0] = '\0';
+        text_add(c->text, "%s%s/s", s->read_ms == 0 && c->number > 0 ? "~" : "",
+                 text_size(c->number, size));
+    }
+}
+
+static void bytes_in_value(const struct row *row, struct cell *c)
+{
+    traffic_value(row, c, TRAFFIC_IN);
+}
+
+static void bytes_out_value(const struct row *row, struct cell *c)
+{
+    traffic_value(row, c, TRAFFIC_OUT);
+}
+
+static void response_value(const struct row *row, struct cell *c)
+{
+    const struct model_broker *b = row->item;
+    int64_t response_us =
+        model_broker_responds(row->owner, b->id) ? broker_response_us(b) : MODEL_UNKNOWN;
+    cell_rate(c, response_us); /* CSV output is in milliseconds. */
+    broker_latency_text(response_us, c->text);
+    c->style = broker_is_slow(b, SLOW_RESPONSES) ? STYLE_WARNING : c->style;
+}
+
+static void version_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, broker_status_of(row->item)->version);
+}
+
+static void uptime_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, model_age_ms(row->owner, current_status(row)->started_ms));
+    if (model_known(c->number)) {
+        text_age(c->number, c->text);
+    }
+}
+
+/* Counts the settings that await a restart. */
+static void pending_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, current_status(row)->restart_count);
+    c->style = c->number > 0 ? STYLE_WARNING : c->style;
+}
+
 static const struct column columns[] = {
     {"broker", 6, 0, TEXT_RIGHT, 0, id_value},
-    {"address", 14, 0, TEXT_LEFT, 0, address_value},
-    {"state", 6, 0, TEXT_LEFT, 0, state_value},
-    {"rack", 4, 16, TEXT_LEFT, 7, rack_value},
+    {"address", 14, 0, TEXT_LEFT, 7, address_value},
+    {"state", 9, 0, TEXT_LEFT, 0, state_value},
+    {"rack", 4, 16, TEXT_LEFT, 8, rack_value},
     {"leaders", 7, 0, TEXT_RIGHT, 0, leaders_value},
-    {"skew", 5, 0, TEXT_RIGHT, 8, skew_value},
-    {"replicas", 8, 0, TEXT_RIGHT, 5, replicas_value},
+    {"skew", 5, 0, TEXT_RIGHT, 9, skew_value},
+    {"replicas", 8, 0, TEXT_RIGHT, 8, replicas_value},
     {"out of sync", 11, 0, TEXT_RIGHT, 1, out_value},
-    {"restart?", 13, 0, TEXT_LEFT, 0, restart_value},
-    {"size", 9, 0, TEXT_RIGHT, 6, size_value},
-    {"disk free", 9, 0, TEXT_RIGHT, 6, free_value},
-    {"disks used", 10, 40, TEXT_LEFT, 7, dirs_value},
+    {"restart?", 16, 0, TEXT_LEFT, 0, restart_value},
+    {"bytes in", 8, 0, TEXT_RIGHT, 2, bytes_in_value},
+    {"bytes out", 9, 0, TEXT_RIGHT, 3, bytes_out_value},
+    {"response", 8, 0, TEXT_RIGHT, 1, response_value},
+    {"size", 9, 0, TEXT_RIGHT, 9, size_value},
+    {"disk free", 9, 0, TEXT_RIGHT, 8, free_value},
+    {"disks used", 10, 40, TEXT_LEFT, 5, dirs_value},
+    {"version", 7, 24, TEXT_LEFT, 5, version_value},
+    {"uptime", 6, 0, TEXT_RIGHT, 6, uptime_value},
+    {"pending", 7, 0, TEXT_RIGHT, 6, pending_value},
 };
 
 static void load(struct view *v)
@@ -168,7 +236,13 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct model_broker *b = row->item;
-    return !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0 || b->idle;
+    for (enum broker_slowness kind = 0; kind < SLOWNESS_KINDS; kind++) {
+        if (broker_is_slow(b, kind)) {
+            return true;
+        }
+    }
+    return !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0 || b->idle ||
+           broker_full_dir(b) != NULL || broker_status_of(b)->restart_count > 0;
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)

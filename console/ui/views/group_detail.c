@@ -153,10 +153,16 @@ static void load(struct view *v)
     }
 }
 
+/* Lag between two commits is normal, so a partition without a status is listed only while no other
+ * partition explains the group's problem. */
 static bool has_problem(const struct row *row)
 {
     const struct line *l = row->item;
-    return l->offset != NULL && l->offset->lag > 0;
+    const struct model_group *g = row->owner;
+    const struct model_offset *o = l->offset;
+    return o != NULL &&
+           (o->progress > MODEL_KEEPS_UP || (o->progress == MODEL_PROGRESS_UNKNOWN &&
+                                             g->progress == MODEL_PROGRESS_UNKNOWN && o->lag > 0));
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
@@ -229,6 +235,12 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     text_add(line->text, ", lag %s%s",
              model_group_lag(g) > 0 && !model_group_lag_is_complete(g) ? ">=" : "",
              text_count(model_group_lag(g), number));
+    if (g->muted) {
+        text_add(line->text, ", muted");
+    }
+    if (g->commit_interval_ms >= 1000) {
+        text_add(line->text, ", commits every %s", text_age(g->commit_interval_ms + 500, number));
+    }
     text_add(line->text, ", coordinator %d, type %.40s, protocol %.60s", (int)g->coordinator,
              g->type == NULL ? glyph(GLYPH_MISSING) : g->type,
              g->protocol == NULL      ? glyph(GLYPH_MISSING)

@@ -92,8 +92,15 @@ static void progress_value(const struct row *row, struct cell *c)
     c->style = view_progress_style(progress);
     /* A rebalance explains why partitions are stalled or have no member. */
     char awaited[TEXT_MAX] = "waits for ";
-    if (progress <= MODEL_STALLED && !model_sample_is_stale(row->owner, g->members_read_ms) &&
-        group_name_awaited(g, awaited) != NULL) {
+    if (g->muted) {
+        c->number = -1;
+        c->style = STYLE_DIM;
+    } else if (g->in_outage || g->may_be_stalled) {
+        c->number = progress > MODEL_STALLED ? c->number : MODEL_STALLED;
+        c->style = view_progress_style(MODEL_FALLS_BEHIND);
+    } else if (progress <= MODEL_STALLED &&
+               !model_sample_is_stale(row->owner, g->members_read_ms) &&
+               group_name_awaited(g, awaited) != NULL) {
         cell_text(c, awaited);
         c->style = progress == MODEL_STALLED ? STYLE_CRITICAL : STYLE_WARNING;
     }
@@ -126,8 +133,9 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct model_group *g = row->item;
-    return g->progress > MODEL_KEEPS_UP || g->error != NULL || g->members_behind > 0 ||
-           (g->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(g) > 0);
+    return !g->muted &&
+           (g->progress > MODEL_KEEPS_UP || g->error != NULL || g->members_behind > 0 ||
+            g->in_outage || (g->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(g) > 0));
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
@@ -145,6 +153,16 @@ static const struct model_offset *group_offset(const struct view *v, const struc
     return model_worst_offset(row->item, &count);
 }
 
+static bool header_line(const struct view *v, int index, struct cell *line)
+{
+    if (index > 0 || v->model->mute_error == NULL) {
+        return false;
+    }
+    cell_text(line, v->model->mute_error);
+    line->style = STYLE_WARNING;
+    return true;
+}
+
 const struct view_ops view_groups = {
     .name = "groups",
     .columns = columns,
@@ -158,4 +176,5 @@ const struct view_ops view_groups = {
     .group_offset = group_offset,
     .has_problem = has_problem,
     .open = open_row,
+    .head = header_line,
 };

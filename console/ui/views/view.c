@@ -47,7 +47,8 @@ bool view_is_specific_key(enum input input)
            input == INPUT_DELETE || input == INPUT_CANCEL || input == INPUT_SEEK ||
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
            input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
-           input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE;
+           input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE ||
+           input == INPUT_MUTE;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -74,6 +75,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_ABORT:
         return ops->rows_from == MODEL_TRANSACTIONS;
     case INPUT_RESET:
+    case INPUT_MUTE:
         return ops->resets;
     case INPUT_EVACUATE:
         return ops->elects == VIEW_ELECTS_BROKER;

@@ -51,7 +51,7 @@ foreach(test test_console_responses test_console_quorum test_console_configs)
     USES console_responses console_model wire base)
 endforeach()
 
-foreach(test test_console_transactions test_console_damage)
+foreach(test test_console_transactions test_console_damage test_console_broker_status)
   unit_test(${test}
     SOURCES ${test}.c
     USES console_actions console_responses console_recording console_model wire base)

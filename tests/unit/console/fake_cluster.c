@@ -24,6 +24,13 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     return ERR_NONE;
 }
 
+struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,
+                                         int32_t port)
+{
+    (void)a, (void)host, (void)port;
+    return NULL;
+}
+
 void admin_client_set_read_only(struct admin_client *a)
 {
     a->read_only = true;
@@ -244,6 +251,9 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request)
 {
     assert_true(a->read_only); /* The poller must use a read-only client. */
+    if (request->api_key == WIRE_API_VERSIONS) {
+        return; /* A poll does not wait for its probes. */
+    }
     struct sent_request *q = &a->log[a->count++];
     assert_true(a->count < MAX_REQUESTS);
     *q = (struct sent_request){

@@ -134,7 +134,7 @@ static void test_unresponsive_broker_is_not_up(void **state)
     model_unref(m);
     keys("2");
     assert_true(shows("no answer "));
-    assert_false(shows("  up"));
+    assert_false(shows("  up "));
     assert_true(shows("no reply for 12s"));
     assert_false(shows("  yes"));
     keys("1");
@@ -165,6 +165,7 @@ static void test_unresponsive_coordinator_makes_group_stale(void **state)
     struct model_group *g = &m->groups[1];
     assert_string_equal(g->group, "workers");
     g->progress = MODEL_KEEPS_UP;
+    g->member_count = 0; /* The offline partition would block its members. */
     g->offsets_read_ms = m->taken_ms;
     model_freeze(m);
     ui_show(&ui, m);

@@ -202,19 +202,28 @@ static void test_health_reasons(void **state)
     (void)state;
     struct model_reason r[MODEL_MAX_REASONS];
     const struct model *m = fixture_model();
-    assert_int_equal(model_reasons(m, r), 7);
+    assert_int_equal(model_reasons(m, r), 9);
     assert_true(reason_is(&r[0], MODEL_HEALTH_CRITICAL, 1, "offline"));
     assert_true(reason_is(&r[1], MODEL_HEALTH_WARNING, 1, "log dirs failed"));
     assert_true(reason_is(&r[2], MODEL_HEALTH_WARNING, 1, "brokers missing"));
-    assert_true(reason_is(&r[3], MODEL_HEALTH_WARNING, 1, "at min ISR"));
-    assert_true(reason_is(&r[4], MODEL_HEALTH_WARNING, 1, "out of sync"));
-    assert_true(reason_is(&r[5], MODEL_HEALTH_WARNING, 2, "disks nearly full"));
-    assert_true(reason_is(&r[6], MODEL_HEALTH_OK, 1, "not preferred"));
+    assert_true(reason_is(&r[3], MODEL_HEALTH_WARNING, 2, "brokers full"));
+    assert_true(reason_is(&r[4], MODEL_HEALTH_WARNING, 1, "at min ISR"));
+    assert_true(reason_is(&r[5], MODEL_HEALTH_WARNING, 1, "out of sync"));
+    assert_true(reason_is(&r[6], MODEL_HEALTH_WARNING, 2, "disks nearly full"));
+    assert_true(reason_is(&r[7], MODEL_HEALTH_OK, 1, "groups blocked by an outage"));
+    assert_true(reason_is(&r[8], MODEL_HEALTH_OK, 1, "not preferred"));
+    model_unref(m);
+}
 
-    /* Start from a healthy cluster, then introduce quorum problems one at a time. */
+/* Starts from a healthy cluster, then introduces problems one at a time. */
+static void test_quorum_problems_and_missing_data(void **state)
+{
+    (void)state;
+    struct model_reason r[MODEL_MAX_REASONS];
+    const struct model *m = fixture_model();
     struct model *draft = model_copy(m);
     model_unref(m);
-    draft->topic_count = 0;
+    draft->topic_count = draft->group_count = 0;
     draft->broker_count = 1;
     draft->brokers[0].alive = true;
     draft->brokers[0].dir_count = 0;
@@ -334,14 +343,16 @@ static void test_symptoms_are_grouped_under_causes(void **state)
     struct model *m = fixture_draft();
     m->brokers[0].dir_count = m->brokers[1].dir_count = 0;
     model_freeze(m);
-    assert_int_equal(model_causes(m, causes), 3);
+    assert_int_equal(model_causes(m, causes), 4);
     assert_string_equal(model_cause_text(&causes[0], text),
                         "broker 3 is down: 1 partition offline");
     assert_int_equal(causes[0].severity, MODEL_HEALTH_CRITICAL);
+    assert_string_equal(model_cause_text(&causes[1], text),
+                        "1 group is blocked by this outage: workers");
     assert_string_equal(
-        model_cause_text(&causes[1], text),
+        model_cause_text(&causes[2], text),
         "broker 1 has lagging replicas: 1 partition under-replicated (1 at min ISR)");
-    assert_int_equal(causes[1].severity, MODEL_HEALTH_WARNING);
+    assert_int_equal(causes[2].severity, MODEL_HEALTH_WARNING);
     model_unref(m);
 }
 
@@ -459,6 +470,7 @@ int main(void)
         cmocka_unit_test(test_model_never_shows_a_negative_lag),
         cmocka_unit_test(test_model_faults),
         cmocka_unit_test(test_health_reasons),
+        cmocka_unit_test(test_quorum_problems_and_missing_data),
         cmocka_unit_test(test_internal_topics_with_too_few_replicas),
         cmocka_unit_test(test_symptoms_are_grouped_under_causes),
         cmocka_unit_test(test_restart_safety_has_the_age_of_its_oldest_input),

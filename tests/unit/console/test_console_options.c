@@ -52,7 +52,7 @@ static void test_errors_name_the_option(void **state)
         {"drain 1 --partitions 3", "--partitions applies only to: topic create"},
         {"topic create t 1 --partitions 3",
          "topic create: the number of partitions is given twice"},
-        {"group lst", "usage: group list|describe|delete ..."},
+        {"group lst", "usage: group list|describe|delete|mute|unmute ..."},
         {"help nonsense", "unknown command nonsense; see --help"},
         {"-c", "--context needs a value: NAME"},
         {"--mock", "--mock needs a value: FILE"},

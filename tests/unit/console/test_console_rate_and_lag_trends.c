@@ -99,7 +99,9 @@ struct fixture {
     int64_t size_bytes; /* The size of the leader's log. */
     int64_t stable;     /* The last stable offset, or 0 if unknown. */
     int64_t record_ms;  /* Timestamp of the record at the committed offset, or 0. */
-    bool marker;        /* True if the record at the committed offset is a transaction marker. */
+    int64_t commit_ms;  /* The time of the last commit as a broker reports it, or 0. */
+    int32_t commit_interval_ms;
+    bool marker; /* True if the record at the committed offset is a transaction marker. */
 };
 
 static void add_group(struct model *m, const struct fixture *s)
@@ -115,6 +117,8 @@ static void add_group(struct model *m, const struct fixture *s)
     g->offsets = arena_array(&m->arena, 1, sizeof *g->offsets);
     g->offsets[0] = model_offset_of("orders", 0);
     g->offsets[0].committed = s->committed;
+    g->offsets[0].commit_ms = s->commit_ms == 0 ? MODEL_UNKNOWN : s->commit_ms;
+    g->offsets[0].commit_interval_ms = s->commit_interval_ms;
     g->offsets[0].member = s->members > 0 && !s->rebalancing ? 0 : -1;
     if (s->record_ms != 0) {
         struct model_backlog *b = model_set_backlog(m, &g->offsets[0]);
@@ -382,7 +386,7 @@ static void test_group_status(void **state)
             /* Two samples are too few to report a problem. */
             assert_true(offset(&s)->progress <= MODEL_KEEPS_UP);
         }
-        steps(&s, 20, cases[i].written, cases[i].consumed);
+        steps(&s, 40, cases[i].written, cases[i].consumed);
         if (offset(&s)->progress != cases[i].progress) {
             fail_msg("%s: unexpected group status %d", cases[i].name, (int)offset(&s)->progress);
         }
@@ -410,6 +414,96 @@ static void test_periodic_commits_are_healthy(void **state)
         }
         end(&s);
     }
+}
+
+/* Kafka Streams commits every 30 s (commit.interval.ms) and Kafka Connect every 60 s
+ * (offset.flush.interval.ms) by default, in Apache Kafka 4.4.0. */
+static void test_a_stall_is_relative_to_the_commit_interval(void **state)
+{
+    (void)state;
+    static const struct {
+        int polls; /* Between two commits. */
+        int64_t stall_ms;
+    } cases[] = {{2, 35000}, {15, 75000}, {30, 150000}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        for (int phase = 0; phase < cases[i].polls; phase++) {
+            struct fixture s = begin_with(999 - 20 * phase);
+            int commits = 0;
+            for (int poll = phase + 1; commits < 5; poll++) {
+                commits += poll % cases[i].polls == 0;
+                steps(&s, 1, 20, poll % cases[i].polls == 0 ? 20 * cases[i].polls : 0);
+                assert_in_range(group(&s)->progress, commits == 0 ? 0 : MODEL_KEEPS_UP,
+                                MODEL_KEEPS_UP);
+                assert_int_equal(group(&s)->rate_milli, commits < 2 ? MODEL_UNKNOWN : 10000);
+            }
+            assert_int_equal(group(&s)->commit_interval_ms, cases[i].polls * TICK_MS);
+            int64_t commit_ms = s.now_ms;
+            while (group(&s)->progress == MODEL_KEEPS_UP) {
+                steps(&s, 1, 20, 0);
+            }
+            assert_int_equal(group(&s)->progress, MODEL_STALLED);
+            assert_int_equal(group(&s)->rate_milli, 0);
+            assert_in_range(s.now_ms - commit_ms, cases[i].stall_ms, cases[i].stall_ms + TICK_MS);
+            end(&s);
+        }
+    }
+}
+
+/* A short check must find an old stall, but not blame a consumer that had nothing to read. */
+static void test_stalls_that_began_before_the_observation(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t commit_age_ms; /* 0 if the broker does not report it. */
+        int32_t interval_ms;
+        bool repeats_commit;
+        int64_t record_age_ms;
+        enum model_progress progress;
+        bool may_be_stalled;
+    } cases[] = {
+        {600000, 5000, false, 599000, MODEL_STALLED, false},
+        {1000, 5000, true, 599000, MODEL_STALLED, false},
+        {600000, 5000, false, 1000, MODEL_PROGRESS_UNKNOWN, false},
+        {200000, 300000, false, 199000, MODEL_PROGRESS_UNKNOWN, false},
+        {0, 0, false, 599000, MODEL_PROGRESS_UNKNOWN, true},
+        {0, 0, false, 40000, MODEL_PROGRESS_UNKNOWN, false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct fixture s = {.trends = trends_new(),
+                            .now_ms = 1000000,
+                            .end = 1000,
+                            .follower = 1000,
+                            .committed = 500,
+                            .leader = 1,
+                            .members = 1,
+                            .commit_interval_ms = cases[i].interval_ms};
+        s.commit_ms = cases[i].commit_age_ms == 0 ? 0 : s.now_ms - cases[i].commit_age_ms;
+        s.record_ms = s.now_ms - cases[i].record_age_ms;
+        for (int poll = 0; poll < 6; poll++) {
+            s.commit_ms += cases[i].repeats_commit ? TICK_MS : 0;
+            steps(&s, 1, 10, 0);
+        }
+        assert_int_equal(group(&s)->progress, cases[i].progress);
+        assert_int_equal(group(&s)->may_be_stalled, cases[i].may_be_stalled);
+        end(&s);
+    }
+}
+
+static void test_an_outage_does_not_count_towards_a_stall(void **state)
+{
+    (void)state;
+    struct fixture s = begin_with(900);
+    s.leader = 2;
+    steps(&s, 10, 100, 100);
+    s.broker_gone = true;
+    steps(&s, 100, 0, 0);
+    assert_true(group(&s)->in_outage);
+    s.broker_gone = false;
+    steps(&s, 10, 100, 0);
+    assert_int_equal(group(&s)->progress, MODEL_KEEPS_UP);
+    steps(&s, 10, 100, 0);
+    assert_int_equal(group(&s)->progress, MODEL_STALLED);
+    end(&s);
 }
 
 static void test_last_member_leaves(void **state)
@@ -669,6 +763,9 @@ int main(void)
         cmocka_unit_test(test_idle_partition_has_no_history),
         cmocka_unit_test(test_stalled_follower_time_lag),
         cmocka_unit_test(test_group_status),
+        cmocka_unit_test(test_a_stall_is_relative_to_the_commit_interval),
+        cmocka_unit_test(test_stalls_that_began_before_the_observation),
+        cmocka_unit_test(test_an_outage_does_not_count_towards_a_stall),
         cmocka_unit_test(test_last_member_leaves),
         cmocka_unit_test(test_periodic_commits_are_healthy),
         cmocka_unit_test(test_byte_rate_follows_log_growth),

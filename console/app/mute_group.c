@@ -1,0 +1,80 @@
+#include "console/app/mute_group.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/app/print_view_once.h"
+#include "console/cluster/muted_groups.h"
+#include "console/model/json_strings.h"
+
+enum { SAVED = 0, NOT_SAVED = 1, NOT_FOUND = 3 };
+
+/* Returns an exit status, and describes the outcome in `message`. A group that has been deleted can
+ * still be unmuted. */
+static int set_muted(const struct model *m, const char *group, bool muted, char message[TEXT_MAX])
+{
+    struct err_text why;
+    bool exists = model_find_group(m, group) != NULL;
+    bool changed = false;
+    if ((exists || !muted) &&
+        muted_groups_set(m->cluster_id, group, muted, &changed, &why) != ERR_NONE) {
+        text_add(message, "%s", why.text);
+        return NOT_SAVED;
+    }
+    if (!exists && !changed) {
+        text_add(message, "group %s: %s", group,
+                 m->parts[MODEL_GROUPS].state == MODEL_READ ? "not found"
+                                                            : "not all groups could be listed");
+        return NOT_FOUND;
+    }
+    text_add(message, "group %s %s", group,
+             muted     ? "is muted: it stays listed, but its problems are not reported"
+             : changed ? "is no longer muted"
+                       : "is not muted");
+    return SAVED;
+}
+
+int mute_group_run(const struct options *o)
+{
+    const struct model *m = NULL;
+    struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS};
+    char why[ONCE_ERROR_BYTES];
+    char message[TEXT_MAX] = "";
+    char safe[TEXT_MAX];
+    bool muted = o->command == COMMAND_MUTE;
+    int status = poll_snapshot_once(o, &scope, NULL, &m, why);
+    if (status != 0) {
+        return status;
+    }
+    if (m == NULL) {
+        fprintf(stderr, "barnabas: %s\n", why);
+        return NOT_FOUND;
+    }
+    status = set_muted(m, o->words[1], muted, message);
+    model_unref(m);
+    if (status != SAVED) {
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
+    } else if (o->format == FORMAT_JSON) {
+        json_t *result =
+            json_pack("{s:o,s:b}", "group", json_text_encode(o->words[1]), "muted", muted);
+        json_text_print(result, stdout);
+        json_decref(result);
+    } else {
+        printf("%s\n", text_sanitize(message, safe));
+    }
+    return status;
+}
+
+void mute_group_run_pending(struct ui *ui)
+{
+    char message[TEXT_MAX] = "";
+    char safe[TEXT_MAX];
+    if (ui->mute_group == NULL) {
+        return;
+    }
+    bool saved = set_muted(ui->model, ui->mute_group, ui->mutes, message) == SAVED;
+    ui_set_message(ui, saved ? STYLE_NORMAL : STYLE_WARNING, "%s", text_sanitize(message, safe));
+    ui->refresh = ui->refresh || saved;
+    mem_free(ui->mute_group);
+    ui->mute_group = NULL;
+}

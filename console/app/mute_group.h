@@ -1,0 +1,14 @@
+/* Implements `group mute` and `group unmute`, in the shell and in the interactive console. */
+#ifndef CONSOLE_APP_MUTE_GROUP_H
+#define CONSOLE_APP_MUTE_GROUP_H
+
+#include "console/app/options.h"
+#include "console/ui/ui.h"
+
+/* Returns the exit status: 0, 1 if the change could not be saved, or 3 if the cluster did not
+ * respond or has no such group. */
+int mute_group_run(const struct options *o);
+/* Carries out and clears the request in ui->mute_group, if there is one. */
+void mute_group_run_pending(struct ui *ui);
+
+#endif

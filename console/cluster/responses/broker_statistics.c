@@ -1,0 +1,161 @@
+/* Applies the broker section of a DescribeStatistics response. Its counters are cumulative, so
+ * rates and latencies are their change over a window of 5 to 10 seconds. */
+#include <sys/param.h>
+
+#include "console/cluster/responses/statistics.h"
+#include "console/model/broker_status.h"
+
+enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
+
+/* A broker may send any value. This bound keeps sums and products from overflowing. */
+static int64_t counter_of(int64_t value)
+{
+    return MAX(0, MIN(value, INT64_C(1) << 52));
+}
+
+static void add_histogram(struct broker_histogram *to,
+                          const struct describe_statistics_response_histogram *from)
+{
+    to->count += counter_of(from->count);
+    to->sum_us += counter_of(from->sum_us);
+    for (int32_t i = 0; i < MIN(from->buckets.count, BROKER_MAX_BUCKETS); i++) {
+        to->buckets[i] += counter_of(from->buckets.items[i]);
+    }
+}
+
+static struct broker_sample sample_of(const struct describe_statistics_response *r)
+{
+    const struct describe_statistics_response_broker *from = r->broker;
+    struct broker_sample s = {.uptime_ms = counter_of(r->uptime_ms),
+                              .bytes = {counter_of(from->bytes_in), counter_of(from->bytes_out),
+                                        counter_of(from->replication_bytes_in),
+                                        counter_of(from->replication_bytes_out)}};
+    add_histogram(&s.latencies[LATENCY_PRODUCE], &from->produce_latency);
+    add_histogram(&s.latencies[LATENCY_REQUEST], &from->request_latency);
+    add_histogram(&s.latencies[LATENCY_LOOP], &from->loop_latency);
+    for (int32_t i = 0; i < MIN(from->log_dirs.count, BROKER_MAX_DIRS); i++) {
+        add_histogram(&s.latencies[LATENCY_FSYNC], &from->log_dirs.items[i].sync_latency);
+    }
+    return s;
+}
+
+/* The last bucket has no bound, so the mean or the bound before it stands in. */
+static int64_t p99_us_of(const struct describe_statistics_response_broker *from,
+                         const struct broker_histogram *first, const struct broker_histogram *last,
+                         int64_t mean_us)
+{
+    int64_t count = last->count - first->count;
+    int64_t remaining = count - count / 100;
+    int64_t bound_us = MODEL_UNKNOWN;
+    for (int32_t i = 0; remaining > 0 && i < MIN(from->bucket_bounds_us.count, BROKER_MAX_BUCKETS);
+         i++) {
+        remaining -= MAX(last->buckets[i] - first->buckets[i], 0);
+        bound_us = counter_of(from->bucket_bounds_us.items[i]);
+    }
+    return remaining > 0 ? MAX(bound_us, mean_us) : bound_us;
+}
+
+static void compare_samples(struct broker_status *s,
+                            const struct describe_statistics_response_broker *from,
+                            const struct broker_sample *first, const struct broker_sample *last)
+{
+    bool is_known = last->uptime_ms - first->uptime_ms >= MIN_WINDOW_MS;
+    s->window_ms = is_known ? last->uptime_ms - first->uptime_ms : MODEL_UNKNOWN;
+    for (int i = 0; i < TRAFFIC_KINDS; i++) {
+        int64_t bytes = last->bytes[i] - first->bytes[i];
+        s->bytes_per_s[i] = is_known && bytes >= 0 ? bytes * 1000 / s->window_ms : MODEL_UNKNOWN;
+    }
+    for (int i = 0; i < LATENCY_KINDS; i++) {
+        int64_t count = last->latencies[i].count - first->latencies[i].count;
+        int64_t sum_us = last->latencies[i].sum_us - first->latencies[i].sum_us;
+        s->mean_us[i] = s->p99_us[i] = is_known ? MODEL_NONE : MODEL_UNKNOWN;
+        if (is_known && count > 0) {
+            s->mean_us[i] = counter_of(sum_us / count);
+            s->p99_us[i] =
+                p99_us_of(from, &first->latencies[i], &last->latencies[i], s->mean_us[i]);
+        }
+    }
+}
+
+/* Measures the slowest directory's syncs since the last call, including one that has not ended. */
+static void measure_syncs(struct model *draft, struct model_broker *b,
+                          const struct describe_statistics_response *r, int64_t now_ms)
+{
+    struct broker_counters *c = broker_status_set(draft, b)->counters;
+    const struct describe_statistics_response_log_dir *slowest = NULL;
+    int64_t slowest_ms = -1;
+    bool has_baseline = c->dirs_uptime_ms != 0;
+    if (has_baseline && counter_of(r->uptime_ms) - c->dirs_uptime_ms < MIN_WINDOW_MS) {
+        return;
+    }
+    c->dirs_uptime_ms = counter_of(r->uptime_ms);
+    for (int32_t i = 0; i < MIN(r->broker->log_dirs.count, BROKER_MAX_DIRS); i++) {
+        const struct describe_statistics_response_log_dir *d = &r->broker->log_dirs.items[i];
+        int64_t count = counter_of(d->sync_latency.count) - c->syncs[i].count;
+        int64_t sum_us = counter_of(d->sync_latency.sum_us) - c->syncs[i].sum_us;
+        int64_t sync_ms = has_baseline && count > 0 ? sum_us / count / 1000 : -1;
+        /* An unfinished write can show that the disk is slow, but not that it is fast. */
+        if (sync_ms >= 0 || d->pending_io_ms >= MIN_WINDOW_MS) {
+            sync_ms = MAX(sync_ms, MIN(d->pending_io_ms, INT32_MAX));
+        }
+        c->syncs[i].count += count;
+        c->syncs[i].sum_us += sum_us;
+        if (d->error_code == 0 && sync_ms > slowest_ms) {
+            slowest = d;
+            slowest_ms = sync_ms;
+        }
+    }
+    if (slowest != NULL) {
+        broker_add_sync_time(draft, b, wire_str_dup(&draft->arena, slowest->path), slowest_ms,
+                             now_ms);
+    }
+}
+
+static void find_full_dir(struct model *draft, struct model_broker *b,
+                          const struct describe_statistics_response_broker *from)
+{
+    struct broker_status *s = broker_status_set(draft, b);
+    s->full_dir = NULL;
+    for (int32_t i = 0; i < MIN(from->log_dirs.count, BROKER_MAX_DIRS); i++) {
+        const struct describe_statistics_response_log_dir *d = &from->log_dirs.items[i];
+        if (d->is_full && s->full_dir == NULL) {
+            s->full_dir = wire_str_dup(&draft->arena, d->path);
+        }
+    }
+}
+
+static void read_identity(struct model *draft, struct broker_status *s,
+                          const struct describe_statistics_response_broker *from)
+{
+    char names[TEXT_MAX] = "";
+    for (int32_t i = 0; i < MIN(from->restart_settings.count, TEXT_MAX); i++) {
+        struct wire_str name = from->restart_settings.items[i];
+        text_add(names, "%s%.*s", i == 0 ? "" : ", ", (int)name.size, name.data);
+    }
+    bool is_listed = from->restart_settings.count >= 0;
+    s->restart_settings = is_listed ? arena_strdup(&draft->arena, names) : NULL;
+    s->restart_count = is_listed ? from->restart_settings.count : MODEL_DENIED;
+    s->version = arena_printf(&draft->arena, "%.*s",
+                              (int)MIN(from->version.size, MAX_VERSION_BYTES), from->version.data);
+}
+
+void apply_broker_statistics(struct model *draft, struct model_broker *b,
+                             const struct describe_statistics_response *r, int64_t now_ms)
+{
+    struct broker_status *s = broker_status_set(draft, b);
+    const struct broker_sample sample = sample_of(r);
+    if (s->counters == NULL || s->counters->incarnation != r->incarnation) {
+        s->counters = arena_alloc(&draft->arena, sizeof *s->counters);
+        s->counters->incarnation = r->incarnation;
+        s->counters->oldest = s->counters->middle = sample;
+        s->started_ms = MAX(now_ms - sample.uptime_ms, 1);
+    } else if (sample.uptime_ms - s->counters->middle.uptime_ms >= HALF_WINDOW_MS) {
+        s->counters->oldest = s->counters->middle;
+        s->counters->middle = sample;
+    }
+    s->read_ms = now_ms;
+    read_identity(draft, s, r->broker);
+    find_full_dir(draft, b, r->broker);
+    compare_samples(s, r->broker, &s->counters->oldest, &sample);
+    measure_syncs(draft, b, r, now_ms);
+}

@@ -1,0 +1,62 @@
+/* Finds the groups that cannot fetch or commit because of a failure in the cluster. Their consumers
+ * are not at fault, so they are reported together, under that failure. */
+#include <string.h>
+
+#include "common/base/utf8.h"
+#include "console/model/freshness.h"
+#include "console/model/group_progress.h"
+
+static bool is_readable(const struct model *m, const struct model_partition *p)
+{
+    return model_broker_responds(m, p->leader);
+}
+
+/* Without a controller, the ISR cannot shrink, so one dead member blocks every write. */
+static bool is_writable(const struct model *m, const struct model_partition *p)
+{
+    for (int i = 0; model_quorum_is_lost(m) && i < p->replica_count; i++) {
+        if (p->replicas[i].in_sync && !model_broker_responds(m, p->replicas[i].broker)) {
+            return false;
+        }
+    }
+    return is_readable(m, p) && model_partition_fault(p) < MODEL_UNDER_MIN_ISR;
+}
+
+static bool can_commit(const struct model *m, const struct model_group *g)
+{
+    const struct model_topic *t = model_find_topic(m, "__consumer_offsets");
+    if (t == NULL || t->partition_count == 0) { /* ACLs may hide the topic. */
+        return g->coordinator == MODEL_NO_BROKER || model_broker_responds(m, g->coordinator);
+    }
+    int32_t index = utf8_java_hash_abs(g->group, strlen(g->group)) % t->partition_count;
+    const struct model_partition *p = model_partition_of(t, index);
+    return p == NULL || is_writable(m, p);
+}
+
+static bool can_fetch(const struct model *m, const struct model_group *g)
+{
+    for (int i = 0; i < g->offset_count; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        const struct model_partition *p =
+            o->member < 0 ? NULL : model_find_partition(m, o->topic, o->partition);
+        if (p != NULL && !is_readable(m, p)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void group_flag_outages(struct model *draft)
+{
+    bool has_failure = false;
+    for (int i = 0; i < draft->broker_count; i++) {
+        const struct model_broker *b = &draft->brokers[i];
+        has_failure = has_failure || b->out_of_sync > 0 || !model_broker_responds(draft, b->id);
+    }
+    for (int i = 0; i < draft->group_count; i++) {
+        struct model_group *g = &draft->groups[i];
+        g->in_outage =
+            has_failure && g->member_count > 0 && (!can_commit(draft, g) || !can_fetch(draft, g));
+        g->outage_ms = g->in_outage ? model_now_ms(draft) : g->outage_ms;
+    }
+}

@@ -1,0 +1,98 @@
+#include "console/ui/views/broker_detail.h"
+
+#include "console/model/broker_status.h"
+#include "console/model/freshness.h"
+#include "console/term/panel.h"
+
+enum { LABEL_CELLS = 10, VALUE_CELLS = 12, STATISTICS_LINES = 4, KAFKA_LINES = 2 };
+
+int broker_detail_rows(const struct model_broker *b, bool boxed)
+{
+    const struct broker_status *s = broker_status_of(b);
+    return (s->read_ms == 0 ? KAFKA_LINES : STATISTICS_LINES + (s->restart_count > 0)) + 1 + boxed;
+}
+
+static void put_line(struct screen *s, struct area area, int line, const char *label,
+                     enum style style, const char *text)
+{
+    char fitted[TEXT_MAX];
+    if (line < area.rows && area.columns > LABEL_CELLS) {
+        screen_put(s, area.row + line, area.column, STYLE_DIM, label);
+        int cells = area.columns - LABEL_CELLS;
+        screen_put(
+            s, area.row + line, area.column + LABEL_CELLS, style,
+            text_fit(text, cells < text_cells(text) ? cells : text_cells(text), TEXT_LEFT, fitted));
+    }
+}
+
+static void add_rate(char out[TEXT_MAX], const char *before, int64_t bytes_per_s, const char *after)
+{
+    char size[TEXT_MAX];
+    text_add(out, "%s%s%s %s", before, text_size(bytes_per_s, size),
+             model_known(bytes_per_s) ? "/s" : "", after);
+}
+
+static const char *latencies_text(const int64_t *values_us, char out[TEXT_MAX])
+{
+    static const char *const names[LATENCY_KINDS] = {"produce", "request", "fsync", "event loop"};
+    char value[TEXT_MAX];
+    char fitted[TEXT_MAX];
+    out[0] = '\0';
+    for (int i = 0; i < LATENCY_KINDS; i++) {
+        const char *text = values_us == NULL ? names[i] : broker_latency_text(values_us[i], value);
+        text_add(out, "%s", text_fit(text, VALUE_CELLS, TEXT_LEFT, fitted));
+    }
+    return out;
+}
+
+static void draw_statistics(const struct broker_status *status, struct screen *s, struct area area)
+{
+    char text[TEXT_MAX] = "";
+    add_rate(text, "", status->bytes_per_s[TRAFFIC_IN], "in");
+    add_rate(text, ", ", status->bytes_per_s[TRAFFIC_OUT], "out");
+    add_rate(text, "; replication ", status->bytes_per_s[TRAFFIC_REPLICATION_IN], "in");
+    add_rate(text, ", ", status->bytes_per_s[TRAFFIC_REPLICATION_OUT], "out");
+    put_line(s, area, 0, "traffic", STYLE_NORMAL, text);
+    put_line(s, area, 1, "latency", STYLE_DIM, latencies_text(NULL, text));
+    put_line(s, area, 2, "  mean", STYLE_NORMAL, latencies_text(status->mean_us, text));
+    put_line(s, area, 3, "  p99", STYLE_NORMAL, latencies_text(status->p99_us, text));
+    if (status->restart_count > 0 && status->restart_settings != NULL) {
+        text[0] = '\0';
+        text_add(text, "a restart applies %s", status->restart_settings);
+        put_line(s, area, STATISTICS_LINES, "pending", STYLE_WARNING, text);
+    }
+}
+
+void broker_detail_draw(const struct model *m, const struct model_broker *b, struct screen *s,
+                        struct area area, bool boxed)
+{
+    const struct broker_status *status = broker_status_of(b);
+    bool is_stale = model_is_stale(m, status->read_ms);
+    char title[TEXT_MAX] = "";
+    char note[TEXT_MAX] = "";
+    char text[TEXT_MAX];
+    text_add(title, "Broker %d", (int)b->id);
+    if (b->host != NULL) {
+        text_add(title, " at %s:%d", b->host, (int)b->port);
+    }
+    if (status->version != NULL) {
+        text_add(title, ", version %s", status->version);
+    }
+    if (is_stale) {
+        text_add(note, "%s ago", text_age(model_age_ms(m, status->read_ms), text));
+    } else if (status->read_ms != 0) {
+        text_add(note, "up %s", text_age(model_age_ms(m, status->started_ms), text));
+    }
+    struct area inside = panel_draw(
+        s, area, (struct panel_frame){title, note, is_stale ? STYLE_WARNING : STYLE_DIM, boxed});
+    if (status->read_ms != 0) {
+        draw_statistics(status, s, inside);
+        return;
+    }
+    put_line(s, inside, 0, "unknown", STYLE_NORMAL,
+             "version, uptime, bytes out, latencies and pending settings");
+    put_line(s, inside, 1, "", STYLE_DIM,
+             !model_broker_responds(m, b->id) ? "The broker is not responding."
+             : b->reports_statistics          ? "They require Describe on the cluster."
+                                              : "Kafka's standard APIs do not report them.");
+}

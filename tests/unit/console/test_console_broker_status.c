@@ -1,0 +1,315 @@
+/* Tests when a broker, a disk or an in-sync follower is reported as slow, and how a full disk and
+ * the groups that an outage blocks are described. Time is simulated. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+#include <cmocka.h>
+
+#include "common/base/buf.h"
+#include "console/cluster/responses/statistics.h"
+#include "console/model/broker_status.h"
+#include "console/model/causes.h"
+#include "console/model/recording/codec.h"
+
+enum { BROKERS = 3, START_MS = 1000000 };
+
+/* Broker 1 leads the only partition of each topic. All three brokers are in its ISR. */
+static struct model *new_cluster(void)
+{
+    struct model *m = model_new();
+    m->taken_ms = START_MS;
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        m->parts[i] = (struct model_part){MODEL_READ, START_MS, NULL};
+    }
+    m->quorum.leader = 1;
+    struct model_broker *b = model_set_brokers(m, BROKERS);
+    struct model_topic *t = model_set_topics(m, 2);
+    t[0].name = "orders";
+    t[1].name = "__consumer_offsets";
+    t[1].internal = true;
+    for (int i = 0; i < 2; i++) {
+        struct model_partition *p = model_set_partitions(m, &t[i], 1);
+        struct model_replica *r = model_set_replicas(m, p, BROKERS);
+        t[i].min_insync = 2;
+        p->leader = 1;
+        for (int k = 0; k < BROKERS; k++) {
+            b[k].id = r[k].broker = k + 1;
+            b[k].alive = r[k].in_sync = true;
+        }
+    }
+    model_sort(m);
+    return m;
+}
+
+/* Returns one line for each cause, as a recording of the snapshot shows them. */
+static const char *causes_of(const struct model *draft)
+{
+    static char lines[TEXT_MAX];
+    struct model_cause causes[MODEL_MAX_CAUSES];
+    char text[TEXT_MAX];
+    struct bytes encoded = {0};
+    const struct model *replayed = NULL;
+    struct model *m = model_copy(draft);
+    model_freeze(m);
+    recording_encode(m, &encoded);
+    assert_int_equal(recording_decode(encoded.data, encoded.size, &replayed), ERR_NONE);
+    lines[0] = '\0';
+    int count = model_causes(replayed, causes);
+    for (int i = 0; i < count; i++) {
+        text_add(lines, "%s%s", i == 0 ? "" : "\n", model_cause_text(&causes[i], text));
+    }
+    assert_int_equal(model_evaluate_health(replayed) >= MODEL_HEALTH_WARNING,
+                     count > 0 && causes[0].severity >= MODEL_HEALTH_WARNING);
+    bytes_free(&encoded);
+    model_unref(replayed);
+    model_unref(m);
+    return lines;
+}
+
+/* Polls once after 2 s. Broker 2 answers in `slow_ms`, and the others in `usual_ms`. */
+static void respond(struct model *m, int64_t usual_ms, int64_t slow_ms)
+{
+    m->taken_ms += 2000;
+    for (int i = 0; i < BROKERS; i++) {
+        broker_add_response_time(m, &m->brokers[i], (i == 1 ? slow_ms : usual_ms) * 1000,
+                                 m->taken_ms);
+    }
+    broker_status_update(m, NULL);
+}
+
+static void test_a_mostly_frozen_broker_is_one_steady_warning(void **state)
+{
+    (void)state;
+    /* A request arrives at any point of a freeze of 2.5 s. */
+    static const int64_t waits_ms[] = {2500, 1800, 1100, 400, 1, 2400, 700, 100, 1600, 900};
+    struct model *m = new_cluster();
+    m->parts[MODEL_OFFSETS] =
+        (struct model_part){MODEL_FAILED, START_MS, "ListOffsets, broker 2: no response yet"};
+    m->parts[MODEL_LOG_DIRS] =
+        (struct model_part){MODEL_FAILED, START_MS, "DescribeLogDirs, broker 2: no response yet"};
+    broker_status_set(m, &m->brokers[1])->waiting_ms = 1500;
+    assert_string_equal(causes_of(m), "ListOffsets, broker 2: no response yet");
+    for (int i = 0; i < 100; i++) {
+        respond(m, 1, waits_ms[i % 10]);
+        if (i >= 2) {
+            assert_non_null(strstr(causes_of(m), "broker 2 answers in "));
+            assert_null(strchr(causes_of(m), '\n'));
+        }
+        if (i == 2) {
+            assert_string_equal(causes_of(m), "broker 2 answers in 2.5 s");
+        }
+    }
+    for (int i = 0; i < 5; i++) {
+        assert_string_equal(model_broker_state(&m->brokers[1]), "slow");
+        respond(m, 1, 1);
+    }
+    assert_string_equal(model_broker_state(&m->brokers[1]), "up");
+    model_unref(m);
+}
+
+static void test_distance_load_and_single_pauses_are_not_slowness(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t usual_ms;
+        int64_t broker_ms[6];
+    } cases[] = {
+        {200, {200, 250, 900, 210, 1100, 200}},
+        {800, {800, 1500, 1700, 1600, 1400, 1500}},
+        {1, {300, 600, 900, 50, 800, 700}},
+        {1, {4900, 1, 1, 1, 1, 1}},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct model *m = new_cluster();
+        for (int k = 0; k < 60; k++) {
+            respond(m, cases[i].usual_ms, cases[i].broker_ms[k % 6]);
+            assert_string_equal(causes_of(m), "");
+        }
+        model_unref(m);
+    }
+}
+
+/* Applies the statistics of a broker that has received 1000 bytes and synced once per second. */
+static void report(struct model *m, int32_t broker, int64_t sync_ms, int64_t pending_ms)
+{
+    int64_t seconds = (m->taken_ms - START_MS) / 1000;
+    int32_t bounds_us[] = {1000, 10000};
+    int64_t buckets[] = {98 * seconds, 2 * seconds};
+    struct wire_str settings[] = {wire_str("log.dirs"), wire_str("num.io.threads")};
+    struct describe_statistics_response_log_dir dir = {
+        .path = wire_str("/data"),
+        .sync_latency = {.count = seconds, .sum_us = seconds * sync_ms * 1000},
+        .pending_io_ms = pending_ms};
+    struct describe_statistics_response_broker section = {
+        .version = wire_str("0.1.0+1d3f678c"),
+        .restart_settings = {settings, 2},
+        .bytes_in = 1000 * seconds,
+        .bucket_bounds_us = {bounds_us, 2},
+        .request_latency = {100 * seconds, 50000 * seconds, {buckets, 2}},
+        .log_dirs = {&dir, 1}};
+    struct describe_statistics_response r = {
+        .incarnation = 7, .uptime_ms = seconds * 1000, .broker = &section};
+    apply_broker_statistics(m, model_find_broker(m, broker), &r, m->taken_ms);
+}
+
+static void test_rates_and_latencies_need_two_reports(void **state)
+{
+    (void)state;
+    struct model *m = new_cluster();
+    m->taken_ms += 60000;
+    report(m, 1, 3, 0);
+    const struct broker_status *s = broker_status_of(&m->brokers[0]);
+    assert_string_equal(s->version, "0.1.0+1d3f678c");
+    assert_string_equal(s->restart_settings, "log.dirs, num.io.threads");
+    assert_int_equal(s->started_ms, START_MS);
+    assert_int_equal(s->bytes_per_s[TRAFFIC_IN], MODEL_UNKNOWN);
+    for (int i = 0; i < 20; i++) {
+        m->taken_ms += 2000;
+        report(m, 1, 3, 0);
+        assert_int_equal(s->bytes_per_s[TRAFFIC_IN], 1000);
+        assert_int_equal(s->mean_us[LATENCY_REQUEST], 500);
+        assert_int_equal(s->p99_us[LATENCY_REQUEST], 10000);
+        assert_int_equal(s->mean_us[LATENCY_FSYNC], 3000);
+        assert_int_equal(s->mean_us[LATENCY_PRODUCE], MODEL_NONE);
+        assert_in_range(s->window_ms, 2000, 12000);
+    }
+    model_unref(m);
+}
+
+static void test_slow_disks(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t others_ms;
+        int64_t sync_ms;
+        int64_t pending_ms;
+        const char *cause;
+    } cases[] = {
+        {2, 40, 0, ""},
+        {200, 300, 0, ""}, /* The brokers share a busy disk. */
+        {2, 300, 0, "broker 2 has a slow disk: a write or fsync takes 300 ms in /data"},
+        {200, 800, 0, "broker 2 has a slow disk: a write or fsync takes 800 ms in /data"},
+        {2, 2, 3000, "broker 2 has a slow disk: a write or fsync takes 3.0 s in /data"},
+        {900, 1200, 0, "brokers 1, 2, 3 have slow disks: a write or fsync takes 1.2 s in /data"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct model *m = new_cluster();
+        for (int k = 0; k < 5; k++) {
+            respond(m, 1, 1);
+            report(m, 1, cases[i].others_ms, 0);
+            report(m, 2, cases[i].sync_ms, cases[i].pending_ms);
+            report(m, 3, cases[i].others_ms, 0);
+        }
+        assert_string_equal(causes_of(m), cases[i].cause);
+        model_unref(m);
+    }
+}
+
+/* The leader of orders-0 receives 100 records between polls. Its follower on broker 2 lacks `lag`.
+ */
+static struct model *replicate(struct model *previous, int64_t lag, int64_t lag_ms)
+{
+    struct model *m = model_copy(previous);
+    struct model_replica *r = m->topics[0].partitions[0].replicas;
+    m->taken_ms += 2000;
+    r[0].end_offset = (m->taken_ms - START_MS) / 20 + 1000;
+    r[1].end_offset = r[0].end_offset - lag;
+    r[0].sampled_ms = m->taken_ms;
+    r[1].sampled_ms = m->taken_ms - 200;
+    model_set_replica_progress(m, &r[1])->lag_ms = lag_ms;
+    broker_status_update(m, previous);
+    model_unref(previous);
+    return m;
+}
+
+static void test_slow_follower_in_the_isr(void **state)
+{
+    (void)state;
+    struct model *m = new_cluster();
+    /* A burst between the two samples of a distant cluster looks like a lag of one poll. */
+    for (int i = 0; i < 10; i++) {
+        m = replicate(m, 100, 1800);
+        assert_string_equal(causes_of(m), "");
+    }
+    for (int i = 0; i < 2; i++) {
+        m = replicate(m, 150, 3000);
+    }
+    assert_string_equal(causes_of(m), "broker 2 is a slow follower: still in the ISR, but up to "
+                                      "3.0 s behind in orders-0");
+    /* A leader that does not answer cannot serve its followers either. */
+    broker_status_set(m, &m->brokers[0])->waiting_ms = 2000;
+    for (int i = 0; i < 5; i++) {
+        m = replicate(m, 150, 3000);
+    }
+    assert_string_equal(causes_of(m), "");
+    model_unref(m);
+}
+
+static void test_a_full_disk_outlasts_fencing(void **state)
+{
+    (void)state;
+    struct model *m = new_cluster();
+    struct model_broker *b = &m->brokers[2];
+    struct model_dir dir = {.path = "/data", .total_bytes = 1 << 30, .usable_bytes = 4096};
+    b->dirs = &dir;
+    b->dir_count = 1;
+    b->dirs_read_ms = m->taken_ms;
+    assert_string_equal(causes_of(m), "broker 3 has a full disk: no space in /data");
+    b->alive = false;
+    b->fenced = true;
+    assert_string_equal(causes_of(m), "broker 3 is fenced; its disk is full: no space in /data");
+    m->taken_ms += 14000;
+    assert_string_equal(causes_of(m),
+                        "broker 3 is fenced; its disk was full 14s ago: no space in /data");
+    dir.usable_bytes = dir.total_bytes / 20;
+    assert_string_equal(causes_of(m), "broker 3 is down: 96% used in /data");
+    model_unref(m);
+}
+
+static void test_groups_appear_under_their_outage(void **state)
+{
+    (void)state;
+    struct model *m = new_cluster();
+    struct model_member member = {.member_id = "m", .client_id = "c", .host = "h"};
+    struct model_offset offset = model_offset_of("orders", 0);
+    struct model_group *g = model_set_groups(m, 20);
+    offset.member = 0;
+    offset.committed = 5;
+    offset.progress = MODEL_STALLED;
+    for (int i = 0; i < 20; i++) {
+        g[i].group = arena_printf(&m->arena, "group-%02d", i);
+        g[i].members = &member;
+        g[i].offsets = &offset;
+        g[i].member_count = g[i].offset_count = 1;
+        g[i].progress = MODEL_STALLED;
+        g[i].muted = i > 0;
+    }
+    assert_non_null(strstr(causes_of(m), "group group-00 is stalled"));
+    assert_null(strchr(causes_of(m), '\n'));
+    for (int i = 0; i < 20; i++) {
+        g[i].muted = i == 1;
+    }
+    m->brokers[2].unresponsive_since_ms = m->taken_ms;
+    assert_non_null(strstr(causes_of(m), "group group-00 is stalled")); /* The ISR will shrink. */
+    m->quorum.lost = true;
+    assert_string_equal(causes_of(m),
+                        "no controller: the metadata quorum is lost\n"
+                        "19 groups are blocked by this outage: group-00, group-02 and 17 more\n"
+                        "broker 3 is not responding");
+    model_unref(m);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_mostly_frozen_broker_is_one_steady_warning),
+        cmocka_unit_test(test_distance_load_and_single_pauses_are_not_slowness),
+        cmocka_unit_test(test_rates_and_latencies_need_two_reports),
+        cmocka_unit_test(test_slow_disks),
+        cmocka_unit_test(test_slow_follower_in_the_isr),
+        cmocka_unit_test(test_a_full_disk_outlasts_fencing),
+        cmocka_unit_test(test_groups_appear_under_their_outage),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
