@@ -325,16 +325,31 @@ static int64_t byte_rate_of(struct trends *h, const struct model *m,
     return model_known(rate_milli) ? (rate_milli + 999) / 1000 : rate_milli;
 }
 
+/* Returns the leader's log end if it was read together with the high watermark. */
+static int64_t reported_end_of(const struct model_partition *p)
+{
+    const struct model_replica *leader =
+        model_partition_is_reported(p) ? model_find_replica(p, p->leader) : NULL;
+    return leader == NULL ? MODEL_UNKNOWN : leader->end_offset;
+}
+
 static void update_rates(struct trends *h, const struct model *m, struct model_partition *p,
                          const struct model_partition *before)
 {
     struct time_series *watermarks = NULL;
-    if (p->high_watermark == before->high_watermark && before->rate_milli <= 0) {
+    struct time_series *ends;
+    struct counter committed = {KIND_HIGH_WATERMARK, before->sampled_ms, before->high_watermark,
+                                before->rate_milli == 0, p->high_watermark};
+    struct counter written = {KIND_END, before->sampled_ms, reported_end_of(before),
+                              before->rate_milli == 0, reported_end_of(p)};
+    /* The log end is preferred, because a slow follower holds back the high watermark. */
+    bool has_ends = model_known(written.before) && model_known(written.value);
+    if (committed.value == committed.before && (!has_ends || written.value == written.before) &&
+        before->rate_milli <= 0) {
         p->rate_milli = 0;
     } else {
-        struct counter c = {KIND_HIGH_WATERMARK, before->sampled_ms, before->high_watermark,
-                            before->rate_milli == 0, p->high_watermark};
-        p->rate_milli = update_counter(h, m, p, c, &watermarks);
+        p->rate_milli = update_counter(h, m, p, committed, &watermarks);
+        p->rate_milli = has_ends ? update_counter(h, m, p, written, &ends) : p->rate_milli;
     }
     update_record_size(h, m, p,
                        watermarks == NULL ? NULL : CONTAINER_OF(watermarks, struct entry, series));

@@ -1,6 +1,6 @@
 /* Produce rates of topics, brokers and the cluster, without replication traffic.
  *
- * The Kafka protocol reports no rates. The record rate is the growth of the high watermarks, so it
+ * The Kafka protocol reports no rates. The record rate is the growth of the logs, so it
  * includes transaction markers and aborted records. The byte rate is an estimate, and should be
  * shown as one: the record rate times the stored (compressed) bytes per offset. A leader that has
  * DescribeStatistics counts the bytes instead. */

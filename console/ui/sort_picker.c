@@ -31,6 +31,8 @@ static bool check_sortable(struct ui *ui)
 void sort_by_column(struct ui *ui, int column)
 {
     if (check_sortable(ui)) {
+        /* The operator sorts to see the first rows, not to follow the selected one. */
+        ui_view(ui)->table.moved = false;
         table_sort_by(&ui_view(ui)->table, column);
         show_sort_order(ui);
     }

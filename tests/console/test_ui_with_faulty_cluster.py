@@ -309,7 +309,7 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
             terminal.keys('4')
             for number in range(3):
-                terminal.expect(r'^orders +%d +%d .* \d+ +ok$' % (number, number + 1))
+                terminal.expect(r'^orders +%d +%d .* \d+ .*ok$' % (number, number + 1))
             terminal.close()
 
     def test_every_screen_can_be_written(self):

@@ -1,5 +1,7 @@
 #include "console/ui/views/replicas.h"
 
+#include <string.h>
+
 #include "console/model/freshness.h"
 #include "console/term/panel.h"
 
@@ -97,6 +99,11 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
     } else if (level == FAILED || (level == OUT_OF_SYNC && !model_known(lag.records))) {
         text_add(c->text, "broker %d %s", (int)worst->broker,
                  level == FAILED ? failure_of(m, worst) : "not in sync");
+        if (lag.records > 0 && !is_upper_bound(lag)) {
+            char count[TEXT_MAX];
+            c->brief_bytes = strlen(c->text);
+            text_add(c->text, " (%s)", text_count(lag.records, count));
+        }
     } else {
         add_lag(c, lag);
         if (level >= BEHIND) {
