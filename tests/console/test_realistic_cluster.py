@@ -19,6 +19,9 @@ from workload_fixture import Client
 # None of these views shows a group or a partition.
 VIEWS = {'6': 'quorum', '2': 'brokers', '9': 'configs', '0': 'log-dirs'}
 
+# Three JVMs with small heaps share the machine.
+KAFKA_SETTINGS = 'log.cleaner.dedupe.buffer.size=8388608', 'controller.quorum.fetch.timeout.ms=20000'
+
 
 def replay(view):
     """Returns the last snapshot that the running console has recorded."""
@@ -82,7 +85,8 @@ class WholeCluster(unittest.TestCase):
 
     def test_whole_cluster(self):
         # The frozen broker stays in the ISR, where only its lag can reveal it.
-        self.cluster = RealisticCluster(3, 'replica.lag.time.max.ms=600000', 'broker.session.timeout.ms=600000', kafka=bool(JARS))
+        self.cluster = RealisticCluster(3, 'replica.lag.time.max.ms=600000', 'broker.session.timeout.ms=600000',
+                                        *KAFKA_SETTINGS if JARS else (), kafka=bool(JARS))
         self.addCleanup(self.cluster.close)
         self.workload = self.cluster.start().workload
         self.terminal = Terminal('%s -b %s --interval 1' % (BARNABAS, self.cluster.bootstrap), 200, 50)

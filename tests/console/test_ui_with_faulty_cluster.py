@@ -358,13 +358,16 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal.close()
 
     def test_survives_garbage_and_disconnects(self):
-        with Mock(faults=[{'api': 'ListOffsets', 'garbage': True}, {'api': 'ListGroups', 'cut': True}]) as mock:
+        with Mock(faults=[{'api': 'ListOffsets', 'garbage': True}]) as mock:
             terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
             terminal.keys('4')
             terminal.expect('^orders +0 +1 ')
             terminal.expect('malformed header in the response to ListOffsets')
+            terminal.close()
+        with Mock(faults=[{'api': 'ListGroups', 'cut': True}]) as mock:
+            terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
             terminal.keys('5')
-            terminal.expect('^barnabas groups')
+            terminal.expect('peer closed the connection')
             terminal.keys('q')
             terminal.expect_gone('barnabas')
             terminal.close()
