@@ -33,7 +33,11 @@ static void what_value(const struct row *row, struct cell *c)
 {
     const struct model_event *e = row->item;
     cell_text(c, e->what);
-    c->style = e->severity == MODEL_HEALTH_OK ? STYLE_NORMAL : view_severity_style(e->severity);
+    if (e->severity != MODEL_HEALTH_OK) {
+        /* A group's problem has the colour that it has in the other views. */
+        c->style =
+            strncmp(e->object, "group ", 6) == 0 ? STYLE_NOTICE : view_severity_style(e->severity);
+    }
 }
 
 static const struct column columns[] = {

@@ -73,7 +73,7 @@ static void status_value(const struct row *row, struct cell *c)
         c->style = STYLE_DIM;
     } else if (o->committed == MODEL_NONE) {
         cell_text(c, "no commit");
-        c->style = STYLE_WARNING;
+        c->style = STYLE_NOTICE;
     } else if (l->stale) {
         cell_text(c, NULL);
     } else if (model_at_marker(o)) {
@@ -92,7 +92,7 @@ static void client_value(const struct row *row, struct cell *c)
     c->style = l->member == NULL ? STYLE_DIM : STYLE_NORMAL;
     if (l->member != NULL && group_waits_for(row->owner, l->member)) {
         text_add(c->text, " (awaited)");
-        c->style = STYLE_WARNING;
+        c->style = STYLE_NOTICE;
     }
 }
 
@@ -215,7 +215,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     const char *problem = index == 1 && g != NULL ? describe_problem(g, text) : NULL;
     if (problem != NULL) {
         text_add(line->text, "%s", problem);
-        line->style = STYLE_WARNING;
+        line->style = STYLE_NOTICE;
         return true;
     }
     if (index > 0) {

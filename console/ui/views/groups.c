@@ -102,7 +102,7 @@ static void progress_value(const struct row *row, struct cell *c)
                !model_sample_is_stale(row->owner, g->members_read_ms) &&
                group_name_awaited(g, awaited) != NULL) {
         cell_text(c, awaited);
-        c->style = progress == MODEL_STALLED ? STYLE_CRITICAL : STYLE_WARNING;
+        c->style = STYLE_NOTICE;
     }
 }
 
