@@ -223,12 +223,14 @@ static void check_replica(void *ctx, struct replica *replica)
     cursor->high = high;
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
+    if (tracked->compacted) {
+        compaction_note_replica(tracked, visit->server, replica_log(replica));
+    }
     if (faults_is_corrupted(checker->u, visit->server, at) ||
         log_damage_count(replica_log(replica)) > 0) {
         return; /* The files are compared once they have been repaired. */
     }
     if (tracked->compacted) {
-        compaction_note_replica(tracked, visit->server, replica_log(replica));
         check_epoch_cache(tracked, visit->server, replica_log(replica), cursor->next, high);
     }
     if (cursor->next < high) {
