@@ -30,6 +30,19 @@ void log_notify_owner(struct log *log)
     env_post(log->env, &log_activate(log)->events.post);
 }
 
+void log_report_change(const struct log *log)
+{
+    if (log->state == LOG_OPEN && log->owner.events->changed != NULL) {
+        log->owner.events->changed(log->owner.ctx);
+    }
+}
+
+void log_resize(struct log *log, int64_t added_bytes)
+{
+    log->bytes += added_bytes;
+    log_report_change(log);
+}
+
 void log_schedule_close_step(struct log *log)
 {
     if (log->state != LOG_OPEN) {

@@ -188,6 +188,9 @@ struct log_events {
     /* Called when the log has listed a damaged range (damage.h). If this callback is NULL, damage
      * fails the log with ERR_CORRUPT instead, and the text names the file and offset. */
     void (*damaged)(void *ctx, struct log *log);
+    /* For statistics: background work is changing the log's size, damaged ranges or last stable
+     * offset. Unlike the other callbacks, it runs at once and must not use the log. May be NULL. */
+    void (*changed)(void *ctx);
 };
 
 /* The result of log_open. */

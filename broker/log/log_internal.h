@@ -287,6 +287,9 @@ void log_schedule_close_step(struct log *log);
 void log_unblock_delete(struct log *log);
 /* Schedules delivery of the events that are pending in log->activity. */
 void log_notify_owner(struct log *log);
+void log_report_change(const struct log *log); /* Calls log_events.changed. */
+/* Changes the log's size for a reason other than an append, and reports that. */
+void log_resize(struct log *log, int64_t added_bytes);
 void log_deliver_events(struct env_post *post);
 struct log_view log_view_of(const struct log *log);
 bool log_is_truncating(const struct log *log);

@@ -100,7 +100,7 @@ static void drop_finished(struct task *task)
         dir_remove_segment_later(log->dir, path,
                                  log->dir->space.full ? 0 : log->config->file_delete_delay_ms);
         mem_free(path);
-        log->bytes -= first->size;
+        log_resize(log, -first->size);
         segment_free(first);
     }
     log->segment_count -= t->base_count;

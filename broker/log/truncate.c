@@ -250,7 +250,7 @@ static void drop_segments_from(struct log *log, int64_t base_offset)
            log->segments[log->segment_count - 1]->base_offset >= base_offset) {
         struct segment *segment = log->segments[--log->segment_count];
         ASSERT(!segment->busy);
-        log->bytes -= segment->size;
+        log_resize(log, -segment->size);
         segment_free(segment);
     }
 }
@@ -310,7 +310,7 @@ static void truncate_finished(struct task *task)
         file_cache_put(log, segment, t->file);
         t->file = NULL;
     }
-    log->bytes += segment->size;
+    log_resize(log, segment->size);
     if (log->failed || t->generation != log->generation) {
         write_queue_schedule(log); /* Another truncation may have been requested meanwhile. */
         return;
@@ -516,6 +516,7 @@ void log_rebuild_producers(struct log *log)
     ASSERT(log->state == LOG_OPEN && !log->failed && !log_is_truncating(log));
     int64_t stable_offset = log_last_stable_offset(log, log->high_watermark);
     log->producers_loaded = false;
+    log_report_change(log);
     request_truncation(log, log->assigned, false);
     log->truncation.stable_offset = stable_offset;
 }

@@ -442,6 +442,7 @@ void follower_advance(struct replica *replica)
     if (following == NULL) {
         return;
     }
+    replica_mark_changed(replica);
     int64_t local_end = replica_local_end(replica);
     int64_t high_watermark = following->leader_high_watermark;
     high_watermark = high_watermark < local_end ? high_watermark : local_end;

@@ -92,7 +92,6 @@ static void end_round(struct repair *repair)
 {
     struct replica *replica = repair->replica;
     leave_round(repair);
-    replica_mark_changed(replica);
     if (replica->state != REPLICA_ONLINE || log_damage_count(replica->log) == 0) {
         repair_free(replica);
         return;

@@ -90,6 +90,11 @@ static void on_log_compacted(void *ctx, struct log *log)
     compaction_warn_if_waiting(ctx);
 }
 
+static void on_log_changed(void *ctx)
+{
+    replica_mark_changed(ctx);
+}
+
 static void on_log_damaged(void *ctx, struct log *log)
 {
     (void)log;
@@ -102,11 +107,7 @@ static void on_log_damaged(void *ctx, struct log *log)
 static void apply_retention(struct replica *replica)
 {
     int64_t start = log_start(replica->log);
-    int64_t bytes = log_bytes(replica->log);
     log_apply_retention(replica->log, replica->high_watermark);
-    if (log_bytes(replica->log) != bytes) {
-        replica_mark_changed(replica);
-    }
     if (log_start(replica->log) == start) {
         return;
     }
@@ -162,7 +163,8 @@ static const struct log_events log_callbacks = {.written = on_log_progress,
                                                 .failed = on_log_failed,
                                                 .full = on_log_full,
                                                 .compacted = on_log_compacted,
-                                                .damaged = on_log_damaged};
+                                                .damaged = on_log_damaged,
+                                                .changed = on_log_changed};
 
 static struct replica *replica_new(struct replica_manager *manager, const char *topic,
                                    const struct replica_key *key, struct config_cache *cache)

@@ -22,8 +22,8 @@ void group_changes_init(struct group_changes *changes)
 
 static void forget_oldest_deletion(struct group_changes *changes)
 {
-    struct deleted_group *oldest =
-        CONTAINER_OF(list_pop(&changes->deleted), struct deleted_group, node);
+    struct deleted_group *oldest = CONTAINER_OF(changes->deleted.next, struct deleted_group, node);
+    list_remove(&oldest->node);
     change_table_invalidate(&changes->table, oldest->deleted_at);
     changes->deleted_count--;
     changes->deleted_bytes -= strlen(oldest->id);

@@ -302,14 +302,14 @@ static void end_swap(struct log *log)
     segment->end_offset = end_offset;
     for (size_t i = 0; i < count; i++) {
         struct segment *gone = log->segments[first + i];
-        log->bytes -= gone->size;
+        log_resize(log, -gone->size);
         segment_free(gone);
     }
     log->segments[first] = segment;
     memmove(log->segments + first + 1, log->segments + first + count,
             (log->segment_count - first - count) * sizeof *log->segments);
     log->segment_count -= count - 1;
-    log->bytes += segment->size;
+    log_resize(log, segment->size);
     damage_list_remove(log, segment->base_offset, end_offset);
     txn_tracker_prune(&c->txns, &log->producers.aborted);
     producer_memory_recount(log);

@@ -342,6 +342,7 @@ void damage_list_replace(struct log *log, const struct log_damage *range,
         count--;
     }
     splice_entries(list, index, 1, rest, count);
+    log_report_change(log);
     if (count > 0 && list->entries[index + count - 1].range.next_offset > end_offset) {
         list->entries[index + count - 1].range.next_offset = end_offset;
     }
@@ -360,6 +361,7 @@ void damage_list_remove(struct log *log, int64_t from, int64_t to)
     }
     size_t end = index_from(log, to);
     splice_entries(log->damage, first, end > first ? end - first : 0, NULL, 0);
+    log_report_change(log);
     damage_schedule(log);
 }
 

@@ -157,7 +157,7 @@ static void apply_patch(struct log *log, struct repair_task *t, struct segment *
     struct placement *placement = &t->placement;
     segment->size += placement->shift_bytes;
     segment->written += placement->shift_bytes;
-    log->bytes += placement->shift_bytes;
+    log_resize(log, placement->shift_bytes);
     if (segment->flushed) {
         file_cache_evict(segment); /* The name may belong to a new file. */
     }
