@@ -123,7 +123,7 @@ class Maintenance(unittest.TestCase):
         terminal = Terminal(command)
         terminal.expect('barnabas overview')
         terminal.keys('2')
-        terminal.expect('^ *1 +127.0.0.1')
+        terminal.expect(r'^ *1 +(\S+ +)?up ')
         terminal.keys('g', 'E')
         terminal.expect('^Evacuate the leaders of broker 1$')
         terminal.expect('^rows 1 to ')
@@ -156,7 +156,7 @@ class Maintenance(unittest.TestCase):
         self.assertEqual(self.leaders(), {2: 90, 3: 90})
         terminal.keys('Enter')
         terminal.keys('2')
-        terminal.expect('^ *1 +127.0.0.1.* 0 +180')
+        terminal.expect(r'^ *1 +(\S+ +)?evacuated +0 ')
         terminal.keys('g', 'E')  # On a broker whose leadership was moved away, the E key moves it back.
         terminal.expect('^Undo: Evacuate the leaders of broker 1$')
         for _ in range(60):

@@ -82,10 +82,10 @@ class OperatorTasks(unittest.TestCase):
         return seconds
 
     def test_1_is_a_broker_safe_to_restart(self):
-        self.run_task('is broker 2 safe to restart', 2, ('2', r'^ +2 +127.* yes\b'))
+        self.run_task('is broker 2 safe to restart', 2, ('2', r'^ +2 +up .* yes\b'))
 
     def test_2_evacuate_and_restore(self):
-        self.run_task('evacuate broker 1 and restore it', 6, ('2', r'^ +1 +127.* up'), ('E', '^y: '), ('y', r'^(Evacuated|Done).*$'),
+        self.run_task('evacuate broker 1 and restore it', 6, ('2', r'^ +1 +up '), ('E', '^y: '), ('y', r'^(Evacuated|Done).*$'),
                  ('Escape', 'restart'), ('E', '^y: '), ('y', r'^(Restored|Undone|Done).*$'))
 
     def test_2_pick_a_leader(self):
