@@ -45,6 +45,8 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
     } else if (ends_in(path, ".json")) {
         struct view_target target = {.id = v->id,
                                      .topic = v->scope.topic,
+                                     .partition = v->scope.partition,
+                                     .client = v->scope.client,
                                      .group = v->scope.group,
                                      .transaction = v->scope.transaction,
                                      .command = v->scope.command,

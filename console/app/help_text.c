@@ -183,7 +183,10 @@ static void man_screens(struct bytes *to)
              "Each screen uses the APIs below, which require the ACLs in parentheses. Data that "
              "the user may not read is marked as denied. Every screen also uses DescribeConfigs, "
              "DescribeQuorum and DescribeLogDirs for the health status. ListPartitionReassignments "
-             "is sent along with Metadata and is skipped if it is denied.");
+             "is sent along with Metadata and is skipped if it is denied. The clients, client and "
+             "partition screens also use "
+             "DescribeStatistics of barnabasd (DESCRIBE on the cluster and on topics), and a "
+             "partition's keys are read with Fetch (READ on the topic).");
     for (int i = 0; i < VIEW_COUNT; i++) {
         const struct view_ops *ops = view_ops_of((enum view_id)i);
         struct bytes needs = {0};

@@ -670,6 +670,9 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         [VIEW_ACLS] = json_security_document,
         [VIEW_QUOTAS] = json_security_document,
         [VIEW_EXPLAIN] = json_security_document,
+        [VIEW_CLIENTS] = json_clients_document,
+        [VIEW_CLIENT] = json_clients_document,
+        [VIEW_PARTITION] = json_clients_document,
         [VIEW_CERTIFICATES] = certificates,
     };
     ASSERT(target->id < VIEW_COUNT && builders[target->id] != NULL);

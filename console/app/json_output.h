@@ -27,5 +27,7 @@ void json_print_action(const struct action *a, int status, const char *ending, F
 
 /* The part of json_document() for the views of the Security tab. */
 struct json_t *json_security_document(const struct model *m, const struct view_target *target);
+/* The same for the clients, one client, and the clients of one partition. */
+struct json_t *json_clients_document(const struct model *m, const struct view_target *target);
 
 #endif

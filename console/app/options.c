@@ -30,7 +30,8 @@ static const char *parse_once(struct options *o, const char *value)
     return view_by_name(value, &o->view) || view_extra_by_name(value, &o->view)
                ? NULL
                : "overview, brokers, topics, partitions, groups, quorum, events, reassignments, "
-                 "configs, log-dirs, damage, transactions, transaction, users, acls, quotas, "
+                 "configs, log-dirs, damage, clients, transactions, transaction, users, acls, "
+                 "quotas, "
                  "certificates, "
                  "group, messages or "
                  "contexts";

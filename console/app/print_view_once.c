@@ -207,6 +207,10 @@ int64_t once_broker_sampling_ms(const struct options *o, const struct model *m)
 
 static int64_t view_duration_ms(const struct options *o, const struct model *m)
 {
+    enum { CLIENT_SAMPLE_MS = 2000 };
+    if (o->view == VIEW_CLIENTS) {
+        return MIN(o->sample_ms, CLIENT_SAMPLE_MS);
+    }
     if ((o->view == VIEW_BROKERS || o->view == VIEW_OVERVIEW) && !model_quorum_is_lost(m) &&
         once_broker_sampling_ms(o, m) > 0) {
         return MAX(o->sample_ms, once_sampling_ms(o, m, NULL));
@@ -413,6 +417,13 @@ static int print_snapshot(const struct options *o, const struct model *m,
     }
     print_model(m, target, o, stdout);
     if (target->id == VIEW_TRANSACTIONS && m->parts[MODEL_TRANSACTIONS].state != MODEL_READ) {
+        return 3;
+    }
+    char gap[TEXT_MAX] = "";
+    if (target->id == VIEW_CLIENTS && o->format != FORMAT_TABLE && clients_describe_gap(m, gap)) {
+        fprintf(stderr, "barnabas: the output is incomplete. %s\n", gap);
+    }
+    if (target->id == VIEW_CLIENTS && clients_of(m)->denied) {
         return 3;
     }
     if (target->id == VIEW_DAMAGE && !damage_is_complete(m)) {

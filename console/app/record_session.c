@@ -15,6 +15,13 @@ static void on_redraw(uv_timer_t *timer)
     s->changed(s->ctx);
 }
 
+void record_session_request_redraw(struct record_session *s)
+{
+    if (!uv_is_active((uv_handle_t *)&s->redraw)) {
+        uv_timer_start(&s->redraw, on_redraw, REDRAW_MS, 0);
+    }
+}
+
 /* A search continues behind other screens. A tail stops while it is hidden, and while a command is
  * being typed that may refer to the selected record. */
 static void update_pause(struct record_session *s)
@@ -51,9 +58,7 @@ static void on_progress(void *ctx, const struct scan_report *report)
     if (ui_view(s->ui)->records == s->list) {
         view_reload(ui_view(s->ui));
     }
-    if (!uv_is_active((uv_handle_t *)&s->redraw)) {
-        uv_timer_start(&s->redraw, on_redraw, REDRAW_MS, 0);
-    }
+    record_session_request_redraw(s);
 }
 
 static void stop_scan(struct record_session *s)
@@ -113,6 +118,7 @@ void record_session_start(struct record_session *s, uv_loop_t *loop)
 void record_session_update(struct record_session *s)
 {
     update_scan(s);
+    key_session_update(s);
     if (s->ui->outgoing != NULL && s->producer == NULL) {
         s->producer = record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic,
                                           s->timeout_ms, NULL);
@@ -123,12 +129,14 @@ void record_session_update(struct record_session *s)
 
 bool record_session_is_idle(const struct record_session *s)
 {
-    return s->producer == NULL && (s->list == NULL || s->list->paused || s->list->report.caught_up);
+    return s->producer == NULL && s->keys.scanner == NULL &&
+           (s->list == NULL || s->list->paused || s->list->report.caught_up);
 }
 
 void record_session_stop(struct record_session *s)
 {
     stop_scan(s);
+    key_session_stop(s);
     if (s->producer != NULL) {
         char text[TEXT_MAX];
         fprintf(stderr, "barnabas: closed while producing. %s\n",

@@ -1,10 +1,11 @@
 /* Performs the record I/O that the interactive console asks for: the scan of the most recently
- * shown record list, and the producing of a confirmed record. */
+ * shown record list, the sample of a partition's keys, and the producing of a confirmed record. */
 #ifndef CONSOLE_APP_RECORD_SESSION_H
 #define CONSOLE_APP_RECORD_SESSION_H
 
 #include <uv.h>
 
+#include "console/app/key_session.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/ui/ui.h"
 
@@ -20,11 +21,14 @@ struct record_session {
     struct record_list *list; /* A reference to the list that `scanner` fills, or NULL. */
     struct scanner *scanner;
     struct record_producer *producer;
+    struct key_session keys;
 };
 
 void record_session_start(struct record_session *s, uv_loop_t *loop);
 /* Starts, pauses and cancels work to match the UI. Call it after every UI event. */
 void record_session_update(struct record_session *s);
+/* Calls `changed` soon. */
+void record_session_request_redraw(struct record_session *s);
 /* Returns true if only new records or a key press can change the screen. */
 bool record_session_is_idle(const struct record_session *s);
 /* The loop must run afterwards to close the handles. */

@@ -62,6 +62,7 @@ void poll_statistics_free(struct statistics_poll *s)
         free_source(&s->sources[i]);
     }
     mem_free(s->sources);
+    client_tracker_free(&s->clients);
 }
 
 static struct statistics_source *find_source(const struct poll *p, int32_t broker)
@@ -110,6 +111,7 @@ static int32_t wanted_sections(const struct poll *p)
     int32_t sections = poll_part_in_scope(p, MODEL_LOG_DIRS) ? STATISTICS_BROKER : 0;
     sections |= poll_part_in_scope(p, MODEL_OFFSETS) ? STATISTICS_PARTITIONS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) && !is_mixed ? STATISTICS_GROUPS : 0;
+    sections |= poll_part_in_scope(p, MODEL_MEMBERS) ? STATISTICS_CLIENTS : 0;
     return sections;
 }
 
@@ -153,6 +155,9 @@ static void apply_sections(struct poll *p, struct statistics_source *s, struct m
         s->missed_round = p->round;
     }
     apply_group_statistics(p->draft, b->id, r, now_ms);
+    if (r->clients != NULL || (r->denied_sections & STATISTICS_CLIENTS) != 0) {
+        client_tracker_apply(&p->statistics.clients, b->id, r, now_ms);
+    }
 }
 
 static void request_page(struct poll *p, const struct statistics_source *s, int32_t sections,
@@ -195,6 +200,7 @@ static void request_page(struct poll *p, const struct statistics_source *s, int3
         poll_call_new(p, s->broker, WIRE_DESCRIBE_STATISTICS, MODEL_OFFSETS, on_statistics);
     struct describe_statistics_request *r = c->request;
     r->sections = sections;
+    r->clients_since_ms = client_tracker_since_ms(&p->statistics.clients, s->broker);
     r->cursor = (struct wire_bytes){arena_dup(&c->arena, s->cursor.data, s->cursor.size),
                                     (int32_t)s->cursor.size};
     c->optional = true;

@@ -282,6 +282,7 @@ static void publish(struct poll *p)
         poll_detect_quorum_loss(p);
         apply_high_watermark_holders(done);
         done->sweep_ms = sweep_ms(p);
+        client_tracker_publish(&p->statistics.clients, done);
     }
     poll_read_identities(p);
     muted_groups_apply(p->muted, done);

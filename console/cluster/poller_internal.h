@@ -7,6 +7,7 @@
 #include "common/base/arena.h"
 #include "common/base/list.h"
 #include "console/model/rate_and_lag_trends.h"
+#include "console/cluster/responses/client_tracker.h"
 #include "console/cluster/responses/list_offsets_builder.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/admin_client.h"
@@ -49,6 +50,7 @@ struct statistics_poll {
      * changes, and those with a change that no request has been sent for. */
     unsigned watched_parts;
     unsigned changed_parts;
+    struct client_tracker clients;
     bool groups_confirmed; /* Every live broker has reported its groups in this poll. */
 };
 

@@ -9,6 +9,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/broker_status.h"
+#include "console/model/clients.h"
 #include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
 #include "console/model/security.h"
@@ -232,6 +233,17 @@ static void add_disk_state(const struct model *m, const struct model_broker *b, 
     }
 }
 
+/* A flood is only a notice, but it may be the reason why its broker cannot keep up. */
+static void add_flood(const struct model *m, const struct model_broker *b, enum fault fault,
+                      struct model_cause *c)
+{
+    const struct client_flood *flood = clients_flooding(m, b->id);
+    if (flood != NULL && (slowness_ms_of(b, fault) > 0 || fault == LAGGING)) {
+        text_add(c->symptoms, "%sflooded by ", separator(c->symptoms));
+        client_flood_name(flood, c->symptoms);
+    }
+}
+
 static void add_broker_cause(struct diagnosis *d, enum fault fault)
 {
     const struct model_broker *worst = NULL;
@@ -265,6 +277,7 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
     add_partition_symptoms(d, fault, c, c->symptoms);
     add_partitions(c->symptoms, fault == UNRESPONSIVE ? leaders : 0, "without a reachable leader");
     add_slowness(worst, fault, c);
+    add_flood(d->m, worst, fault, c);
     if (count == 1) {
         add_disk_state(d->m, worst, fault, c);
     }

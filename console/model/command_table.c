@@ -53,6 +53,8 @@ static const struct command table[] = {
     {"transaction abort ", COMMAND_ABORT, 2, 2, "TXN",
      "abort a hanging transaction with markers, or an open one by fencing its producer",
      .confirm = "TXN", .example = "payments-1 --dry-run"},
+    {"client list", COMMAND_SHOW, 1, 1, "",
+     "list the clients with their traffic, the busiest first", .view = "clients"},
     {"broker list", COMMAND_SHOW, 1, 1, "", "list the brokers", .view = "brokers"},
     {"config describe ", COMMAND_SHOW, 1, 2, "[TOPIC|BROKER]",
      "show the settings of a topic or broker, or compare all brokers", .view = "configs",

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/broker_status.h"
+#include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
@@ -395,6 +396,15 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .view = "groups",
                                    .of_group = is_behind,
                                    .describe_each = model_group_causes},
+    [MODEL_REASON_FLOODING] = {.name = "",
+                               .severity = MODEL_HEALTH_OK,
+                               .what = "brokers flooded",
+                               .cause = "one client causes most of a busy broker's load",
+                               .advice = "if it harms other clients, set a quota",
+                               .view = "clients",
+                               .unfiltered = true,
+                               .count = clients_count_floods,
+                               .describe = clients_describe_floods},
     [MODEL_REASON_IDLE] = {.name = "idle",
                            .severity = MODEL_HEALTH_OK,
                            .what = "brokers idle",

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/broker_status.h"
+#include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/group_progress.h"
 #include "console/model/security.h"
@@ -333,6 +334,7 @@ struct model *model_copy(const struct model *from)
     }
     to->security = from->security;
     security_copy(a, &to->security);
+    to->clients = clients_copy(a, from->clients, CLIENTS_MAX, CLIENT_PARTITIONS_MAX);
     to->transactions = from->transactions;
     transactions_copy(a, &to->transactions);
     to->quorum = from->quorum;

@@ -123,7 +123,8 @@ enum model_reason_id {
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_OUTAGE, /* Groups are blocked by one of the conditions above. */
     MODEL_REASON_GROUP_BEHIND,
-    MODEL_REASON_IDLE, /* Brokers are evacuated or empty. */
+    MODEL_REASON_FLOODING, /* A client dominates a busy broker (clients.h). */
+    MODEL_REASON_IDLE,     /* Brokers are evacuated or empty. */
     MODEL_REASON_NOT_PREFERRED,
     MODEL_REASON_THROTTLED, /* Topics have a replication throttle. */
     MODEL_REASON_REASSIGNING,
@@ -487,6 +488,7 @@ struct model {
     uint32_t refs;
     bool frozen;
     bool derived;
+    bool is_recorded; /* The snapshot was read from a recording. */
     struct arena arena;
     /* The memory budget, from which the limits on groups, responses and trends are derived. */
     size_t max_bytes;
@@ -507,6 +509,7 @@ struct model {
     struct model_quorum quorum;
     struct model_transactions transactions;
     struct model_security security;
+    struct model_clients *clients;   /* May be NULL. Read it with clients_of() (clients.h). */
     struct model_settings *settings; /* Configs of the topics and brokers polled so far. */
     int settings_count;
     /* The allocated length of `settings`, or 0 if it has no spare capacity. */

@@ -591,6 +591,33 @@ static void list_or_skip_damage(struct ui *ui)
     }
 }
 
+static void prompt_quota(struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    struct view_quota quota = v->ops->quota == NULL ? (struct view_quota){0}
+                                                    : v->ops->quota(v, table_selected(&v->table));
+    const struct model_client *c = quota.client;
+    if (c == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "select a client first; press W for the list of clients");
+        return;
+    }
+    struct arena arena = {0};
+    enum { LIMIT_BYTES = 24 }; /* Room for what the user types. */
+    const char *command = client_quota_command(&arena, c->user, c->client_id, quota.measure);
+    if (c->kind == CLIENT_NODE) {
+        ui_set_message(ui, STYLE_NORMAL,
+                       "quotas do not apply to brokers; to limit replication, type :throttle");
+    } else if (c->is_truncated || strlen(command) + LIMIT_BYTES > PROMPT_MAX_BYTES) {
+        ui_set_message(ui, STYLE_WARNING,
+                       "the user or the client id is too long; use barnabas quota set in a shell");
+    } else if (c->user == NULL && c->client_id[0] == '\0') {
+        ui_set_message(ui, STYLE_WARNING, "the member has no client id, and its user is unknown");
+    } else {
+        command_open_prompt(ui, command);
+    }
+    arena_free(&arena);
+}
+
 void action_dialog_start(struct ui *ui, enum input input)
 {
     if (input == INPUT_MOVE_DIR || input == INPUT_CORDON ||
@@ -620,6 +647,9 @@ void action_dialog_start(struct ui *ui, enum input input)
         } else {
             ui_set_message(ui, STYLE_NORMAL, "to add a user, an ACL or a quota, press u first");
         }
+        break;
+    case INPUT_QUOTA:
+        prompt_quota(ui);
         break;
     case INPUT_ABORT:
         abort_transaction(ui);

@@ -6,6 +6,7 @@
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/broker_detail.h"
+#include "console/ui/views/clients.h"
 #include "console/ui/views/message_detail.h"
 #include "console/ui/views/replicas.h"
 #include "console/ui/views/security.h"
@@ -29,7 +30,8 @@ static struct area fitted_rows(struct area body, int rows, int wanted)
 static bool preview_target(const struct view *v, const struct row *row, struct view_target *to)
 {
     *to = (struct view_target){.broker = MODEL_NO_BROKER};
-    return (v->id == VIEW_TOPICS || v->id == VIEW_GROUPS || v->id == VIEW_TRANSACTIONS) &&
+    return (v->id == VIEW_TOPICS || v->id == VIEW_GROUPS || v->id == VIEW_TRANSACTIONS ||
+            v->id == VIEW_CLIENTS) &&
            v->ops->open(v, row, to);
 }
 
@@ -142,6 +144,9 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     const struct model_partition *p = leader_picker_partition(ui);
     bool picking = p != NULL;
     struct view_target to;
+    if (!picking && v->id == VIEW_PARTITION && !ui->hide_details && !action_is_open(&ui->action)) {
+        return partition_draw_details(v, s, body);
+    }
     if (!picking && (row == NULL || ui->hide_details || action_is_open(&ui->action))) {
         return 0;
     }

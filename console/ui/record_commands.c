@@ -291,6 +291,13 @@ bool record_commands_handle_key(struct ui *ui, int key)
     enum input input = keys_lookup(key);
     if (v->id == VIEW_DRAFT && key == 'y') {
         confirm(ui, NULL);
+    } else if (input == INPUT_TAIL && v->id == VIEW_PARTITION) {
+        struct view_target to = {.id = VIEW_MESSAGES,
+                                 .topic = v->scope.topic,
+                                 .partition = v->scope.partition,
+                                 .from = {POSITION_BEFORE_END, QUERY_TAIL_OFFSETS},
+                                 .broker = MODEL_NO_BROKER};
+        view_stack_open_target(ui, &to);
     } else if (input == INPUT_TAIL) {
         const char *topic = require_topic(ui);
         if (topic != NULL) {

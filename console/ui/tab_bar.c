@@ -22,6 +22,7 @@ static const struct tab {
     {"Reassignments", INPUT_VIEW_8, VIEW_REASSIGNMENTS},
     {"Configs", INPUT_VIEW_9, VIEW_CONFIGS},
     {"Log dirs", INPUT_VIEW_0, VIEW_LOG_DIRS},
+    {"Clients", INPUT_CLIENTS, VIEW_CLIENTS},
     {"Transactions", INPUT_TRANSACTIONS, VIEW_TRANSACTIONS},
     {"Security", INPUT_SECURITY, VIEW_USERS},
 };

@@ -62,3 +62,7 @@ set_tests_properties(console_log_dirs PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
 add_test(NAME console_realistic_cluster COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_realistic_cluster.py -v)
 set_tests_properties(console_realistic_cluster PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+
+add_test(NAME console_clients COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_clients.py -v)
+set_tests_properties(console_clients PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

@@ -21,7 +21,7 @@ from test_disk_full import Disk, in_namespace
 from test_log_dir_failure import TwoDirs
 from workload_fixture import Workload
 
-DELETE_RECORDS, INCREMENTAL_ALTER_CONFIGS = 21, 44
+API_VERSIONS, DELETE_RECORDS, INCREMENTAL_ALTER_CONFIGS = 18, 21, 44
 BROKER_RESOURCE = 4
 
 
@@ -247,12 +247,34 @@ def unread_records_deleted(t):
     t.expect_output(['--check', '--group', 'late'], 0)
 
 
+def client_flooding(t):
+    stop = threading.Event()
+    t.addCleanup(stop.set)
+
+    def send(client_id, burst):
+        with Conn(t.cluster.broker(1).address, client_id=client_id) as conn:
+            while not stop.wait(0.05):
+                for _ in range(burst):
+                    conn.send(API_VERSIONS, 0, b'')
+                for _ in range(burst):
+                    conn.response()
+    clients = [threading.Thread(target=send, args=args) for args in (('crawler', 400), ('shop', 1))]
+    for client in clients:
+        client.start()
+    yield
+    t.expect_on_screen('W', 'crawler .* flooding')
+    stop.set()
+    for client in clients:
+        client.join()
+
+
 INCIDENTS = [
     (broker_evacuated, 'notice', 'broker 2 leads no replicated partitions'),
     (commit_beyond_end, 'notice', 'group ahead has committed beyond the log end: letters-0 at offset 100, log end 3'),
     (consumer_stuck, 'notice', 'group stuck is stalled: letters-0 at offset 2, lag 1'),
     (consumer_gone, 'notice', 'group gone has lag but no assigned member: orders-0'),
     (unread_records_deleted, 'notice', 'group late lost unread records to deletion'),
+    (client_flooding, 'notice', r'client crawler \(ANONYMOUS at 127.0.0.1\) floods broker 1: \S+ requests/s'),
     (broker_killed, 'warning', r'broker 2 is down: \d+ partitions under-replicated'),
     (broker_hung, 'warning', 'broker 1 is (down|not responding)'),
     (follower_lagging, 'warning', 'broker 2 has lagging replicas: 1 partition under-replicated'),

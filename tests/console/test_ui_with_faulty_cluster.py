@@ -22,7 +22,7 @@ SMALL = {
 }
 POLLED_APIS = ['ApiVersions', 'Metadata', 'DescribeCluster', 'DescribeQuorum', 'ListOffsets', 'DescribeLogDirs', 'DescribeConfigs', 'ListGroups',
          'DescribeGroups', 'ConsumerGroupDescribe', 'OffsetFetch', 'ListPartitionReassignments']
-VIEWS = ['overview', 'brokers', 'topics', 'partitions', 'groups', 'quorum', 'events', 'reassignments', 'configs', 'log-dirs']
+VIEWS = ['overview', 'brokers', 'topics', 'partitions', 'groups', 'quorum', 'events', 'reassignments', 'configs', 'log-dirs', 'clients']
 
 
 class Mock:

@@ -289,7 +289,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal = self.terminal
         value = json.dumps({'order': 7, 'by': 'Olga', 'pad': 'x' * 300})  # The padding makes kcat compress the batch.
         self.servers.kcat('-P', '-t', TOPIC, '-p', '0', '-k', 'peeked', '-z', 'lz4', '-H', 'trace=9', data=value.encode())
-        terminal.keys('g', 'Enter')
+        terminal.keys('g', 'Enter', 't')
         terminal.expect('^Following: .* offsets \\d+ to \\d+')
         terminal.expect(r'^ +\d+ .* peeked +\{"order": 7')
         terminal.keys('G', 'Enter')

@@ -7,6 +7,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/broker_status.h"
+#include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/health_conditions.h"
 #include "console/model/transactions.h"
@@ -514,6 +515,88 @@ static void visit_transactions(struct codec *c, struct model_transactions *all)
     }
 }
 
+static void visit_client_rates(struct codec *c, struct client_rates *rates)
+{
+    for (int i = 0; i < CLIENT_MEASURES; i++) {
+        visit_int64(c, &rates->milli[i]);
+    }
+}
+
+static void visit_client(struct codec *c, struct model_client *client)
+{
+    visit_name(c, &client->user);
+    visit_name(c, &client->host);
+    visit_string(c, &client->client_id);
+    visit_string(c, &client->software);
+    client->kind = (enum client_kind)visit_enum(c, (int)client->kind, CLIENT_KINDS);
+    visit_bool(c, &client->is_truncated);
+    visit_int64(c, &client->connections);
+    visit_time(c, &client->active_ms);
+    visit_string(c, &client->error);
+    if (client->error != NULL) {
+        visit_name(c, &client->error_api);
+        visit_time(c, &client->error_ms);
+    }
+    visit_client_rates(c, &client->rates);
+    for (int i = 0; i < CLIENT_MEASURES; i++) {
+        visit_int64(c, &client->totals[i]);
+    }
+    client->partition_count = visit_count(c, client->partition_count, 12);
+    client->partitions =
+        visit_array(c, client->partitions, client->partition_count, sizeof *client->partitions);
+    for (int i = 0; i < client->partition_count && !c->failed; i++) {
+        struct client_partition *p = &client->partitions[i];
+        visit_name(c, &p->topic);
+        p->partition = visit_enum(c, p->partition, INT32_MAX);
+        visit_client_rates(c, &p->rates);
+        visit_bool(c, &p->has_written);
+        visit_bool(c, &p->has_read);
+    }
+    if (is_decoding(c)) {
+        clients_name(&c->m->arena, client);
+    }
+}
+
+static void visit_client_list(struct codec *c, struct model_clients *all)
+{
+    all->brokers = visit_enum(c, all->brokers, INT32_MAX);
+    visit_bool(c, &all->denied);
+    visit_client_rates(c, &all->omitted);
+    visit_int64(c, &all->omitted_count);
+    all->count = visit_count(c, all->count, 26);
+    all->items = visit_array(c, all->items, all->count, sizeof *all->items);
+    for (int i = 0; i < all->count && !c->failed; i++) {
+        visit_client(c, &all->items[i]);
+    }
+    all->flood_count = visit_count(c, all->flood_count, 7);
+    all->floods = visit_array(c, all->floods, all->flood_count, sizeof *all->floods);
+    for (int i = 0; i < all->flood_count && !c->failed; i++) {
+        struct client_flood *f = &all->floods[i];
+        visit_int32(c, &f->broker);
+        visit_name(c, &f->user);
+        visit_name(c, &f->host);
+        visit_string(c, &f->client_id);
+        f->measure = (enum client_measure)visit_enum(c, (int)f->measure, CLIENT_BYTES_OUT + 1);
+        visit_int64(c, &f->rate_milli);
+        f->percent = visit_enum(c, f->percent, 101);
+    }
+}
+
+static void visit_clients(struct codec *c, struct model *m)
+{
+    bool known = m->clients != NULL;
+    visit_bool(c, &known);
+    if (known && is_decoding(c)) {
+        m->clients = arena_alloc(&m->arena, sizeof *m->clients);
+        visit_client_list(c, m->clients);
+    } else if (known) {
+        struct arena arena = {0};
+        visit_client_list(c, clients_copy(&arena, m->clients, CLIENTS_RECORDED_MAX,
+                                          CLIENT_PARTITIONS_RECORDED_MAX));
+        arena_free(&arena);
+    }
+}
+
 static void visit_quorum(struct codec *c, struct model_quorum *q)
 {
     visit_int32(c, &q->leader);
@@ -760,6 +843,9 @@ static void visit_model(struct codec *c)
     if (!c->failed) {
         visit_security(c, &m->security);
         visit_transactions(c, &m->transactions);
+        if (c->version >= FORMAT_STATISTICS) {
+            visit_clients(c, m);
+        }
         visit_quorum(c, &m->quorum);
         visit_trends(c, m);
         visit_optional_sections(c, m);
@@ -788,6 +874,7 @@ enum err recording_decode(const uint8_t *data, size_t size, const struct model *
         model_unref(c.m);
         return ERR_CORRUPT;
     }
+    c.m->is_recorded = true;
     model_sort(c.m);
     model_freeze(c.m);
     *out = c.m;

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "console/model/broker_status.h"
+#include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/transactions.h"
 
@@ -70,6 +71,26 @@ static void redact_group(const struct redactor *r, struct model_group *g)
         if (g->offsets[i].backlog != NULL) {
             redact_name(r, "txn", &g->offsets[i].backlog->transactional_id);
         }
+    }
+}
+
+static void redact_clients(const struct redactor *r, struct model_clients *all)
+{
+    for (int i = 0; all != NULL && i < all->count; i++) {
+        struct model_client *c = &all->items[i];
+        redact_name(r, "user", &c->user);
+        redact_name(r, "host", &c->host);
+        redact_name(r, "client", &c->client_id);
+        redact_name(r, "library", &c->software); /* An application may put its own name there. */
+        clients_name(&r->m->arena, c);
+        for (int j = 0; j < c->partition_count; j++) {
+            redact_topic(r, &c->partitions[j].topic);
+        }
+    }
+    for (int i = 0; all != NULL && i < all->flood_count; i++) {
+        redact_name(r, "user", &all->floods[i].user);
+        redact_name(r, "host", &all->floods[i].host);
+        redact_name(r, "client", &all->floods[i].client_id);
     }
 }
 
@@ -142,6 +163,7 @@ const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT
     for (int i = 0; i < r.m->security.certificate_count; i++) {
         redact_name(&r, "subject", &r.m->security.certificates[i].subject);
     }
+    redact_clients(&r, r.m->clients);
     r.m->settings_count = 0;
     model_sort(r.m);
     model_freeze(r.m);

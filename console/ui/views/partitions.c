@@ -238,10 +238,10 @@ static bool has_problem(const struct row *row)
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
 {
     (void)v;
-    to->id = VIEW_MESSAGES;
+    to->id = VIEW_PARTITION;
     to->topic = row->id.name;
     to->partition = (int32_t)row->id.number;
-    return position_parse_browsing("", 0, &to->from);
+    return true;
 }
 
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)

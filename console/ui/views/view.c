@@ -24,6 +24,9 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_DRAFT] = &view_draft,
     [VIEW_DIR_REPLICAS] = &view_dir_replicas,
     [VIEW_DAMAGE] = &view_damage,
+    [VIEW_CLIENTS] = &view_clients,
+    [VIEW_CLIENT] = &view_client,
+    [VIEW_PARTITION] = &view_partition,
     [VIEW_HELP] = &view_help,
     [VIEW_TRANSACTIONS] = &view_transactions,
     [VIEW_TRANSACTION] = &view_transaction,
@@ -48,7 +51,7 @@ bool view_is_specific_key(enum input input)
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
            input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
            input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE ||
-           input == INPUT_MUTE;
+           input == INPUT_MUTE || input == INPUT_QUOTA;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -85,7 +88,10 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops->deletes;
     case INPUT_DESCRIBE:
         return ops->has_settings;
+    case INPUT_QUOTA:
+        return ops->quota != NULL;
     case INPUT_TAIL:
+        return ops == &view_topics || ops == &view_messages || ops == &view_partition;
     case INPUT_PRODUCE:
         return ops == &view_topics || ops == &view_messages;
     case INPUT_SEEK:
@@ -160,6 +166,7 @@ struct view *view_new(const struct view_target *to)
     v->scope.command = to->command == NULL ? NULL : mem_strdup(to->command);
     v->scope.directory = to->directory == NULL ? NULL : mem_strdup(to->directory);
     v->scope.transaction = to->transaction == NULL ? NULL : mem_strdup(to->transaction);
+    v->scope.client = to->client == NULL ? NULL : mem_strdup(to->client);
     v->scope.broker = to->broker;
     v->scope.reason = to->reason;
     v->scope.partition = to->partition;
@@ -177,6 +184,13 @@ struct view *view_new(const struct view_target *to)
     return v;
 }
 
+static void free_row_data(struct view *v)
+{
+    mem_free(v->extra);
+    v->extra = NULL;
+    arena_free(&v->arena);
+}
+
 void view_free(struct view *v)
 {
     if (v == NULL) {
@@ -184,7 +198,9 @@ void view_free(struct view *v)
     }
     table_free(&v->table);
     model_unref(v->model);
-    mem_free(v->extra);
+    free_row_data(v);
+    mem_free(v->keys);
+    mem_free(v->scope.client);
     record_list_unref(v->records);
     mem_free(v->message);
     mem_free(v->scope.command);
@@ -199,8 +215,7 @@ void view_reload(struct view *v)
 {
     table_begin(&v->table);
     v->table.keep = v->problems_only ? v->ops->has_problem : NULL;
-    mem_free(v->extra);
-    v->extra = NULL;
+    free_row_data(v);
     if (v->model != NULL || v->ops->parts == 0) {
         v->ops->load(v);
     }
@@ -220,8 +235,7 @@ void view_show(struct view *v, const struct model *m)
 void view_release_snapshot(struct view *v)
 {
     table_release_rows(&v->table);
-    mem_free(v->extra);
-    v->extra = NULL;
+    free_row_data(v);
     model_unref(v->model);
     v->model = NULL;
 }
@@ -231,6 +245,11 @@ const struct model_transaction *view_blocking_transaction(const struct view *v)
     const struct row *row = v->ops->group_offset == NULL ? NULL : table_selected(&v->table);
     const struct model_offset *o = row == NULL ? NULL : v->ops->group_offset(v, row);
     return o != NULL && o->progress == MODEL_BLOCKED ? transaction_blocking(v->model, o) : NULL;
+}
+
+const struct key_summary *view_key_summary(const struct view *v)
+{
+    return v->model->is_recorded ? NULL : v->keys;
 }
 
 char *view_title(const struct view *v, char out[TEXT_MAX])
@@ -243,13 +262,17 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     text_add(out, "%s",
              v->scope.command != NULL ? text_sanitize(v->scope.command, safe) : v->ops->name);
     if (v->scope.topic != NULL) {
-        text_add(out, " of %s", text_sanitize(v->scope.topic, safe));
+        text_add(out, "%s %s", v->id == VIEW_PARTITION ? "" : " of",
+                 text_sanitize(v->scope.topic, safe));
     }
-    if (v->ops->shows_records && v->scope.partition != ANY_PARTITION) {
+    if ((v->ops->shows_records || v->id == VIEW_PARTITION) && v->scope.partition != ANY_PARTITION) {
         text_add(out, "-%d", (int)v->scope.partition);
     }
     if (v->scope.group != NULL) {
         text_add(out, " %s", text_sanitize(v->scope.group, safe));
+    }
+    if (v->scope.client != NULL) {
+        text_add(out, " %s", text_sanitize(v->scope.client, safe));
     }
     if (v->scope.directory != NULL) {
         text_add(out, " in %s", text_sanitize(v->scope.directory, safe));

@@ -8,8 +8,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "console/model/clients.h"
 #include "console/model/throughput.h"
 #include "console/records/format.h"
+#include "console/records/key_sample.h"
 #include "console/records/record_list.h"
 #include "console/term/table.h"
 
@@ -22,6 +24,7 @@ enum view_id {
     VIEW_QUORUM,
     VIEW_EVENTS, /* Changes observed since the console started. */
     VIEW_REASSIGNMENTS,
+    VIEW_CLIENTS,
     VIEW_TRANSACTIONS,
     VIEW_USERS, /* These four share the Security tab, in the order of enum security_kind. */
     VIEW_ACLS,
@@ -38,6 +41,8 @@ enum view_id {
     VIEW_TRANSACTION,  /* The partitions of one transaction. */
     VIEW_DIR_REPLICAS, /* The replicas in one log directory. */
     VIEW_DAMAGE,       /* The damaged ranges of all replicas. */
+    VIEW_CLIENT,       /* One client's traffic by topic and partition. */
+    VIEW_PARTITION,    /* One partition's writers, readers, keys and replicas. */
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
@@ -46,10 +51,11 @@ enum view_id {
 /* Restricts a view to part of the cluster. */
 struct view_scope {
     char *topic;       /* Show only this topic, or all topics if NULL. The view owns the string. */
-    int32_t partition; /* The partition whose records are shown; used only by the message views. */
+    int32_t partition; /* Used only by VIEW_PARTITION and the message views. */
     char *group;
     char *transaction;
     char *directory;
+    char *client;   /* A model_client.key. */
     char *command;  /* The list or explain command whose result is shown, or NULL. */
     int32_t broker; /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
@@ -84,6 +90,9 @@ struct view {
     /* Memory that the view's load() function allocates for its table rows; freed on every
      * reload. */
     void *extra;
+    struct arena arena; /* Likewise, for several allocations. */
+    /* The latest sample of VIEW_PARTITION, or NULL. key_session.h sets it; the view owns it. */
+    struct key_summary *keys;
     /* VIEW_MESSAGES holds a reference to a list that record_session.h fills. */
     struct record_list *records;
     struct message *message; /* The record that VIEW_MESSAGE or VIEW_DRAFT shows and owns. */
@@ -105,6 +114,7 @@ struct view_target {
     const char *group;
     const char *transaction;
     const char *directory;
+    const char *client;
     const char *command;
     int32_t broker;
     enum model_reason_id reason;
@@ -119,6 +129,12 @@ enum view_elects {
     VIEW_ELECTS_TOPIC,  /* All partitions of the selected topic. */
     VIEW_ELECTS_BROKER, /* All partitions whose preferred leader is the selected broker. */
     VIEW_ELECTS_ALL
+};
+
+/* The client that the quota key limits, or NULL, and the traffic to limit. */
+struct view_quota {
+    const struct model_client *client;
+    enum client_measure measure;
 };
 
 struct view_ops {
@@ -155,6 +171,8 @@ struct view_ops {
     /* Writes line number `index` of the text above the table to `line`, or returns false if there
      * is no such line. This callback may be NULL. */
     bool (*head)(const struct view *v, int index, struct cell *line);
+    /* Returns what the quota key limits. `row` is NULL if none is selected. May be NULL. */
+    struct view_quota (*quota)(const struct view *v, const struct row *row);
     /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
 };
@@ -186,6 +204,9 @@ extern const struct view_ops view_certificates;
 extern const struct view_ops view_explain;
 extern const struct view_ops view_transactions;
 extern const struct view_ops view_transaction;
+extern const struct view_ops view_clients;
+extern const struct view_ops view_client;
+extern const struct view_ops view_partition;
 extern const struct view_ops view_help;
 
 const struct view_ops *view_ops_of(enum view_id id);
@@ -216,6 +237,8 @@ void view_release_snapshot(struct view *v);
 void view_reload(struct view *v);
 /* Returns the open transaction that blocks the selected row, or NULL. */
 const struct model_transaction *view_blocking_transaction(const struct view *v);
+/* Returns the view's key sample, or NULL if there is none or the view shows a recording. */
+const struct key_summary *view_key_summary(const struct view *v);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 

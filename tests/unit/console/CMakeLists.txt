@@ -26,6 +26,10 @@ unit_test(test_console_navigation
   SOURCES test_console_navigation.c screen_fixture.c cluster_snapshot_fixture.c
   USES console_ui console_views console_term console_model base)
 
+unit_test(test_console_clients
+  SOURCES test_console_clients.c screen_fixture.c cluster_snapshot_fixture.c
+  USES console_ui console_views console_responses console_recording console_model base)
+
 foreach(test test_console_column_layout test_console_table)
   unit_test(${test}
     SOURCES ${test}.c

@@ -40,7 +40,7 @@ static void test_tab_bar_reaches_every_screen(void **state)
     (void)state;
     bool visited[VIEW_COUNT] = {0};
     ui_show(&ui, model);
-    assert_line("1 Overview +2 Brokers +3 Topics +4 Partitions +5 Groups");
+    assert_line("1 Overview +2 Brokers +3 Topics +4 Part(ition)?s +5 Groups");
     do {
         visited[ui_view(&ui)->id] = true;
         keys("\t");

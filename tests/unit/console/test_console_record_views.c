@@ -48,7 +48,7 @@ static void test_republish_requires_a_drawn_preview(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4g\n");
+    keys("4g\nt");
     read_messages();
     keys("R");
     assert_true(shows("select a record"));
@@ -65,7 +65,7 @@ static void test_messages(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4g\n");
+    keys("4g\nt");
     read_messages();
     check("messages");
     ui_view(&ui)->records->report.offsets_total = 5003;
@@ -85,7 +85,7 @@ static void test_start_position(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4g\n");
+    keys("4g\nt");
     struct view *v = ui_view(&ui);
     keys(":from soon\n");
     assert_true(shows(":from expects earliest, latest"));
@@ -99,8 +99,8 @@ static void test_start_position(void **state)
     keys("f");
     assert_true(shows("the f key works only in the messages view"));
     ui_show_recorded(&ui, model, 1, 2);
-    keys("4g\n"); /* Messages cannot be opened during playback. */
-    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
+    keys("4g\nt"); /* Messages cannot be opened during playback. */
+    assert_int_equal(ui_view(&ui)->id, VIEW_PARTITION);
     assert_true(shows("recordings do not contain messages"));
 }
 

@@ -1,0 +1,503 @@
+/* The list of clients, the busiest first, and one client's traffic by topic and partition. */
+#include "console/ui/views/clients.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/model/client_groups.h"
+#include "console/model/freshness.h"
+
+void client_byte_rate(struct cell *c, int64_t rate_milli)
+{
+    cell_size(c, model_known(rate_milli) ? rate_milli / 1000 : rate_milli);
+    text_add(c->text, "%s", model_known(rate_milli) ? "/s" : "");
+    c->style = rate_milli == 0 ? STYLE_DIM : c->style;
+}
+
+void client_count_rate(struct cell *c, int64_t rate_milli)
+{
+    cell_rate(c, rate_milli);
+    c->style = rate_milli == 0 ? STYLE_DIM : c->style;
+}
+
+static int64_t rate_of(const struct row *row, enum client_measure measure)
+{
+    return ((const struct model_client *)row->item)->rates.milli[measure];
+}
+
+static void id_value(const struct row *row, struct cell *c)
+{
+    const struct model_client *client = row->item;
+    cell_text(c, client_label(client->client_id));
+    c->style = client_is_flooding(row->owner, client) ? STYLE_NOTICE
+               : client->kind != CLIENT_APPLICATION   ? STYLE_DIM
+                                                      : STYLE_NORMAL;
+}
+
+static void kind_value(const struct row *row, struct cell *c)
+{
+    const struct model_client *client = row->item;
+    cell_text(c, client_kind_name(client->kind));
+    c->style = client->kind != CLIENT_APPLICATION ? STYLE_DIM : STYLE_NORMAL;
+}
+
+static void user_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, ((const struct model_client *)row->item)->user);
+}
+
+static void host_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, ((const struct model_client *)row->item)->host);
+}
+
+static void bytes_in_value(const struct row *row, struct cell *c)
+{
+    client_byte_rate(c, rate_of(row, CLIENT_BYTES_IN));
+}
+
+static void bytes_out_value(const struct row *row, struct cell *c)
+{
+    client_byte_rate(c, rate_of(row, CLIENT_BYTES_OUT));
+}
+
+static void records_in_value(const struct row *row, struct cell *c)
+{
+    client_count_rate(c, rate_of(row, CLIENT_RECORDS_IN));
+}
+
+static void records_out_value(const struct row *row, struct cell *c)
+{
+    client_count_rate(c, rate_of(row, CLIENT_RECORDS_OUT));
+}
+
+static void requests_value(const struct row *row, struct cell *c)
+{
+    client_count_rate(c, rate_of(row, CLIENT_REQUESTS));
+}
+
+static void errors_value(const struct row *row, struct cell *c)
+{
+    client_count_rate(c, rate_of(row, CLIENT_ERRORS));
+}
+
+static void connections_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, ((const struct model_client *)row->item)->connections);
+}
+
+static void software_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, ((const struct model_client *)row->item)->software);
+}
+
+static void partition_name_value(const struct row *row, struct cell *c)
+{
+    const struct model_client *client = row->item;
+    const struct client_partition *top = NULL;
+    for (int i = 0; i < client->partition_count; i++) {
+        const struct client_partition *p = &client->partitions[i];
+        if (top == NULL || (client->user == NULL && p->rates.milli[CLIENT_RECORDS_OUT] >
+                                                        top->rates.milli[CLIENT_RECORDS_OUT])) {
+            top = p;
+        }
+    }
+    if (top != NULL) {
+        text_add(c->text, "%s-%d", top->topic, (int)top->partition);
+    }
+}
+
+static bool has_problem(const struct row *row)
+{
+    return rate_of(row, CLIENT_ERRORS) > 0 || rate_of(row, CLIENT_THROTTLE_MS) > 0 ||
+           client_is_flooding(row->owner, row->item);
+}
+
+static void state_value(const struct row *row, struct cell *c)
+{
+    const struct model_client *client = row->item;
+    if (rate_of(row, CLIENT_THROTTLE_MS) > 0) {
+        cell_text(c, "throttled");
+    } else if (client_is_flooding(row->owner, client)) {
+        cell_text(c, "flooding");
+    } else if (rate_of(row, CLIENT_ERRORS) > 0) {
+        cell_text(c, client->error);
+    } else {
+        cell_text(c,
+                  client->user == NULL       ? NULL
+                  : client->connections == 0 ? "gone"
+                  : client_load(&client->rates) == 0 && model_known(rate_of(row, CLIENT_REQUESTS))
+                      ? "idle"
+                      : "active");
+    }
+    c->style = has_problem(row) ? STYLE_NOTICE : STYLE_DIM;
+}
+
+static const struct column list_columns[] = {
+    {"client id", 14, 48, TEXT_NAME, 0, id_value},
+    {"kind", 4, 0, TEXT_LEFT, 8, kind_value},
+    {"user", 6, 24, TEXT_NAME, 3, user_value},
+    {"host", 9, 39, TEXT_LEFT, 6, host_value},
+    {"bytes in", 10, 0, TEXT_RIGHT, 0, bytes_in_value},
+    {"bytes out", 10, 0, TEXT_RIGHT, 0, bytes_out_value},
+    {"rec/s in", 8, 0, TEXT_RIGHT, 7, records_in_value},
+    {"rec/s out", 9, 0, TEXT_RIGHT, 7, records_out_value},
+    {"req/s", 5, 0, TEXT_RIGHT, 1, requests_value},
+    {"err/s", 5, 0, TEXT_RIGHT, 11, errors_value},
+    {"conns", 5, 0, TEXT_RIGHT, 9, connections_value},
+    {"library", 7, 32, TEXT_LEFT, 10, software_value},
+    {"top partition", 13, 0, TEXT_NAME, 12, partition_name_value},
+    {"state", 9, 28, TEXT_LEFT, 2, state_value},
+};
+
+enum { LIST_COLUMNS = sizeof list_columns / sizeof *list_columns };
+
+/* Returns the same columns, but those that a group member can fill are hidden last. */
+static const struct column *member_columns(void)
+{
+    static struct column columns[LIST_COLUMNS];
+    for (int i = 0; i < LIST_COLUMNS; i++) {
+        struct column c = list_columns[i];
+        c.rank = c.value == id_value || c.value == records_out_value ? 0
+                 : c.value == host_value                             ? 1
+                 : c.value == partition_name_value                   ? 4
+                                                                     : 9;
+        columns[i] = c;
+    }
+    return columns;
+}
+
+/* Replication and monitoring would often be on top, so they follow the applications. Any client can
+ * claim to be a console, but that does not hide a flood. */
+static void load_list(struct view *v)
+{
+    const struct model_clients *all = clients_or_members(&v->arena, v->model);
+    v->table.columns = all->brokers > 0 ? list_columns : member_columns();
+    for (int internal = 0; internal <= !v->hide_internal; internal++) {
+        for (int i = 0; i < all->count; i++) {
+            const struct model_client *c = &all->items[i];
+            if ((c->kind != CLIENT_APPLICATION && !client_is_flooding(v->model, c)) == internal) {
+                table_add(&v->table, (struct row){{c->key, 0}, c, v->model});
+            }
+        }
+    }
+}
+
+static void add_traffic(const struct client_rates *rates, char out[TEXT_MAX])
+{
+    struct cell in = {0};
+    struct cell to = {0};
+    char requests[TEXT_MAX];
+    client_byte_rate(&in, rates->milli[CLIENT_BYTES_IN]);
+    client_byte_rate(&to, rates->milli[CLIENT_BYTES_OUT]);
+    text_add(out, "%s in, %s out, %s requests/s", in.text, to.text,
+             text_rate(rates->milli[CLIENT_REQUESTS], requests));
+}
+
+static bool list_header(const struct view *v, int index, struct cell *line)
+{
+    const struct model_clients *all = clients_of(v->model);
+    bool has_omitted = all->omitted_count > 0 || client_load(&all->omitted) > 0;
+    if (index == 0 && all->brokers > 0) {
+        struct client_rates total = client_rates_unknown();
+        int count = 0;
+        for (int i = 0; i < all->count; i++) {
+            if (all->items[i].kind == CLIENT_APPLICATION) {
+                client_rates_add(&total, &all->items[i].rates);
+                count++;
+            }
+        }
+        text_add(line->text, "%d application client%s%s", count, count == 1 ? "" : "s",
+                 count > 0 ? ": " : "");
+        if (count > 0) {
+            add_traffic(&total, line->text);
+        }
+        return true;
+    }
+    index -= all->brokers > 0;
+    if (index == 0 && has_omitted) {
+        text_add(line->text, "not listed, because there are too many clients: ");
+        add_traffic(&all->omitted, line->text);
+        return true;
+    }
+    line->style = STYLE_DIM;
+    return index == has_omitted && clients_describe_gap(v->model, line->text);
+}
+
+static bool open_client(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = VIEW_CLIENT;
+    to->client = row->id.name;
+    return true;
+}
+
+static struct view_quota quota_of(const struct model *m, const struct model_client *client)
+{
+    const struct client_flood *flood = client_flood_of(m, client);
+    const int64_t *milli = client->rates.milli;
+    bool reads = client->user == NULL || milli[CLIENT_BYTES_OUT] > milli[CLIENT_BYTES_IN];
+    bool has_records = milli[CLIENT_RECORDS_IN] != 0 || milli[CLIENT_RECORDS_OUT] != 0;
+    return (struct view_quota){client, flood != NULL  ? flood->measure
+                                       : !has_records ? CLIENT_REQUESTS
+                                       : reads        ? CLIENT_BYTES_OUT
+                                                      : CLIENT_BYTES_IN};
+}
+
+static struct view_quota list_quota(const struct view *v, const struct row *row)
+{
+    return row == NULL ? (struct view_quota){0} : quota_of(v->model, row->item);
+}
+
+enum { PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS };
+
+const struct view_ops view_clients = {
+    .name = "clients",
+    .columns = list_columns,
+    .column_count = LIST_COLUMNS,
+    .parts = PARTS,
+    .load = load_list,
+    .has_problem = has_problem,
+    .open = open_client,
+    .head = list_header,
+    .quota = list_quota,
+};
+
+/* The partition numbers of a topic's total, and of the traffic that no row lists. */
+enum { WHOLE_TOPIC = -1, UNLISTED = -2 };
+
+struct client_detail {
+    const struct model_client *client; /* NULL if it is no longer listed. */
+};
+
+static const struct client_partition *partition_of(const struct row *row)
+{
+    return row->item;
+}
+
+static void topic_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, partition_of(row)->topic);
+    c->style = row->id.number == WHOLE_TOPIC ? STYLE_EMPHASIS
+               : row->id.number == UNLISTED  ? STYLE_DIM
+                                             : STYLE_NORMAL;
+}
+
+static void number_value(const struct row *row, struct cell *c)
+{
+    if (row->id.number >= 0) {
+        cell_id(c, row->id.number);
+    } else if (row->id.number == WHOLE_TOPIC) {
+        cell_text(c, "all");
+    }
+}
+
+static void written_value(const struct row *row, struct cell *c)
+{
+    client_byte_rate(c, partition_of(row)->rates.milli[CLIENT_BYTES_IN]);
+}
+
+static void read_value(const struct row *row, struct cell *c)
+{
+    client_byte_rate(c, partition_of(row)->rates.milli[CLIENT_BYTES_OUT]);
+}
+
+static void written_records_value(const struct row *row, struct cell *c)
+{
+    client_count_rate(c, partition_of(row)->rates.milli[CLIENT_RECORDS_IN]);
+}
+
+static void read_records_value(const struct row *row, struct cell *c)
+{
+    client_count_rate(c, partition_of(row)->rates.milli[CLIENT_RECORDS_OUT]);
+}
+
+static void leader_value(const struct row *row, struct cell *c)
+{
+    const struct model_partition *p =
+        model_find_partition(row->owner, row->id.name, (int32_t)row->id.number);
+    if (p != NULL) {
+        cell_id(c, p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader);
+    }
+}
+
+static const struct column detail_columns[] = {
+    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
+    {"part", 4, 0, TEXT_RIGHT, 0, number_value},
+    {"leader", 6, 0, TEXT_RIGHT, 8, leader_value},
+    {"bytes in", 10, 0, TEXT_RIGHT, 0, written_value},
+    {"bytes out", 10, 0, TEXT_RIGHT, 0, read_value},
+    {"rec/s in", 8, 0, TEXT_RIGHT, 4, written_records_value},
+    {"rec/s out", 9, 0, TEXT_RIGHT, 4, read_records_value},
+};
+
+/* A client's partitions of one topic. */
+struct topic_traffic {
+    struct client_partition total;
+    const struct client_partition *partitions;
+    int count;
+};
+
+static int compare_traffic(const struct client_partition *x, const struct client_partition *y)
+{
+    int64_t left = client_load(&x->rates);
+    int64_t right = client_load(&y->rates);
+    if (left == right) {
+        left = x->rates.milli[CLIENT_RECORDS_OUT];
+        right = y->rates.milli[CLIENT_RECORDS_OUT];
+    }
+    return (left < right) - (left > right);
+}
+
+static int by_topic(const void *a, const void *b)
+{
+    const struct client_partition *x = a;
+    const struct client_partition *y = b;
+    int order = strcmp(x->topic, y->topic);
+    order = order != 0 ? order : compare_traffic(x, y);
+    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+static int by_total(const void *a, const void *b)
+{
+    const struct topic_traffic *x = a;
+    const struct topic_traffic *y = b;
+    int order = compare_traffic(&x->total, &y->total);
+    return order != 0 ? order : strcmp(x->total.topic, y->total.topic);
+}
+
+static void add_partition_row(struct view *v, const struct client_partition *p)
+{
+    table_add(&v->table, (struct row){{p->topic, p->partition}, p, v->model});
+}
+
+static void add_topics(struct view *v, const struct model_client *client)
+{
+    size_t count = (size_t)client->partition_count;
+    struct client_partition *sorted = arena_array(&v->arena, count, sizeof *sorted);
+    struct topic_traffic *topics = arena_array(&v->arena, count, sizeof *topics);
+    size_t topic_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        sorted[i] = client->partitions[i];
+    }
+    qsort(sorted, count, sizeof *sorted, by_topic);
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || strcmp(sorted[i].topic, sorted[i - 1].topic) != 0) {
+            topics[topic_count++] = (struct topic_traffic){
+                {sorted[i].topic, WHOLE_TOPIC, client_rates_unknown(), false, false},
+                &sorted[i],
+                0};
+        }
+        client_rates_add(&topics[topic_count - 1].total.rates, &sorted[i].rates);
+        topics[topic_count - 1].count++;
+    }
+    qsort(topics, topic_count, sizeof *topics, by_total);
+    for (const struct topic_traffic *t = topics; t < topics + topic_count; t++) {
+        if (t->count > 1) {
+            add_partition_row(v, &t->total);
+        }
+        for (int i = 0; i < t->count; i++) {
+            add_partition_row(v, &t->partitions[i]);
+        }
+    }
+}
+
+static void load_detail(struct view *v)
+{
+    const struct model_client *client =
+        clients_find(clients_or_members(&v->arena, v->model), v->scope.client);
+    v->extra = mem_dup(&(struct client_detail){client}, sizeof(struct client_detail));
+    if (client == NULL) {
+        return;
+    }
+    add_topics(v, client);
+    struct client_partition rest = {"(not listed)", UNLISTED, client_unlisted_rates(client), false,
+                                    false};
+    if (rest.rates.milli[CLIENT_RECORDS_IN] > 0 || rest.rates.milli[CLIENT_RECORDS_OUT] > 0) {
+        add_partition_row(v, arena_dup(&v->arena, &rest, sizeof rest));
+    }
+}
+
+static const struct model_client *detailed_client(const struct view *v)
+{
+    return v->extra == NULL ? NULL : ((const struct client_detail *)v->extra)->client;
+}
+
+static void describe_connections(const struct model_client *c, char out[TEXT_MAX])
+{
+    char text[TEXT_MAX];
+    text_add(out, "%s, %s connection%s", c->software != NULL ? c->software : "unknown library",
+             text_count(c->connections, text), c->connections == 1 ? "" : "s");
+    if (c->rates.milli[CLIENT_CONNECTIONS_OPENED] > 0) {
+        text_add(out, " (%s new/s)", text_rate(c->rates.milli[CLIENT_CONNECTIONS_OPENED], text));
+    }
+    text_add(out, ": ");
+    add_traffic(&c->rates, out);
+}
+
+static void describe_problems(const struct model *m, const struct model_client *c,
+                              char out[TEXT_MAX])
+{
+    char text[TEXT_MAX];
+    if (c->rates.milli[CLIENT_THROTTLE_MS] > 0) {
+        text_add(out, "throttled for %s ms per second",
+                 text_count((c->rates.milli[CLIENT_THROTTLE_MS] + 999) / 1000, text));
+    }
+    if (c->error != NULL) {
+        text_add(out, "%s%s error%s, ", out[0] == '\0' ? "" : "; ",
+                 text_count(c->totals[CLIENT_ERRORS], text),
+                 c->totals[CLIENT_ERRORS] == 1 ? "" : "s");
+        text_add(out, "the last %s ago: %s in %s", text_age(model_age_ms(m, c->error_ms), text),
+                 c->error, c->error_api);
+    }
+}
+
+static bool detail_header(const struct view *v, int index, struct cell *line)
+{
+    const struct model_client *c = detailed_client(v);
+    if (index > 1 || (index > 0 && c == NULL)) {
+        return false;
+    }
+    if (c == NULL) {
+        text_add(line->text, "the client has disconnected, or is not among the busiest");
+    } else if (c->user == NULL && index == 0) {
+        text_add(line->text, "client id %s at %s; rates are those of its commits",
+                 client_label(c->client_id), c->host);
+    } else if (index == 0) {
+        describe_connections(c, line->text);
+    } else {
+        describe_problems(v->model, c, line->text);
+        bool is_current =
+            c->rates.milli[CLIENT_THROTTLE_MS] > 0 || c->rates.milli[CLIENT_ERRORS] > 0;
+        line->style = is_current ? STYLE_NOTICE : STYLE_DIM;
+    }
+    return line->text[0] != '\0';
+}
+
+static bool open_partition(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = row->id.number == WHOLE_TOPIC ? VIEW_PARTITIONS : VIEW_PARTITION;
+    to->topic = row->id.name;
+    to->partition = (int32_t)row->id.number;
+    return row->id.number != UNLISTED;
+}
+
+static struct view_quota detail_quota(const struct view *v, const struct row *row)
+{
+    (void)row;
+    return detailed_client(v) == NULL ? (struct view_quota){0}
+                                      : quota_of(v->model, detailed_client(v));
+}
+
+const struct view_ops view_client = {
+    .name = "client",
+    .columns = detail_columns,
+    .column_count = sizeof detail_columns / sizeof *detail_columns,
+    .parts = PARTS,
+    .load = load_detail,
+    .open = open_partition,
+    .head = detail_header,
+    .quota = detail_quota,
+};

@@ -1,0 +1,389 @@
+/* One partition's writers and readers, above its most frequent keys and its replicas. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "common/base/mem.h"
+#include "console/model/client_groups.h"
+#include "console/model/freshness.h"
+#include "console/term/panel.h"
+#include "console/ui/views/clients.h"
+#include "console/ui/views/replicas.h"
+
+/* A writer or a reader. */
+struct participant {
+    bool writes;
+    const char *name;
+    const struct model_client *client; /* NULL for a producer id, or a group without a member. */
+    const char *group;                 /* NULL if there is none, or it is unknown. */
+    int64_t bytes_milli;
+    int64_t records_milli;
+    int64_t lag;
+};
+
+struct participants {
+    struct participant *items;
+    size_t count;
+    size_t capacity;
+};
+
+static const struct participant *participant_of(const struct row *row)
+{
+    return row->item;
+}
+
+static void role_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, participant_of(row)->writes ? "writer" : "reader");
+}
+
+static void name_value(const struct row *row, struct cell *c)
+{
+    const struct participant *p = row->item;
+    cell_text(c, p->name);
+    c->style =
+        p->client != NULL && p->client->kind != CLIENT_APPLICATION ? STYLE_DIM : STYLE_NORMAL;
+}
+
+static void user_value(const struct row *row, struct cell *c)
+{
+    const struct participant *p = row->item;
+    cell_text(c, p->client == NULL ? NULL : p->client->user);
+}
+
+static void host_value(const struct row *row, struct cell *c)
+{
+    const struct participant *p = row->item;
+    cell_text(c, p->client == NULL ? NULL : p->client->host);
+}
+
+static void bytes_value(const struct row *row, struct cell *c)
+{
+    client_byte_rate(c, participant_of(row)->bytes_milli);
+}
+
+static void records_value(const struct row *row, struct cell *c)
+{
+    client_count_rate(c, participant_of(row)->records_milli);
+}
+
+static void group_value(const struct row *row, struct cell *c)
+{
+    if (participant_of(row)->group != NULL) {
+        cell_text(c, participant_of(row)->group);
+    }
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    if (participant_of(row)->group != NULL) {
+        cell_number(c, participant_of(row)->lag);
+    }
+}
+
+static void software_value(const struct row *row, struct cell *c)
+{
+    const struct participant *p = row->item;
+    cell_text(c, p->client == NULL ? NULL : p->client->software);
+}
+
+static const struct column columns[] = {
+    {"role", 6, 0, TEXT_LEFT, 0, role_value},
+    {"client id", 14, 48, TEXT_NAME, 0, name_value},
+    {"user", 6, 24, TEXT_NAME, 3, user_value},
+    {"host", 9, 39, TEXT_LEFT, 4, host_value},
+    {"bytes", 10, 0, TEXT_RIGHT, 1, bytes_value},
+    {"rec/s", 5, 0, TEXT_RIGHT, 0, records_value},
+    {"group", 8, 0, TEXT_NAME, 7, group_value},
+    {"lag", 3, 0, TEXT_RIGHT, 8, lag_value},
+    {"library", 7, 32, TEXT_LEFT, 9, software_value},
+};
+
+static const struct model_partition *partition_of(const struct view *v)
+{
+    return model_find_partition(v->model, v->scope.topic, v->scope.partition);
+}
+
+static bool knows_clients(const struct view *v, const struct model_partition *p)
+{
+    const struct model_broker *leader = model_find_broker(v->model, p->leader);
+    return clients_of(v->model)->brokers > 0 && (leader == NULL || leader->reports_statistics);
+}
+
+static void add_clients(const struct view *v, struct participants *all)
+{
+    const struct model_clients *clients = clients_of(v->model);
+    for (int i = 0; i < clients->count; i++) {
+        const struct model_client *c = &clients->items[i];
+        const struct client_partition *p =
+            client_find_partition(c, v->scope.topic, v->scope.partition);
+        for (int writes = 0; p != NULL && writes <= 1; writes++) {
+            if (writes ? p->has_written : p->has_read) {
+                *MEM_PUSH(all->items, all->count, all->capacity) = (struct participant){
+                    .writes = writes,
+                    .name = client_label(c->client_id),
+                    .client = c,
+                    .bytes_milli = p->rates.milli[writes ? CLIENT_BYTES_IN : CLIENT_BYTES_OUT],
+                    .records_milli =
+                        p->rates.milli[writes ? CLIENT_RECORDS_IN : CLIENT_RECORDS_OUT]};
+            }
+        }
+    }
+}
+
+/* Returns the reader among the first `count` that may be this member and has no group yet. */
+static struct participant *find_member(const struct participants *all, size_t count,
+                                       const struct model_member *member)
+{
+    for (size_t i = 0; member != NULL && i < count; i++) {
+        struct participant *p = &all->items[i];
+        if (!p->writes && p->group == NULL && client_is_member(p->client, member)) {
+            return p;
+        }
+    }
+    return NULL;
+}
+
+static void add_groups(struct view *v, struct participants *all)
+{
+    size_t client_count = all->count;
+    for (int i = 0; i < v->model->group_count; i++) {
+        const struct model_group *g = &v->model->groups[i];
+        const struct model_offset *o =
+            model_find_offset(g, g->offset_count, v->scope.topic, v->scope.partition);
+        if (o == NULL) {
+            continue;
+        }
+        const struct model_member *member = o->member < 0 ? NULL : &g->members[o->member];
+        struct participant *p = find_member(all, client_count, member);
+        if (p == NULL) {
+            p = MEM_PUSH(all->items, all->count, all->capacity);
+            *p = (struct participant){.name = "(no member)",
+                                      .bytes_milli = MODEL_UNKNOWN,
+                                      .records_milli = o->rate_milli};
+        }
+        if (p->client == NULL && member != NULL) {
+            struct model_client client = client_of_member(&v->arena, g, member);
+            p->client = arena_dup(&v->arena, &client, sizeof client);
+            p->name = client_label(client.client_id);
+        }
+        p->group = g->group;
+        p->lag = o->lag;
+    }
+}
+
+/* Divides the partition's rate among the producer ids of the sampled records. */
+static void add_producers(struct view *v, const struct model_partition *p, struct participants *all)
+{
+    const struct key_summary *sample = view_key_summary(v);
+    for (int i = 0; sample != NULL && i < sample->producers.count; i++) {
+        const struct key_count *producer = &sample->producers.top[i];
+        double share = (double)producer->records / (double)sample->records;
+        *MEM_PUSH(all->items, all->count, all->capacity) = (struct participant){
+            .writes = true,
+            .name = producer->producer_id < 0 ? "(no producer id)"
+                                              : arena_printf(&v->arena, "producer %lld",
+                                                             (long long)producer->producer_id),
+            .bytes_milli = MODEL_UNKNOWN,
+            .records_milli = model_known(p->rate_milli)
+                                 ? model_from_double((double)p->rate_milli * share)
+                                 : MODEL_UNKNOWN};
+    }
+}
+
+static int by_traffic(const void *a, const void *b)
+{
+    const struct participant *x = a;
+    const struct participant *y = b;
+    if (x->writes != y->writes) {
+        return y->writes - x->writes;
+    }
+    if (x->records_milli != y->records_milli) {
+        return x->records_milli < y->records_milli ? 1 : -1;
+    }
+    return strcmp(x->name, y->name);
+}
+
+static void load(struct view *v)
+{
+    const struct model_partition *p = partition_of(v);
+    struct participants all = {0};
+    if (p == NULL) {
+        return;
+    }
+    add_clients(v, &all);
+    add_groups(v, &all);
+    if (!knows_clients(v, p)) {
+        add_producers(v, p, &all);
+    }
+    if (all.count > 0) {
+        qsort(all.items, all.count, sizeof *all.items, by_traffic);
+    }
+    v->extra = all.items;
+    for (size_t i = 0; i < all.count; i++) {
+        const struct participant *who = &all.items[i];
+        const char *id = who->client != NULL  ? who->client->key
+                         : who->group != NULL ? who->group
+                                              : who->name;
+        table_add(&v->table, (struct row){{id, who->writes}, who, v->model});
+    }
+}
+
+static bool header_line(const struct view *v, int index, struct cell *line)
+{
+    const struct model_partition *p = partition_of(v);
+    char text[TEXT_MAX];
+    if (p == NULL) {
+        text_add(line->text, "the partition does not exist");
+        return index == 0;
+    }
+    if (index == 0) {
+        text_add(line->text, "%s records/s", text_rate(p->rate_milli, text));
+        if (model_known(p->bytes_in_per_s)) {
+            text_add(line->text, ", %s/s in", text_size(p->bytes_in_per_s, text));
+            text_add(line->text, ", %s/s out", text_size(p->bytes_out_per_s, text));
+        }
+        text_add(line->text, ", high watermark %s", text_count(p->high_watermark, text));
+        return true;
+    }
+    line->style = STYLE_DIM;
+    if (!knows_clients(v, p)) {
+        text_add(line->text, "%s; showing producer ids and groups",
+                 clients_of(v->model)->denied ? "Listing clients needs Describe on the cluster"
+                                              : "The leader does not report its clients");
+    } else if (client_load(&clients_of(v->model)->omitted) > 0 ||
+               clients_of(v->model)->omitted_count > 0) {
+        text_add(line->text, "There are too many clients to list the least busy ones");
+    }
+    return index == 1 && line->text[0] != '\0';
+}
+
+static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+{
+    const struct participant *p = row->item;
+    (void)v;
+    if (p->client != NULL && p->client->user != NULL) {
+        to->id = VIEW_CLIENT;
+        to->client = p->client->key;
+        return true;
+    }
+    to->id = VIEW_GROUP;
+    to->group = p->group;
+    return p->group != NULL;
+}
+
+static struct view_quota quota_of(const struct view *v, const struct row *row)
+{
+    (void)v;
+    return row == NULL ? (struct view_quota){0}
+                       : (struct view_quota){participant_of(row)->client,
+                                             participant_of(row)->writes ? CLIENT_BYTES_IN
+                                                                         : CLIENT_BYTES_OUT};
+}
+
+const struct view_ops view_partition = {
+    .name = "partition",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS |
+             1u << MODEL_MEMBERS,
+    .load = load,
+    .open = open_row,
+    .head = header_line,
+    .quota = quota_of,
+};
+
+static void key_value(const struct row *row, struct cell *c)
+{
+    const struct key_count *key = row->item;
+    cell_text(c, key->is_null ? "(no key)" : key->label[0] == '\0' ? "(empty)" : key->label);
+    c->style = key->is_null || key->label[0] == '\0' ? STYLE_DIM : STYLE_NORMAL;
+}
+
+static void key_records_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, ((const struct key_count *)row->item)->records);
+}
+
+static void key_size_value(const struct row *row, struct cell *c)
+{
+    cell_size(c, ((const struct key_count *)row->item)->bytes);
+}
+
+static void key_share_value(const struct row *row, struct cell *c)
+{
+    const struct key_count *key = row->item;
+    const struct key_summary *sample = row->owner;
+    text_add(c->text, "%.1f%%", 100.0 * (double)key->records / (double)sample->records);
+}
+
+static void key_meter_value(const struct row *row, struct cell *c)
+{
+    const struct key_summary *sample = row->owner;
+    cell_meter(c, ((const struct key_count *)row->item)->records, sample->records);
+}
+
+static const struct column key_columns[] = {
+    {"key", 12, 0, TEXT_LEFT, 0, key_value},
+    {"records", 7, 0, TEXT_RIGHT, 0, key_records_value},
+    {"size", 9, 0, TEXT_RIGHT, 8, key_size_value},
+    {"share", 6, 0, TEXT_RIGHT, 0, key_share_value},
+    {"", 8, 30, TEXT_LEFT, 9, key_meter_value},
+};
+
+static void draw_keys(const struct view *v, struct screen *s, struct area area, bool boxed)
+{
+    const struct key_summary *sample = view_key_summary(v);
+    char note[TEXT_MAX] = "";
+    char text[TEXT_MAX];
+    struct panel_frame frame = {"Most frequent keys", note, STYLE_DIM, boxed};
+    if (sample == NULL || sample->records == 0) {
+        bool failed = sample != NULL && sample->problem[0] != '\0';
+        panel_draw_text(s, panel_draw(s, area, frame), failed ? STYLE_WARNING : STYLE_DIM,
+                        v->model->is_recorded ? "Recordings do not contain keys."
+                        : sample == NULL      ? "Reading the latest records..."
+                        : failed              ? sample->problem
+                                              : "The end of the log has no records.");
+        return;
+    }
+    text_add(note, "%s distinct in ", text_count(sample->keys.distinct, text));
+    text_add(note, "%s recent records%s", text_count(sample->records, text),
+             sample->problem[0] != '\0' ? ", some unreadable" : "");
+    struct table t;
+    table_init(&t, key_columns, sizeof key_columns / sizeof *key_columns);
+    for (int i = 0; i < sample->keys.count; i++) {
+        table_add(&t, (struct row){{"", i}, &sample->keys.top[i], sample});
+    }
+    table_end(&t);
+    table_draw_in(&t, s, panel_draw(s, area, frame), TABLE_PLAIN_TITLES);
+    table_free(&t);
+}
+
+int partition_draw_details(const struct view *v, struct screen *s, struct area body)
+{
+    enum { MIN_TABLE_ROWS = 3, MIN_KEY_ROWS = 4 };
+    const struct model_partition *p = partition_of(v);
+    if (p == NULL) {
+        return 0;
+    }
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int replica_rows = p->replica_count + 2 + boxed;
+    if (body.rows - replica_rows < MIN_TABLE_ROWS + MIN_KEY_ROWS) {
+        replica_rows = 0; /* The list of partitions shows them too. */
+    }
+    int rest = body.rows - replica_rows;
+    int key_rows = MAX(rest - MAX((int)v->table.row_count + 2, MIN_TABLE_ROWS), rest / 2);
+    key_rows = MIN(key_rows, KEY_SAMPLE_TOP + 2 + boxed);
+    int end = body.row + body.rows;
+    if (key_rows > 0) {
+        draw_keys(v, s,
+                  (struct area){end - replica_rows - key_rows, body.column, key_rows, body.columns},
+                  boxed);
+    }
+    if (replica_rows > 0) {
+        replicas_draw(v->model, p, MODEL_NO_BROKER, s,
+                      (struct area){end - replica_rows, body.column, replica_rows, body.columns},
+                      boxed);
+    }
+    return key_rows + replica_rows;
+}
