@@ -54,9 +54,10 @@ static void add_clients(const struct client_report *r,
     int32_t count = count_changed(r, &r->table->clients);
     API_ARRAY(r->request, out->clients, count);
     uint32_t position = 0;
-    for (int32_t i = 0; i < count; i++) {
-        const struct client_entry *c = next_changed(r, &r->table->clients, &position);
-        out->clients.items[i] = (struct describe_statistics_response_client){
+    int32_t i = 0;
+    for (const struct client_entry *c;
+         (c = next_changed(r, &r->table->clients, &position)) != NULL;) {
+        out->clients.items[i++] = (struct describe_statistics_response_client){
             .slot = c->base.slot,
             .entry_id = c->base.id,
             .created_ms = c->base.created_ms - r->started_ms,
@@ -83,8 +84,8 @@ static void add_partitions(const struct client_report *r,
     API_ARRAY(r->request, out->partitions, count);
     out->partitions.count = 0;
     uint32_t position = 0;
-    for (int32_t i = 0; i < count; i++) {
-        const struct client_partition *p = next_changed(r, &r->table->partitions, &position);
+    for (const struct client_partition *p;
+         (p = next_changed(r, &r->table->partitions, &position)) != NULL;) {
         const struct image_topic *topic = image_topic_by_id(r->request->api->image, &p->topic_id);
         if (topic == NULL || p->client->base.id != p->client_entry_id ||
             !api_is_allowed(r->request, ACL_DESCRIBE, ACL_TOPIC, wire_str(topic->name))) {
