@@ -61,6 +61,7 @@ static void test_every_tab_has_a_name_and_responds_to_a_click(void **state)
                 {"8 Reassignments", VIEW_REASSIGNMENTS},
                 {"9 Configs", VIEW_CONFIGS},
                 {"0 Log dirs", VIEW_LOG_DIRS},
+                {"W Clients", VIEW_CLIENTS},
                 {"T Transactions", VIEW_TRANSACTIONS},
                 {"u Security", VIEW_USERS},
                 {"Quotas", VIEW_QUOTAS},
