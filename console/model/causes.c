@@ -233,12 +233,12 @@ static void add_disk_state(const struct model *m, const struct model_broker *b, 
     }
 }
 
-/* A flood is only a notice, but it may be the reason why its broker cannot keep up. */
+/* A flood is only a notice, but it may be the reason why its broker is slow, lags or is full. */
 static void add_flood(const struct model *m, const struct model_broker *b, enum fault fault,
                       struct model_cause *c)
 {
     const struct client_flood *flood = clients_flooding(m, b->id);
-    if (flood != NULL && (slowness_ms_of(b, fault) > 0 || fault == LAGGING)) {
+    if (flood != NULL && fault < EVACUATED && fault != DIR_FAILED) {
         text_add(c->symptoms, "%sflooded by ", separator(c->symptoms));
         client_flood_name(flood, c->symptoms);
     }

@@ -1,4 +1,5 @@
 /* The clients section of DescribeStatistics, as broker/docs/statistics-api.md defines it. */
+#include "common/base/assert.h"
 #include "common/wire/statistics.h"
 #include "tests/broker/three_broker_fixture.h"
 
@@ -47,6 +48,15 @@ find(const struct describe_statistics_response_client_section *section, const ch
     return NULL;
 }
 
+static const struct describe_statistics_response_client *
+get(const struct describe_statistics_response_client_section *section, const char *user,
+    const char *client_id)
+{
+    const struct describe_statistics_response_client *c = find(section, user, client_id);
+    ASSERT(c != NULL);
+    return c;
+}
+
 static struct raw_conn *connect_as(const char *user, const char *client_id)
 {
     struct raw_conn *c = raw_conn_new_as(server, 9092, user);
@@ -85,8 +95,8 @@ static void test_traffic_by_client_and_partition(void **state)
     raw_conn_call(reader, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 100, 1), &arena);
 
     const struct describe_statistics_response_client_section *all = call(admin, 0)->clients;
-    const struct describe_statistics_response_client *shop = find(all, "alice", "shop");
-    const struct describe_statistics_response_client *billing = find(all, "alice", "billing");
+    const struct describe_statistics_response_client *shop = get(all, "alice", "shop");
+    const struct describe_statistics_response_client *billing = get(all, "alice", "billing");
     assert_true(wire_str_is(shop->host, sim_node_host(server->client)));
     assert_true(wire_str_is(shop->software_name, "librdkafka"));
     assert_true(wire_str_is(shop->software_version, "2.3.0"));
@@ -115,7 +125,7 @@ static void test_traffic_by_client_and_partition(void **state)
     raw_conn_free(writer);
     one_broker_run(server, 100);
     all = call(admin, since_ms)->clients;
-    assert_int_equal(find(all, "alice", "shop")->connections, 0);
+    assert_int_equal(get(all, "alice", "shop")->connections, 0);
     assert_null(find(all, "alice", "billing"));
     assert_int_equal(all->partitions.count, 0);
     raw_conn_free(reader);
@@ -127,14 +137,14 @@ static void test_errors_and_throttling(void **state)
     struct raw_conn *c = connect_as("mallory", "m");
     produce(c, 10);
     const struct describe_statistics_response_client *m =
-        find(call(admin, 0)->clients, "mallory", "m");
+        get(call(admin, 0)->clients, "mallory", "m");
     assert_int_equal(m->last_error, KAFKA_TOPIC_AUTHORIZATION_FAILED);
     assert_int_equal(m->last_error_api_key, WIRE_PRODUCE);
     assert_int_equal(m->counters.records_in, 0);
     raw_conn_call(c, WIRE_FETCH, 12, new_fetch_request(&arena, 0, 0, 1), &arena);
     raw_conn_call(c, WIRE_DESCRIBE_ACLS, 3, request_new(WIRE_DESCRIBE_ACLS, &arena), &arena);
     const struct describe_statistics_response_client_section *all = call(admin, 0)->clients;
-    m = find(all, "mallory", "m");
+    m = get(all, "mallory", "m");
     assert_int_equal(m->counters.errors, 3);
     assert_int_equal(m->last_error, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
     assert_int_equal(m->last_error_api_key, WIRE_DESCRIBE_ACLS);
@@ -151,7 +161,7 @@ static void test_errors_and_throttling(void **state)
     struct produce_response *response =
         raw_conn_call(c, WIRE_PRODUCE, 9, new_produce_request(&arena, 1, 30000), &arena);
     assert_true(response->throttle_time_ms > 1000);
-    assert_in_range(find(call(admin, 0)->clients, "alice", "a")->counters.throttle_ms,
+    assert_in_range(get(call(admin, 0)->clients, "alice", "a")->counters.throttle_ms,
                     response->throttle_time_ms, 2100);
     raw_conn_free(c);
 }
@@ -175,7 +185,7 @@ static void test_authorization(void **state)
     struct fetch_request *fetch = new_fetch_request(&arena, 0, 0, 1);
     fetch->replica_id = 2;
     raw_conn_call(bob, WIRE_FETCH, 12, fetch, &arena);
-    assert_false(find(call(admin, 0)->clients, "bob", "console")->is_node);
+    assert_false(get(call(admin, 0)->clients, "bob", "console")->is_node);
     raw_conn_free(bob);
     raw_conn_free(carol);
 }
@@ -196,9 +206,9 @@ static void test_invented_ids_are_bounded_and_still_counted(void **state)
     one_broker_run(server, 100);
     const struct describe_statistics_response_client_section *all = call(admin, 0)->clients;
     assert_in_range(all->clients.count, 100, CLIENT_TABLE_CLIENTS / 2 + 3);
-    assert_int_equal(find(all, "alice", "brief")->counters.records_in, CONNECTIONS);
-    assert_true(find(all, "alice", NULL)->counters.requests > IDS);
-    assert_int_equal(find(all, "alice", NULL)->connections, 0);
+    assert_int_equal(get(all, "alice", "brief")->counters.records_in, CONNECTIONS);
+    assert_true(get(all, "alice", NULL)->counters.requests > IDS);
+    assert_int_equal(get(all, "alice", NULL)->connections, 0);
     assert_true(all->total.requests > CONNECTIONS * IDS);
 }
 

@@ -190,6 +190,24 @@ class Acls(Case):
             terminal.keys(tab)
             terminal.expect('^hidden by ACLs: .*%s$' % hidden)
 
+    @unittest.skipIf(JARS, 'Apache Kafka does not report clients')
+    def test_clients_and_keys_need_their_rights(self):
+        run('topic create keyed 1 1')
+        run('topic produce keyed --key private-key value')
+        run('acl allow bob describe topic:keyed')
+        self.addCleanup(run, 'acl delete bob')
+        self.assertIn('admin', {client['user'] for client in data('client list --sample 0')['clients']})
+        denied = data('client list --sample 0', user='bob', status=3)
+        self.assertEqual(denied['clients'], [])
+        self.assertIn('needs Describe on the cluster', denied['incomplete'])
+        terminal = self.terminal('bob')
+        terminal.keys('4')
+        terminal.expect('^keyed')
+        terminal.keys('g', 'Enter')
+        terminal.expect('TOPIC_AUTHORIZATION_FAILED|not authorized')
+        self.assertNotIn('private-key', terminal.screen())
+        run('topic delete keyed --confirm keyed')
+
     def test_ineffective_rules_are_rejected(self):
         for line in ('acl allow ann read orders', 'acl allow ann write group:g', 'acl allow ann read topic:*-eu', "acl delete ann ''",
                      'acl allow ann consumer topic:t', 'acl deny ann read topic:t host=laptop', 'acl deny user:ann read topic:t',

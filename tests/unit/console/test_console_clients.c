@@ -9,6 +9,7 @@
 
 #include "common/base/mem.h"
 #include "console/cluster/responses/client_tracker.h"
+#include "console/model/broker_status.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
@@ -159,6 +160,18 @@ static void test_a_new_client_counts_in_full_and_a_restart_starts_over(void **st
     assert_int_equal(poll_at(204)->items[0].rates.milli[CLIENT_REQUESTS], 10000);
 }
 
+static int count_causes(enum model_reason_id reason, const char *part)
+{
+    static struct model_cause causes[MODEL_MAX_CAUSES];
+    char text[TEXT_MAX];
+    int count = 0;
+    for (int i = model_causes(ui.model, causes); i-- > 0;) {
+        count +=
+            causes[i].reason == reason && strstr(model_cause_text(&causes[i], text), part) != NULL;
+    }
+    return count;
+}
+
 static void test_floods(void **state)
 {
     (void)state;
@@ -170,6 +183,16 @@ static void test_floods(void **state)
     assert_int_equal(clients_flooding(ui.model, 1)->percent, 98);
     assert_null(clients_flooding(ui.model, 2));
     assert_int_equal(ui.model->counted[MODEL_REASON_FLOODING], 1);
+    assert_int_equal(
+        count_causes(MODEL_REASON_FLOODING, "client crawler (alice at 10.0.0.7) floods"), 1);
+    struct model *slow = model_copy(ui.model);
+    broker_status_set(slow, model_find_broker(slow, 1))->slowness[SLOW_RESPONSES] =
+        (struct slowness){.is_reported = true, .worst_ms = 2000};
+    model_find_broker(slow, 1)->dir_count = 0; /* A full disk would be the more basic fault. */
+    model_freeze(slow);
+    ui_show(&ui, slow);
+    model_unref(slow);
+    assert_int_equal(count_causes(MODEL_REASON_SLOW_BROKER, "flooded by client crawler"), 1);
     other->requests_per_s = 4000;
     assert_int_equal(poll_twice()->flood_count, 0);
     other->requests_per_s = 1;

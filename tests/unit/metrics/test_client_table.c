@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "broker/metrics/client_table.h"
+#include "common/base/assert.h"
 
 static struct client_table *table;
 static int64_t now_ms;
@@ -72,6 +73,13 @@ static const struct client_entry *find(const char *user, const char *client_id)
     return NULL;
 }
 
+static const struct client_entry *get(const char *user, const char *client_id)
+{
+    const struct client_entry *c = find(user, client_id);
+    ASSERT(c != NULL);
+    return c;
+}
+
 static int64_t partition_bytes(const struct client_entry *client, int32_t partition)
 {
     uint32_t position = 0;
@@ -94,9 +102,9 @@ static void test_invented_ids_hide_neither_others_nor_their_tenant(void **state)
     }
     produce("bob", "late", 0, 10);
     assert_in_range(count_entries(&table->clients), 100, CLIENT_TABLE_CLIENTS / 2 + 3);
-    assert_int_equal(partition_bytes(find("alice", "early"), 0), 10);
-    assert_int_equal(partition_bytes(find("bob", "late"), 0), 10);
-    assert_true(find("mallory", NULL)->counters.bytes_in > (int64_t)IDS * BYTES * 9 / 10);
+    assert_int_equal(partition_bytes(get("alice", "early"), 0), 10);
+    assert_int_equal(partition_bytes(get("bob", "late"), 0), 10);
+    assert_true(get("mallory", NULL)->counters.bytes_in > (int64_t)IDS * BYTES * 9 / 10);
     assert_int_equal(client_table_total(table).connections_opened, IDS + 2);
 }
 
@@ -116,8 +124,7 @@ static void test_heavy_clients_enter_a_full_table(void **state)
     }
     assert_int_equal(count_entries(&table->clients), CLIENT_TABLE_CLIENTS);
     for (int i = 0; i < HEAVY; i++) {
-        const struct client_entry *c = find(numbered(i), "heavy");
-        assert_non_null(c);
+        const struct client_entry *c = get(numbered(i), "heavy");
         assert_in_range(c->counters.bytes_in, BYTES * ROUNDS * 2 / 3, BYTES * ROUNDS);
     }
 }
@@ -134,8 +141,8 @@ static void test_many_partitions_do_not_hide_a_hot_one(void **state)
     }
     produce("alice", "a", 0, 10);
     assert_in_range(count_entries(&table->partitions), 100, CLIENT_TABLE_PARTITIONS / 2 + 1);
-    assert_true(partition_bytes(find("mirror", "m"), HOT) > 1000 * (PARTITIONS / 100) * 9 / 10);
-    assert_int_equal(partition_bytes(find("alice", "a"), 0), 10);
+    assert_true(partition_bytes(get("mirror", "m"), HOT) > 1000 * (PARTITIONS / 100) * 9 / 10);
+    assert_int_equal(partition_bytes(get("alice", "a"), 0), 10);
 }
 
 static void test_a_replaced_entry_is_not_charged(void **state)
@@ -165,7 +172,7 @@ static void test_long_names_are_truncated_between_characters(void **state)
     }
     produce("alice", name, 0, 10);
     name[CLIENT_NAME_BYTES - 2] = '\0';
-    assert_true(find("alice", name)->is_truncated);
+    assert_true(get("alice", name)->is_truncated);
 }
 
 int main(void)
