@@ -163,6 +163,9 @@ struct request {
     /* Called if the client disconnects before the response is ready. A handler that responds
      * asynchronously must set this. */
     void (*cancel)(struct request *request);
+    /* An API_SERIAL handler sets this if it makes changes in later callbacks. The connection is not
+     * read until the response, as in Kafka, so the client may close it without losing them. */
+    bool must_finish;
     struct scheduler_client *client; /* The connection's. The request holds a reference. */
     struct client_ref counted_as;    /* Zeroed until the client has authenticated. */
     int16_t last_error;              /* The last error code in the response, for `counted_as`. */

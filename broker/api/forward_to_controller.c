@@ -57,6 +57,7 @@ static struct api_call *prepare_call(struct request *request, void (*cancel)(str
                                         .ctx = request};
     request->state = forwarded;
     request->cancel = cancel;
+    request->must_finish = request->envelope == NULL && (request->row->listeners & API_IN_ENVELOPE);
     return &forwarded->call;
 }
 

@@ -55,6 +55,12 @@ void api_group_call(struct request *request)
     groups_submit(request->api->groups, api_coordinator_call(request));
 }
 
+void api_group_deletion_call(struct request *request)
+{
+    request->must_finish = true;
+    api_group_call(request);
+}
+
 static int16_t authorize_described_topic(struct coordinator_call *call, struct wire_str topic)
 {
     return api_authorize(call->ctx, ACL_DESCRIBE, ACL_TOPIC, topic);

@@ -115,6 +115,7 @@ void api_incremental_alter_configs(struct request *request);
 /* Returns a call that responds to the request when it is done, and is cancelled with it. */
 struct coordinator_call *api_coordinator_call(struct request *request);
 void api_group_call(struct request *request);
+void api_group_deletion_call(struct request *request);
 void api_group_call_with_topics(struct request *request);
 void api_list_groups(struct request *request);
 void api_authenticate(struct request *request);

@@ -129,6 +129,13 @@ static const char *api_name_of(const struct request *request)
     return api != NULL ? api->name : "an unknown API";
 }
 
+/* A broker retries its own requests, and its heartbeats must not wait behind them. */
+static bool first_request_must_finish(const struct conn *conn)
+{
+    return conn->heartbeat_broker_id < 0 && !list_empty(&conn->requests) &&
+           CONTAINER_OF(conn->requests.next, struct request, node)->must_finish;
+}
+
 static void update_pause(struct conn *conn)
 {
     if (conn->deferred != NULL && may_start(conn, conn->deferred) && !conn->backlog.is_postponed &&
@@ -139,8 +146,8 @@ static void update_pause(struct conn *conn)
     /* Pause client connections until the broker is ready to serve. Controller listeners are exempt,
      * because startup depends on their Raft traffic. */
     bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
-    bool pause = early || conn->held || env_timer_armed(&conn->throttle) ||
-                 conn->request_count >= CONN_REQUESTS_MAX ||
+    bool pause = early || conn->held || first_request_must_finish(conn) ||
+                 env_timer_armed(&conn->throttle) || conn->request_count >= CONN_REQUESTS_MAX ||
                  conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||
                  env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
     /* A request with reserved memory is read to its end, so that it does not block others. */

@@ -326,6 +326,44 @@ static int16_t delete_group(struct group_fixture *f)
     return out->results.items->error_code;
 }
 
+static void send_and_close(struct group_fixture *f, int16_t key, const void *request)
+{
+    struct raw_conn *c = raw_conn_new(f->broker);
+    raw_conn_send(c, key, 0, request);
+    env_close(sim_node_env(f->broker->client), c->conn, true);
+    c->closed = true;
+    wait_ms(f, 1000);
+    raw_conn_free(c);
+}
+
+/* Each request takes several slices, and only its last entry changes anything. */
+static void test_deletion_outlasts_its_connection(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    assert_int_equal(commit(f, 9, "", -1, 0x3), KAFKA_NONE);
+    struct offset_delete_request_topic topic = {.name = wire_str("orders")};
+    ALLOC_ITEMS(&f->arena, topic.partitions, 9000);
+    for (int32_t i = 0; i < topic.partitions.count; i++) {
+        topic.partitions.items[i].partition_index = i + 1 < topic.partitions.count ? 3 : 0;
+    }
+    send_and_close(
+        f, WIRE_OFFSET_DELETE,
+        &(struct offset_delete_request){.group_id = wire_str("g"), .topics = {&topic, 1}});
+    assert_int_equal(fetch_offset(f, NULL, -1), -1);
+    assert_string_not_equal(listed(f), "");
+
+    struct delete_groups_request groups;
+    ALLOC_ITEMS(&f->arena, groups.groups_names, 1000);
+    for (int32_t i = 0; i < groups.groups_names.count; i++) {
+        groups.groups_names.items[i] =
+            wire_str(i + 1 < groups.groups_names.count ? arena_printf(&f->arena, "g%d", i) : "g");
+    }
+    send_and_close(f, WIRE_DELETE_GROUPS, &groups);
+    assert_string_equal(listed(f), "");
+    group_fixture_free(f);
+}
+
 static void test_deletion_and_expiry(void **state)
 {
     (void)state;
@@ -417,6 +455,7 @@ int main(void)
         cmocka_unit_test(test_listings_are_authorized),
         cmocka_unit_test(test_static_member),
         cmocka_unit_test(test_topic_changes),
+        cmocka_unit_test(test_deletion_outlasts_its_connection),
         cmocka_unit_test(test_deletion_and_expiry),
         cmocka_unit_test(test_group_configs),
         cmocka_unit_test(test_enabling_the_protocol),

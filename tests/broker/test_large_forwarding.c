@@ -1,9 +1,10 @@
-/* Tests a forwarded request whose response is so large that workers encode and decode it. */
+/* Tests large controller requests and responses, and clients that disconnect during them. */
+#include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "tests/broker/three_broker_fixture.h"
 
-enum { TOPICS = 200 };
+enum { TOPICS = 200, CREATED_TOPICS = 20 };
 
 static struct create_topics_request *validate_topics(struct arena *arena)
 {
@@ -66,8 +67,40 @@ static void test_response_and_disconnection(void **state)
     arena_free(&arena);
 }
 
+/* Kafka does not read a connection while it handles a request (SocketServer, 4.3.1), so it applies
+ * the request of a client that does not wait for the response. */
+static void test_client_closes_after_sending(void **state)
+{
+    (void)state;
+    struct arena arena = {0};
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    for (int32_t id = 1; id <= 3; id++) {
+        struct one_broker *node = brokers_get(t, id);
+        node->broker->controller->config.slice_items = 1;
+    }
+    for (int32_t id = 1; id <= 3; id++) {
+        struct one_broker *node = brokers_get(t, id);
+        size_t before = image_topic_count(node->broker->image);
+        struct create_topics_request *request = validate_topics(&arena);
+        request->validate_only = false;
+        request->topics.items += id * CREATED_TOPICS;
+        request->topics.count = CREATED_TOPICS;
+        struct raw_conn *c = raw_conn_new(node);
+        raw_conn_send(c, WIRE_CREATE_TOPICS, 7, request);
+        env_close(sim_node_env(node->client), c->conn, true);
+        c->closed = true;
+        brokers_run(t, 3000);
+        assert_int_equal(image_topic_count(node->broker->image), before + CREATED_TOPICS);
+        assert_null(pending_request(node->broker));
+        raw_conn_free(c);
+    }
+    three_brokers_free(t);
+    arena_free(&arena);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_response_and_disconnection)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_response_and_disconnection),
+                                       cmocka_unit_test(test_client_closes_after_sending)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
