@@ -1,187 +1,159 @@
 #!/usr/bin/python3
 """Renders every screen and the main dialogs of the console in colour, at each terminal size.
 
-The script starts four brokers with traffic, tours the console in tmux, kills a broker and tours it again. It takes about
-three minutes and needs tmux and kcat. It writes SVG files, which a browser shows and rsvg-convert turns into PNG.
+The script starts the realistic cluster of the console's tests, tours the console in tmux, kills brokers and tours it again.
+It takes about five minutes and needs tmux and kcat. It writes one SVG file for each picture. If rsvg-convert is installed, it
+also writes PNG contact sheets, named sheet-SIZE-NUMBER.png. BARNABAS and BARNABASD name the programs.
 """
 import argparse
 import contextlib
-import itertools
-import json
 import math
 import os
-import random
 import shutil
-import socket
 import subprocess
-import tempfile
-import threading
+import sys
 import time
 from pathlib import Path
 
 import terminal_svg
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'tests/console'))
+from realistic_cluster_fixture import HOT_CLIENT, HOT_KEY, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
+from cluster_fixture import BARNABAS
+from tmux_driver import Terminal
+
 # The name, size and extra environment of each terminal.
 TERMINALS = [('80x24', 80, 24, []), ('132x38', 132, 38, []), ('200x50', 200, 50, []),
              ('plain', 80, 24, ['LC_ALL=C', 'NO_COLOR=1'])]
-# The partition count, records per second and payload bytes of each topic.
-TOPICS = {'clicks': (8, 500, 20), 'orders': (6, 240, 60), 'payments': (4, 90, 40), 'search-index': (3, 30, 2500),
-          'shipments': (3, 25, 80), 'users': (2, 4, 100)}
-GROUPS = {'analytics': 'clicks', 'billing': 'payments', 'fulfilment': 'orders', 'indexer': 'search-index', 'tracking': 'shipments'}
+SETTINGS = ['authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS',
+            'transaction.state.log.num.partitions=4',
+            'replica.fetch.max.bytes=65536']  # Small fetches make a reassignment's progress visible.
 SECURITY = ['user create analytics', 'user create billing', 'user create shop scram-sha-512', 'acl allow * describe topic:*',
             'acl allow analytics consumer topic:* group:analytics', 'acl deny analytics read topic:payments',
             'acl allow billing consumer topic:payments group:billing*', 'acl allow shop producer topic:orders host=10.1.0.0/16',
             'quota set user=analytics fetch=20MB request=50%', 'quota set user=* produce=100MB', 'quota set ip=10.1.4.2 connections=20']
 # Each scene is the name of a picture, followed by tmux key names or text to type.
 HEALTHY = [
-    ('brokers', '2'), ('topics', '3', 'j'), ('topic-configs', 'd'),
-    ('partitions-healthy', 'Escape', 'Enter'), ('leader-picker', 'L'), ('leader-preview', 'Enter'),
-    ('messages', 'Escape', 'Enter'), ('message', 'Enter'), ('produce', 'Escape', 'R', 'Enter'),
-    ('search', 'Escape', '3', 't', '/key=customer-42', 'Enter'), ('groups', '5'), ('group', 'Enter'), ('reset-prompt', 'o', 'Tab'),
-    ('reset-preview', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'), ('help', '?'),
-    ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'), ('drain-preview', 'drain 4', 'Enter'),
-    ('evacuate-preview', 'Escape', 'E'), ('delete-preview', 'Escape', ':topic delete users', 'Enter'),
+    ('brokers', '2'), ('topics', '3', 'j'), ('topic-configs', 'd'), ('partitions-healthy', 'Escape', '4'), ('sort-picker', 's'),
+    ('leader-picker', 'Escape', 'L'), ('leader-preview', 'Enter'), ('partition', 'Escape', '1', 'End', 'Up', 'Enter'),
+    ('messages', 't'), ('message', 'Enter'), ('produce', 'Escape', 'R', 'Enter'),
+    ('search', 'Escape', '3', '/' + HOT_PARTITION[0], 'Enter', 't', '/key=' + HOT_KEY, 'Enter'), ('groups', '5'),
+    ('group', '/' + STALLED_GROUP, 'Enter', 'Enter'), ('reset-prompt', 'o', 'Tab'), ('reset-preview', 'Enter'),
+    ('clients', 'Escape', 'W'), ('client', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'),
+    ('log-dir', 'Enter'), ('help', '?'), ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'),
+    ('drain-preview', 'drain 4', 'Enter'), ('evacuate-preview', 'Escape', 'E'),
+    ('delete-preview', 'Escape', ':topic delete ' + TOPICS[-1], 'Enter'),
     ('users', 'Escape', 'u', 'j'), ('acls', 'u'), ('quotas', 'u'), ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
     ('acl-preview', '+', 'audit consumer topic:orders group:audit-*', 'Enter'),
     ('transactions', 'Escape', '2', 'T'), ('transaction', 'Enter'), ('abort-preview', 'A'),
+    ('overview-notice', 'Escape', '1', 'Home', 'j'),
 ]
-BROKER_DOWN = [('overview', '1'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
-PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24',
-             'search-132x38']
+BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
+PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24', 'search-132x38']
 
 
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(('127.0.0.1', 0))).getsockname()[1] for _ in range(count)]
+class Tour:
+    """The cluster, its clients and one console for each terminal. The exit stack stops them all."""
 
+    def __init__(self, folder, stack):
+        self.folder, self.stack, self.terminals, self.scenes = folder, stack, [], []
+        self.cluster = RealisticCluster(5, *SETTINGS)
+        stack.callback(self.cluster.close)
+        self.cluster.start()
+        config = Path(os.environ['XDG_CONFIG_HOME'], 'barnabas')
+        config.mkdir(0o700, parents=True)
+        (config / 'console.ini').write_text('[prod]\nbootstrap.servers = %s\n' % self.cluster.bootstrap)
 
-class Demo:
-    """A cluster, its clients and the consoles. The exit stack stops them all."""
+    def vary_traffic(self):
+        """Makes the traffic swing, so that the graphs have a shape."""
+        averages = {producer: producer.rates for name, producer in self.cluster.workload.producers.items() if name != HOT_CLIENT}
 
-    def __init__(self, options, stack):
-        self.options, self.stack = options, stack
-        self.work = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        os.environ.update(LC_ALL='C.UTF-8', NO_COLOR='', XDG_STATE_HOME=str(self.work), XDG_CONFIG_HOME=str(self.work))
-        ports = free_ports(7)
-        self.bootstrap = '127.0.0.1:%d' % ports[0]
-        (self.work / 'barnabas').mkdir(0o700)
-        (self.work / 'barnabas/console.ini').write_text('[shop]\nbootstrap.servers = %s\n' % self.bootstrap)
-        self.brokers = {node: self.start_broker(node, ports) for node in (1, 2, 3, 4)}
-        for node, broker in self.brokers.items():
-            if not any(line.startswith(b'address') for line in broker.stdout):
-                raise SystemExit('broker %d did not start' % node)
+        def step(_):
+            now = time.monotonic()
+            for producer, rates in averages.items():
+                factor = 1 + 0.6 * math.sin(now / 11) + 0.25 * math.sin(now / 4.3)
+                producer.rates = {partition: rate * factor for partition, rate in rates.items()}
+        self.cluster.workload.repeat(1, step)
 
-    def spawn(self, *command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL):
-        process = subprocess.Popen(command, bufsize=0, stdin=stdin, stdout=stdout, stderr=subprocess.DEVNULL)
+    def open_transaction(self, name, topic):
+        """kcat keeps its transaction open until its input ends."""
+        process = subprocess.Popen(['kcat', '-E', '-b', self.cluster.bootstrap, '-P', '-K|', '-t', topic, '-X', 'transactional.id=' + name,
+                                    '-X', 'transaction.timeout.ms=900000'], bufsize=0, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.stack.callback(process.wait)
         self.stack.callback(process.kill)
-        return process
-
-    def start_broker(self, node, ports):
-        listeners = 'PLAINTEXT://127.0.0.1:%d' % ports[node - 1]
-        settings = {'replica.fetch.max.bytes': 65536,  # Small fetches make a reassignment's progress visible.
-                    'node.id': node, 'broker.rack': 'rack-%d' % node, 'offsets.topic.num.partitions': 4,
-                    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users': 'User:ANONYMOUS',
-                    'transaction.state.log.num.partitions': 4,
-                    'min.insync.replicas': 2, 'process.roles': 'broker,controller' if node < 4 else 'broker',
-                    'listeners': listeners + (',CONTROLLER://127.0.0.1:%d' % ports[node + 3] if node < 4 else ''),
-                    'controller.quorum.voters': ','.join('%d@127.0.0.1:%d' % (n, ports[n + 3]) for n in (1, 2, 3))}
-        return self.spawn(self.options.barnabasd, '--data-dir', self.work / ('data-%d' % node),
-                          *('--set=%s=%s' % setting for setting in settings.items()), stdout=subprocess.PIPE)
-
-    def command(self, *words, stdin=b''):
-        subprocess.run([self.options.barnabas, '-c', 'shop', *words], input=stdin, check=True, stdout=subprocess.DEVNULL)
-
-    def start_traffic(self):
-        """Returns the consumer process of each group."""
-        kcat = 'kcat', '-E', '-b', self.bootstrap
-        for topic, (partitions, rate, size) in TOPICS.items():
-            self.command('topic', 'create', topic, str(partitions), '3')
-            producer = self.spawn(*kcat, '-P', '-K|', '-t', topic, '-X', 'linger.ms=100', stdin=subprocess.PIPE)
-            threading.Thread(target=produce, args=(producer.stdin, rate, size), daemon=True).start()
-        for topic in 'orders', 'shipments':  # kcat keeps its transaction open until its input ends.
-            self.command('topic', 'create', topic + '-audit', '3', '3')
-            self.spawn(*kcat, '-P', '-K|', '-t', topic + '-audit', '-X', 'transactional.id=%s-writer' % topic,
-                       '-X', 'transaction.timeout.ms=900000', stdin=subprocess.PIPE).stdin.write(b''.join(b'%d|ok\n' % n for n in range(900)))
-        return {group: self.spawn(*kcat, '-X', 'auto.commit.interval.ms=1000', '-X', 'client.id=' + group, '-G', group, topic)
-                for group, topic in GROUPS.items()}
-
-    def tmux(self, *args):
-        return subprocess.check_output(['tmux', '-u', '-S', self.work / 'tmux', '-f', '/dev/null', *args], encoding='utf-8')
+        process.stdin.write(b''.join(b'%d|ok\n' % n for n in range(900)))
 
     def start_consoles(self):
-        self.stack.callback(self.tmux, 'kill-server')
-        for name, columns, rows, environment in TERMINALS:
-            self.tmux('new-session', '-d', '-s', name, '-x', str(columns), '-y', str(rows), 'env', 'TERM=tmux-256color',
-                      *environment, self.options.barnabas, '-c', 'shop', '--interval', '1')
+        for _, columns, rows, environment in TERMINALS:
+            self.terminals.append(Terminal(' '.join(['TERM=tmux-256color', *environment, BARNABAS, '-c prod --interval 1']), columns, rows))
+            self.stack.callback(self.terminals[-1].close)
 
-    def press(self, *keys, terminals=TERMINALS):
+    def press(self, *keys, terminals=None):
         for key in keys:
-            for name, *_ in terminals:
-                self.tmux('send-keys', '-t', name + ':', key)
+            for terminal in terminals or self.terminals:
+                terminal.keys(key)
             time.sleep(0.4)  # Without a pause, Escape and the next key would form an escape sequence.
 
-    def tour(self, scenes):
+    def show(self, scenes):
         for scene, *keys in scenes:
             print(scene, flush=True)
             self.press(*keys)
-            time.sleep(1.5)
-            for name, columns, rows, _ in TERMINALS:
-                svg = terminal_svg.render(self.tmux('capture-pane', '-t', name + ':', '-p', '-e', '-N'), columns, rows)
-                (self.options.folder / ('%s-%s.svg' % (scene, name))).write_text(svg, encoding='utf-8')
+            time.sleep(2)
+            self.scenes.append(scene)
+            for terminal, (name, columns, rows, _) in zip(self.terminals, TERMINALS):
+                svg = terminal_svg.render(terminal.styled_screen(), columns, rows)
+                (self.folder / ('%s-%s.svg' % (scene, name))).write_text(svg, encoding='utf-8')
 
 
-def produce(pipe, rate, size):
-    """Writes JSON records at a rate that swings around `rate`, until the producer exits."""
-    numbers = itertools.count(1000)
-    period = random.uniform(6, 8)
-    with contextlib.suppress(BrokenPipeError):
-        while True:
-            count = math.ceil(rate / 3 * (1 + 0.9 * math.sin(time.monotonic() / period)))
-            pipe.write(''.join('customer-%d|%s\n' % (n % 997, json.dumps(
-                {'id': n, 'total': random.randrange(20000) / 100, 'currency': 'EUR', 'trace': random.randbytes(size // 2).hex()}))
-                for n in itertools.islice(numbers, count)).encode())
-            time.sleep(1 / 3)
-
-
-def capture(demo):
-    consumers = demo.start_traffic()
+def capture(tour):
+    cluster = tour.cluster
+    tour.vary_traffic()
+    tour.open_transaction('audit-writer', TOPICS[-2])
+    tour.open_transaction('export-writer', TOPICS[-3])
     for line in SECURITY:
-        demo.command(*line.split(), stdin=os.urandom(16).hex().encode())
-    demo.start_consoles()
+        cluster.command(*line.split(), data=os.urandom(16).hex())
+    tour.start_consoles()
     print('collecting data for the graphs', flush=True)
+    time.sleep(60)
+    tour.show([('overview-healthy',)] + HEALTHY)
+    cluster.broker(2).kill9()
     time.sleep(15)
-    consumers['analytics'].terminate()
-    demo.tour(HEALTHY)
-    demo.press('Escape', '1')
-    time.sleep(15)
-    demo.tour([('overview-healthy',)])
-    demo.brokers[2].kill()
-    time.sleep(15)
-    demo.tour(BROKER_DOWN)
-    demo.command('throttle', '200KB')
-    demo.press('Escape', '8')
-    demo.press(':drain 2', 'Enter', terminals=TERMINALS[:1])  # Only one console can run the drain.
+    tour.show(BROKER_DOWN)
+    cluster.command('throttle', '200KB')
+    tour.press('Escape', '8')
+    tour.press(':drain 2', 'Enter', terminals=tour.terminals[:1])  # Only one console can run the drain.
     time.sleep(3)
-    demo.press('End', 'y', terminals=TERMINALS[:1])
-    time.sleep(8)
-    demo.tour([('drain-progress',), ('reassignments', 'Escape', '8')])
-    demo.brokers[3].kill()
-    demo.press('1')
+    tour.press('End', 'y', terminals=tour.terminals[:1])
+    time.sleep(5)
+    tour.show([('drain-progress',), ('reassignments', 'Escape', '8')])
+    cluster.broker(3).kill9()
+    cluster.broker(4).kill9()
+    tour.press('1')
     time.sleep(20)
-    demo.tour([('overview-quorum-lost',), ('partitions-quorum-lost', '4')])
+    tour.show([('overview-quorum-lost',), ('partitions-quorum-lost', '4')])
+
+
+def write_contact_sheets(folder, scenes):
+    for name, columns, rows, _ in TERMINALS:
+        per_row, per_sheet = (3, 12) if columns <= 80 else (2, 6) if columns <= 132 else (1, 2)
+        for first in range(0, len(scenes), per_sheet):
+            pictures = {scene: (folder / ('%s-%s.svg' % (scene, name))).read_text(encoding='utf-8') for scene in scenes[first:first + per_sheet]}
+            subprocess.run(['rsvg-convert', '-o', folder / ('sheet-%s-%02d.png' % (name, first // per_sheet + 1))], check=True,
+                           input=terminal_svg.contact_sheet(pictures, columns, rows, per_row).encode())
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('folder', type=Path, help='where to write the pictures')
-    parser.add_argument('--barnabas', default='build/release/console/barnabas')
-    parser.add_argument('--barnabasd', default='build/release/broker/barnabasd')
     parser.add_argument('--publish', action='store_true', help='replace the pictures in the README and the guide')
     options = parser.parse_args()
     options.folder.mkdir(parents=True, exist_ok=True)
+    os.environ.update(LC_ALL='C.UTF-8', NO_COLOR='')
     with contextlib.ExitStack() as stack:
-        capture(Demo(options, stack))
+        tour = Tour(options.folder, stack)
+        capture(tour)
+    if shutil.which('rsvg-convert'):
+        write_contact_sheets(options.folder, tour.scenes)
     if options.publish:
         for name in PUBLISHED:
             shutil.copy(options.folder / (name + '.svg'), Path(__file__).with_name('screenshots'))

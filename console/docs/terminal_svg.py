@@ -1,10 +1,10 @@
-"""Converts the output of `tmux capture-pane -e` to an SVG picture.
+"""Converts the output of `tmux capture-pane -e` to an SVG picture or animation.
 
 Blocks and lines are drawn as shapes, as terminals draw them, so that they join up in any font.
 """
 import itertools
 import re
-from collections import namedtuple
+from collections import defaultdict, namedtuple
 from xml.sax.saxutils import escape
 
 WIDTH, HEIGHT, MARGIN = 9, 19, 12
@@ -64,21 +64,65 @@ def draw_run(x, y, text, style):
         x += width
 
 
-def render(capture, columns, rows):
-    """Returns the SVG document. Every character of `capture` must be one cell wide."""
-    width, height = columns * WIDTH + 2 * MARGIN, rows * HEIGHT + 2 * MARGIN
-    lines = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}" '
-             'font-family="DejaVu Sans Mono, Menlo, Consolas, monospace" font-size="14.95" fill="none">',
-             '<style>rect { shape-rendering: crispEdges }</style>',
-             f'<rect width="{width}" height="{height}" rx="8" fill="{BACKGROUND}"/>']
+def elements_of(capture):
+    """Yields the SVG elements of a screen. Every character of `capture` must be one cell wide."""
     style = Style()
     for row, line in enumerate(capture.splitlines()):
-        x, elements = MARGIN, []
+        x = MARGIN
         for index, part in enumerate(re.split(r'\x1b\[([\d;]*)m', line)):
             if index % 2:
                 style = apply_sgr(style, part)
             elif part:
-                elements += draw_run(x, MARGIN + row * HEIGHT, part, style)
+                yield from draw_run(x, MARGIN + row * HEIGHT, part, style)
                 x += len(part) * WIDTH
-        lines.append(''.join(elements))
-    return '\n'.join(filter(None, lines)) + '\n</svg>\n'
+
+
+def size_of(columns, rows):
+    return columns * WIDTH + 2 * MARGIN, rows * HEIGHT + 2 * MARGIN
+
+
+def document(columns, rows, body):
+    width, height = size_of(columns, rows)
+    return '\n'.join([f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}" '
+                      'font-family="DejaVu Sans Mono, Menlo, Consolas, monospace" font-size="14.95" fill="none">',
+                      '<style>rect { shape-rendering: crispEdges }</style>',
+                      f'<rect width="{width}" height="{height}" rx="8" fill="{BACKGROUND}"/>', *body, '</svg>\n'])
+
+
+def render(capture, columns, rows):
+    """Returns the SVG document of one screen."""
+    return document(columns, rows, [''.join(elements_of(capture))])
+
+
+def animate(frames, columns, rows):
+    """Returns an SVG document that plays [(capture, seconds)] in a loop.
+
+    An element is stored once, however many frames show it. A viewer without animation shows the first frame.
+    """
+    shown_in = defaultdict(set)
+    for number, (capture, _) in enumerate(frames):
+        for element in elements_of(capture):
+            shown_in[element].add(number)
+    # Rectangles come first, because they include the backgrounds of text.
+    groups = defaultdict(list)
+    for element, numbers in shown_in.items():
+        groups[not element.startswith('<rect'), tuple(sorted(numbers))].append(element)
+    *starts, total = [0, *itertools.accumulate(seconds for _, seconds in frames)]
+    body = []
+    for (_, numbers), elements in sorted(groups.items()):
+        changes = [n for n in range(len(frames)) if n == 0 or (n in numbers) != (n - 1 in numbers)]
+        values = ['inline' if n in numbers else 'none' for n in changes]
+        times = ';'.join('%.3g' % (starts[n] / total) for n in changes)
+        animation = f'<animate attributeName="display" values="{";".join(values)}" keyTimes="{times}" dur="{total:g}s" ' \
+                    'calcMode="discrete" repeatCount="indefinite"/>'
+        body.append(f'<g display="{values[0]}">{animation if len(changes) > 1 else ""}{"".join(elements)}</g>')
+    return document(columns, rows, body)
+
+
+def contact_sheet(pictures, columns, rows, per_row):
+    """Returns an SVG document that shows {title: SVG document} in a grid. All pictures have the same size."""
+    width, height = (size + 2 * MARGIN for size in size_of(columns, rows))
+    body = ''.join(f'<g transform="translate({i % per_row * width} {i // per_row * height})"><text x="{MARGIN}" y="17">{escape(title)}</text>'
+                   f'<g transform="translate({MARGIN} {2 * MARGIN})">{picture}</g></g>' for i, (title, picture) in enumerate(pictures.items()))
+    return f'<svg xmlns="http://www.w3.org/2000/svg" width="{per_row * width}" height="{-(-len(pictures) // per_row) * height}" ' \
+           f'font-size="15"><rect width="100%" height="100%" fill="white"/>{body}</svg>\n'

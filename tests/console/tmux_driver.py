@@ -34,6 +34,10 @@ class Terminal:
         # Returns '' once the tmux session has ended.
         return self.tmux('capture-pane', '-p', '-t', 'test', check=False)
 
+    def styled_screen(self):
+        """Returns the screen with the escape sequences of its colours, and with trailing spaces."""
+        return self.tmux('capture-pane', '-p', '-e', '-N', '-t', 'test')
+
     def expect(self, pattern, seconds=20):
         """Waits until a line of the screen matches; returns the match."""
         end = time.monotonic() + seconds
