@@ -18,7 +18,7 @@ from pathlib import Path
 import terminal_svg
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'tests/console'))
-from realistic_cluster_fixture import HOT_CLIENT, HOT_KEY, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
+from realistic_cluster_fixture import HOT_CLIENT, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
 from cluster_fixture import BARNABAS
 from tmux_driver import Terminal
 
@@ -37,7 +37,7 @@ HEALTHY = [
     ('brokers', '2'), ('topics', '3', 'j'), ('topic-configs', 'd'), ('partitions-healthy', 'Escape', '4'), ('sort-picker', 's'),
     ('leader-picker', 'Escape', 'L'), ('leader-preview', 'Enter'), ('partition', 'Escape', '1', 'End', 'Up', 'Enter'),
     ('messages', 't'), ('message', 'Enter'), ('produce', 'Escape', 'R', 'Enter'),
-    ('search', 'Escape', '3', '/' + HOT_PARTITION[0], 'Enter', 't', '/key=' + HOT_KEY, 'Enter'), ('groups', '5'),
+    ('search', 'Escape', '3', '/' + HOT_PARTITION[0], 'Enter', 't', '/:499.', 'Enter'), ('groups', '5'),
     ('group', '/' + STALLED_GROUP, 'Enter', 'Enter'), ('reset-prompt', 'o', 'Tab'), ('reset-preview', 'Enter'),
     ('clients', 'Escape', 'W'), ('client', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'),
     ('log-dir', 'Enter'), ('help', '?'), ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'),

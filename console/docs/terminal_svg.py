@@ -12,7 +12,7 @@ FOREGROUND, BACKGROUND = '#dcdfe4', '#181a20'
 ANSI = [BACKGROUND, '#f0696e', '#8ccd78', '#ebc364', '#3465a4', '#c882e1', '#5ac3cd', FOREGROUND]
 BLOCKS = '▁▂▃▄▅▆▇█'
 # Each path starts at the centre of its cell.
-LINES = {'│': 'm0-9.5v19', '┤': 'h-4m4-9.5v19', '╭': 'm0 9.5v-5q0-4.5 4.5-4.5', '╮': 'm0 9.5v-5q0-4.5-4.5-4.5',
+LINES = {'│': 'm0-9.5v19', '┤': 'h-4m4-9.5v19', '┴': 'v-9.5m-4.5 9.5h9', '╭': 'm0 9.5v-5q0-4.5 4.5-4.5', '╮': 'm0 9.5v-5q0-4.5-4.5-4.5',
          '╰': 'm0-9.5v5q0 4.5 4.5 4.5', '╯': 'm0-9.5v5q0 4.5-4.5 4.5'}
 Style = namedtuple('Style', 'foreground background bold dim underline reverse',
                    defaults=(FOREGROUND, BACKGROUND, False, False, False, False))

@@ -345,6 +345,7 @@ struct model *model_copy(const struct model *from)
     to->request_rate_milli = from->request_rate_milli;
     memcpy(to->spark, from->spark, sizeof to->spark);
     memcpy(to->spark_bytes, from->spark_bytes, sizeof to->spark_bytes);
+    memcpy(to->spark_ms, from->spark_ms, sizeof to->spark_ms);
     to->spark_count = from->spark_count;
     to->first_ms = from->first_ms;
     memcpy(to->since_ms, from->since_ms, sizeof to->since_ms);

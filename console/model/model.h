@@ -523,6 +523,7 @@ struct model {
     int64_t spark[MODEL_SPARK_POINTS];
     /* The estimated bytes per second (throughput.h) at the same times, or MODEL_UNKNOWN. */
     int64_t spark_bytes[MODEL_SPARK_POINTS];
+    int64_t spark_ms[MODEL_SPARK_POINTS]; /* Those times, or 0 in an old recording. */
     int spark_count;
     /* Recent cluster changes, newest first and at most MODEL_MAX_EVENTS. Within one poll, broker
      * events precede the partition events that they cause. */

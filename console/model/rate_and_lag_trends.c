@@ -24,7 +24,7 @@ enum {
     TREND_WINDOW_MS = 30000,
     COPY_WINDOW_MS = 20000,
     TREND_POINTS = 4,
-    SPARK_EVERY_MS = 1000,
+    SPARK_EVERY_MS = 900, /* Below a second, so that jitter skips no poll at --interval 1. */
     STALE_MS = 90000,
     EXPIRY_MS = 4000000,
     SWEEP_EVERY = 512,
@@ -437,7 +437,10 @@ static void update_topics(struct trends *h, struct model *draft)
         memmove(draft->spark, draft->spark + 1, sizeof *draft->spark * (MODEL_SPARK_POINTS - 1));
         memmove(draft->spark_bytes, draft->spark_bytes + 1,
                 sizeof *draft->spark_bytes * (MODEL_SPARK_POINTS - 1));
+        memmove(draft->spark_ms, draft->spark_ms + 1,
+                sizeof *draft->spark_ms * (MODEL_SPARK_POINTS - 1));
     }
+    draft->spark_ms[draft->spark_count] = draft->taken_ms;
     draft->spark_bytes[draft->spark_count] = sum.bytes_per_s;
     draft->spark[draft->spark_count++] = sum.rate_milli;
     h->spark_ms = draft->taken_ms;

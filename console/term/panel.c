@@ -115,13 +115,75 @@ static void draw_bar(struct screen *s, struct area bar, double share, enum style
     }
 }
 
+/* Returns the age of the value that is `back` columns before the newest. Before the first value,
+ * the axis continues at the average spacing. */
+static double age_ms_at(const struct graph *graph, int back)
+{
+    int last = graph->count - 1;
+    double oldest_ms = (double)graph->now_ms - (double)graph->times_ms[0];
+    double spacing_ms = (double)(graph->times_ms[last] - graph->times_ms[0]) / last;
+    return back <= last ? (double)graph->now_ms - (double)graph->times_ms[last - back]
+                        : oldest_ms + spacing_ms * (back - last);
+}
+
+static char *format_age(int64_t age_s, char out[TEXT_MAX])
+{
+    out[0] = '\0';
+    if (age_s >= 3600 && age_s % 3600 == 0) {
+        text_add(out, "-%lldh", (long long)(age_s / 3600));
+    } else if (age_s >= 60 && age_s % 60 == 0) {
+        text_add(out, "-%lldm", (long long)(age_s / 60));
+    } else {
+        text_add(out, "-%llds", (long long)age_s);
+    }
+    return out;
+}
+
+/* Labels round ages. The values need not be evenly spaced: polls can be slow, or paused. */
+static void draw_time_axis(struct screen *s, struct area axis, const struct graph *graph)
+{
+    enum { LABEL_GAP_CELLS = 11, MAX_AGE_S = 1000000 };
+    static const int steps_s[] = {10, 30, 60, 120, 300, 600, 1800, 3600, 21600};
+    char text[TEXT_MAX];
+    int right = axis.column + axis.columns - 1;
+    draw_rule(s, axis.row, axis);
+    if (graph->count < 2 || graph->times_ms[0] == 0 || axis.columns < LABEL_GAP_CELLS) {
+        return;
+    }
+    int used = MIN(axis.columns, graph->count);
+    double cell_ms = (age_ms_at(graph, used - 1) - age_ms_at(graph, 0)) / (used - 1);
+    size_t k = 0;
+    while (k + 1 < sizeof steps_s / sizeof *steps_s &&
+           steps_s[k] * 1e3 < cell_ms * LABEL_GAP_CELLS &&
+           steps_s[k + 1] * 1e3 < cell_ms * (axis.columns - 4)) {
+        k++;
+    }
+    int free_from = LABEL_GAP_CELLS - 2;
+    if (age_ms_at(graph, 0) < MAX(2 * cell_ms, 2000)) {
+        draw_label(s, axis.row, right - 2, 3, STYLE_DIM, "now");
+    }
+    for (int back = 1; back < axis.columns - 3; back++) {
+        double age_s = MAX(MIN(age_ms_at(graph, back) / 1000, MAX_AGE_S), 0);
+        int64_t round_s = (int64_t)age_s / steps_s[k] * steps_s[k];
+        bool crosses = age_ms_at(graph, back - 1) / 1000 < (double)round_s;
+        /* After a pause, the round age may lie far from either value. */
+        bool is_near = age_s - (double)round_s < steps_s[k] / 2.0;
+        if (crosses && is_near && back >= free_from) {
+            int cells = text_cells(format_age(round_s, text));
+            draw_label(s, axis.row, right - back - cells / 2, cells, STYLE_DIM, text);
+            free_from = back + cells + 3;
+        }
+    }
+}
+
 void panel_draw_graph(struct screen *s, struct area area, const struct graph *graph)
 {
     char text[TEXT_MAX];
     char fitted[TEXT_MAX];
     int label_cells = graph->unit == 1024 ? 9 : 6;
     int cells = area.columns - label_cells - 2;
-    if (cells <= 0) {
+    int rows = area.rows - 1;
+    if (cells <= 0 || rows <= 0) {
         return;
     }
     int used = MIN(cells, graph->count);
@@ -130,11 +192,12 @@ void panel_draw_graph(struct screen *s, struct area area, const struct graph *gr
         peak = MAX(peak, graph->values[graph->count - 1 - i]);
     }
     int64_t scale = round_scale(peak, graph->unit);
-    for (int i = 0; i < area.rows; i++) {
-        bool labelled = i == 0 || i == area.rows - 1;
+    for (int i = 0; i < rows; i++) {
+        bool labelled = i == 0 || i == rows - 1;
         if (labelled) {
-            text_fit(graph->format(i == 0 ? scale : 0, text), label_cells, TEXT_RIGHT, fitted);
-            screen_put(s, area.row + i, area.column, STYLE_DIM, fitted);
+            text_group_digits(graph->format(i == 0 ? scale : 0, text));
+            screen_put(s, area.row + i, area.column, STYLE_DIM,
+                       text_fit(text, label_cells, TEXT_RIGHT, fitted));
         }
         put_line(s, area.row + i, area.column + label_cells + 1, labelled ? "\u2524" : "\u2502",
                  "|");
@@ -142,8 +205,11 @@ void panel_draw_graph(struct screen *s, struct area area, const struct graph *gr
     for (int i = 0; i < used; i++) {
         int64_t value = graph->values[graph->count - 1 - i];
         if (value >= 0) {
-            struct area bar = {area.row, area.column + area.columns - 1 - i, area.rows, 1};
+            struct area bar = {area.row, area.column + area.columns - 1 - i, rows, 1};
             draw_bar(s, bar, (double)value / (double)scale, graph->style);
         }
     }
+    put_line(s, area.row + rows, area.column + label_cells + 1, "\u2534", "+");
+    draw_time_axis(s, (struct area){area.row + rows, area.column + label_cells + 2, 1, cells},
+                   graph);
 }

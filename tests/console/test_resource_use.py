@@ -102,10 +102,10 @@ class ResourceUse(unittest.TestCase):
                 with Console(mock.bootstrap) as console:
                     console.expect(b'overview')
                     paints.append(time.monotonic() - console.began)
-                    console.expect(b'40000')
+                    console.expect(b'40,000')
                     known = time.monotonic() - console.began
             with Console(mock.bootstrap) as console:
-                for key, shown in ((b'4', b'partitions'), (b'3', b'topics'), (b'5', b'groups'), (b'1', b'40000')):
+                for key, shown in ((b'4', b'partitions'), (b'3', b'topics'), (b'5', b'groups'), (b'1', b'40,000')):
                     console.press(key)
                     console.expect(shown)
                 resident = console.resident_kb()
@@ -134,7 +134,7 @@ class ResourceUse(unittest.TestCase):
     def test_the_preview_of_a_large_change(self):
         """Scrolling a preview of 13,000 rows must only process the visible page."""
         with Mock(brokers=3, **LARGE) as mock, Console(mock.bootstrap) as console:
-            console.expect(b'40000')
+            console.expect(b'40,000')
             console.press(b'2')
             console.expect(b'brokers')
             # Write the key directly, because press() also sends Ctrl-L, which would close the confirmation screen.

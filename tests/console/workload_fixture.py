@@ -146,6 +146,7 @@ class Group:
         self.member_ids = [''] * members
         self.assignments = [partitions[i::members] for i in range(members)]
         self.positions = dict.fromkeys(partitions, 0)
+        self.fetched = dict(self.positions)  # A slow group processes these records before it fetches more.
         self.committed = {}
         self.coordinator = self.generation = None
         self.next_commit = 0
@@ -205,20 +206,20 @@ class Group:
 
     def consume(self, member, partitions, elapsed_s):
         by_leader = collections.defaultdict(dict)
-        for key in partitions:
-            if key not in self.stuck and self.positions[key] < self.workload.end_offsets[key]:
+        active = [key for key in partitions if key not in self.stuck]
+        for key in active:
+            if self.positions[key] == self.fetched[key] < self.workload.end_offsets[key]:
                 by_leader[self.workload.leaders.get(key, -1)][key] = self.positions[key]
         by_leader.pop(-1, None)
         for node, positions in by_leader.items():
             try:
-                fetched = member.fetch(node, positions)
+                for key, offset in member.fetch(node, positions).items():
+                    self.fetched[key] = max(positions[key], offset)
             except OSError:
                 self.workload.leaders_are_stale.set()
-                continue
-            for key, offset in fetched.items():
-                if self.max_rate is not None:
-                    offset = min(offset, positions[key] + int(self.max_rate * elapsed_s + random.random()))
-                self.positions[key] = max(positions[key], offset)
+        for key in active:
+            allowed = self.fetched[key] if self.max_rate is None else int(self.max_rate * elapsed_s + random.random())
+            self.positions[key] = min(self.fetched[key], self.positions[key] + allowed)
 
     def commit(self):
         responses = self.request_from_all(OFFSET_COMMIT, 2, lambda i: self.identity(i) + struct.pack('>q', -1) + by_topic(

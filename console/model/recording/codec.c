@@ -664,6 +664,11 @@ static void visit_trends(struct codec *c, struct model *m)
     for (int i = 0; i < m->spark_count; i++) {
         visit_int64(c, &m->spark[i]);
         visit_int64(c, &m->spark_bytes[i]);
+        /* Unlike an age, an absolute time encodes identically in consecutive snapshots. */
+        if (c->version >= FORMAT_STATISTICS) {
+            visit_int64(c, &m->spark_ms[i]);
+            c->failed = c->failed || m->spark_ms[i] < 0;
+        }
     }
     visit_time(c, &m->first_ms);
     for (size_t i = 0; i < sizeof base_reasons / sizeof *base_reasons; i++) {

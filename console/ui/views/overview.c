@@ -1,5 +1,6 @@
-/* The overview's rows: the cause of each health problem, followed by the cluster's totals. --once
- * and exports print them as a table, and the screen draws them among other panels.
+/* The overview's rows: the cause of each health problem, followed by the cluster's totals, the hot
+ * partition and the top client. --once and exports print them as a table, and the screen draws them
+ * among other panels.
  *
  * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
 #include "common/base/assert.h"
@@ -86,6 +87,7 @@ static void add_totals(struct view *v, struct overview_line *lines)
     };
     for (int i = 0; i < OVERVIEW_TOTALS; i++) {
         lines[i].opens = totals[i].opens;
+        lines[i].is_total = true;
         if (totals[i].opens == VIEW_QUORUM) {
             describe_quorum(v->model, lines[i].cause.what);
         } else {
@@ -99,6 +101,7 @@ static void add_totals(struct view *v, struct overview_line *lines)
 /* Inserts an item after those with the same or a higher score. */
 static void rank(struct overview_ranking *r, const void *item, int64_t score)
 {
+    r->total++;
     if (r->count == OVERVIEW_MAX_RANKED && score <= r->top[r->count - 1].score) {
         return;
     }
@@ -120,12 +123,13 @@ static void rank_objects(const struct view *v, struct overview *o)
         rank(&o->brokers, b, m->broker_count > OVERVIEW_MIN_BROKERS ? severity : 0);
     }
     for (int i = 0; i < m->topic_count; i++) {
-        if (!m->topics[i].internal || !v->hide_internal) {
+        if (!m->topics[i].internal) {
             rank(&o->topics, &m->topics[i], model_topic_throughput(&m->topics[i]).rate_milli);
         }
     }
     for (int i = 0; i < m->group_count; i++) {
-        rank(&o->groups, &m->groups[i], model_group_lag(&m->groups[i]));
+        const struct model_group *g = &m->groups[i];
+        rank(&o->groups, g, g->muted ? MODEL_UNKNOWN : model_group_lag(g));
     }
 }
 
@@ -153,16 +157,23 @@ static void load(struct view *v)
     }
     add_totals(v, o->lines + o->cause_count);
     o->throughput = model_broker_throughput(v->model, MODEL_NO_BROKER);
+    overview_load_busiest(v, &o->busiest);
     rank_objects(v, o);
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
 {
-    (void)v;
+    const struct overview_busiest *busiest = &((const struct overview *)v->extra)->busiest;
     const struct overview_line *l = row->item;
     bool unfiltered = health_condition_of(l->cause.reason)->unfiltered || l->cause.group != NULL;
     to->id = l->opens;
     to->group = l->cause.group;
+    if (l == &busiest->partition_line) {
+        to->topic = busiest->partition->topic->name;
+        to->partition = busiest->partition->partition;
+    } else if (l == &busiest->client_line) {
+        to->client = busiest->client->key;
+    }
     to->reason = unfiltered ? MODEL_REASON_NONE : l->cause.reason;
     return l->opens != VIEW_OVERVIEW;
 }

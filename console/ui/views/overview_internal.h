@@ -1,17 +1,22 @@
-/* The data of the overview. overview.c computes it once per snapshot, overview_layout.c arranges
- * the panels and draws the health panel, and overview_panels.c draws the others. */
+/* The data of the overview. overview.c computes it once per snapshot, and overview_layout.c
+ * arranges the panels, which overview_health.c, overview_busiest.c and overview_panels.c draw. */
 #ifndef CONSOLE_UI_VIEWS_OVERVIEW_INTERNAL_H
 #define CONSOLE_UI_VIEWS_OVERVIEW_INTERNAL_H
 
 #include "console/model/causes.h"
+#include "console/model/clients.h"
 #include "console/model/throughput.h"
 #include "console/ui/views/view.h"
 
-enum { OVERVIEW_TOTALS = 5, OVERVIEW_MIN_BROKERS = 4, OVERVIEW_MAX_RANKED = 32 };
+enum { OVERVIEW_TOTALS = 5, OVERVIEW_MIN_BROKERS = 5, OVERVIEW_MAX_RANKED = 32 };
+enum { OVERVIEW_BROKERS_PERCENT = 65 }; /* Of the width, if another panel is beside them. */
 
-/* A row that the cursor can select: the cause of a problem, or a total such as "3 brokers". */
+/* A row that the cursor can select: the cause of a problem, a total such as "3 brokers", the hot
+ * partition or the top client. */
 struct overview_line {
-    struct model_cause cause; /* A total has only `what`, and the reason MODEL_REASON_NONE. */
+    /* Lines other than causes have only `what`, and the reason MODEL_REASON_NONE. */
+    struct model_cause cause;
+    bool is_total;
     enum view_id opens;
 };
 
@@ -22,6 +27,16 @@ struct overview_ranking {
         int64_t score;
     } top[OVERVIEW_MAX_RANKED];
     int count;
+    int total; /* The number of objects that were ranked. */
+};
+
+struct overview_busiest {
+    const struct model_partition *partition; /* By record rate, or NULL if all are idle. */
+    const struct model_client *writer;       /* That partition's busiest writer, or NULL. */
+    int64_t writer_rate_milli;
+    const struct model_client *client; /* The busiest application, or NULL. */
+    struct overview_line partition_line;
+    struct overview_line client_line;
 };
 
 /* Stored in view.extra. */
@@ -29,16 +44,39 @@ struct overview {
     struct overview_line lines[MODEL_MAX_CAUSES + OVERVIEW_TOTALS];
     int cause_count;
     struct model_throughput throughput;
+    struct overview_busiest busiest;
     struct overview_ranking brokers; /* By severity of their problems. */
-    struct overview_ranking topics;  /* By produce rate. */
+    struct overview_ranking topics;  /* By produce rate, without internal topics. */
     struct overview_ranking groups;  /* By lag. */
 };
 
 void overview_draw(struct view *v, struct screen *s, struct area area);
 /* Formats how long the problem of an overview_line has lasted. */
 void overview_since_value(const struct row *row, struct cell *c);
+/* Shortens the name of a topic, group or client to at most `cells` cells, starting with the prefix
+ * that it shares with others. The result is sanitized and not padded. */
+char *overview_topic_name(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);
+char *overview_group_name(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);
+char *overview_client_name(const struct model *m, const struct model_client *client, int cells,
+                           char out[TEXT_MAX]);
+
+/* Fills `b`, and adds its lines to the view's table. */
+void overview_load_busiest(struct view *v, struct overview_busiest *b);
+
+struct overview_health_rows {
+    int least;  /* Enough for one row per warning or critical problem, and the selected one in full.
+                 */
+    int usual;  /* Enough for those problems in full, and the first notices. */
+    int wanted; /* Enough for every notice. */
+};
+/* Measures the health panel, with its frame, for a view of the size `area`. */
+struct overview_health_rows overview_measure_health(const struct view *v, struct area area,
+                                                    bool boxed);
 
 typedef void overview_panel(const struct view *v, struct screen *s, struct area area, bool boxed);
+overview_panel overview_draw_health;
+overview_panel overview_draw_busiest;
+overview_panel overview_draw_busiest_line; /* The same in one row, without a frame. */
 overview_panel overview_draw_brokers;
 overview_panel overview_draw_record_rate;
 overview_panel overview_draw_byte_rate;

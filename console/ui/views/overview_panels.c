@@ -1,5 +1,6 @@
 /* The overview's broker, graph, topic, group and event panels. In their tables, a row's owner is
  * the snapshot, and its id.number is the value that fills its meter. */
+#include <string.h>
 #include <sys/param.h>
 
 #include "console/model/freshness.h"
@@ -40,7 +41,8 @@ static void draw_list(const struct view *v, const struct list *list, struct scre
     }
     table_init(&t, list->columns, list->column_count);
     t.stale = v->table.stale;
-    for (int i = 0; i < shown; i++) {
+    /* Rows that do not fit still tell the table which prefix the names share. */
+    for (int i = 0; i < list->ranking->count; i++) {
         table_add(&t, (struct row){{"", list->largest}, list->ranking->top[i].item, v->model});
     }
     table_end(&t);
@@ -54,18 +56,45 @@ static void broker_value(const struct row *row, struct cell *c)
     text_add(c->text, "broker %d", (int)b->id);
 }
 
+static void add_label(struct cell *c, const char *label, int cells)
+{
+    char value[TEXT_MAX];
+    cell_group_digits(c);
+    text_fit(c->text, MAX(cells, text_cells(c->text)), TEXT_RIGHT, value);
+    c->text[0] = '\0';
+    c->numeric = false;
+    text_add(c->text, "%s %s", label, value);
+}
+
 static void leaders_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
-    text_add(c->text, "leads %4lld", (long long)b->leaders);
+    cell_number(c, b->leaders);
     c->style = model_broker_responds(row->owner, b->id) ? STYLE_NORMAL : STYLE_DIM;
 }
 
-static void leaders_meter(const struct row *row, struct cell *c)
+static void labelled_leaders_value(const struct row *row, struct cell *c)
 {
-    const struct model_broker *b = row->item;
-    cell_meter(c, b->leaders, row->id.number);
-    c->style = model_broker_responds(row->owner, b->id) ? STYLE_NORMAL : STYLE_DIM;
+    leaders_value(row, c);
+    add_label(c, "leads", 3);
+}
+
+static void traffic_value(const struct row *row, struct cell *c)
+{
+    view_column(&view_brokers, "bytes in", 0).value(row, c);
+}
+
+static void labelled_traffic_value(const struct row *row, struct cell *c)
+{
+    traffic_value(row, c);
+    add_label(c, "in", 11);
+}
+
+static void traffic_meter(const struct row *row, struct cell *c)
+{
+    struct cell traffic = {0};
+    traffic_value(row, &traffic);
+    cell_meter(c, traffic.number, row->id.number);
 }
 
 /* Shows the fullest log directory, because one full directory is enough to stop writes. */
@@ -85,39 +114,60 @@ static void disk_value(const struct row *row, struct cell *c)
     disk_meter(row, c);
     c->meter_total = 0;
     if (model_known(c->number)) {
-        text_add(c->text, "disk %3d%%", (int)c->number);
+        text_add(c->text, "%d%%", (int)c->number);
     } else {
-        text_add(c->text, "disk    %s", glyph(GLYPH_MISSING));
+        text_add(c->text, "%s", glyph(GLYPH_MISSING));
         c->style = STYLE_DIM;
     }
+}
+
+static void labelled_disk_value(const struct row *row, struct cell *c)
+{
+    disk_value(row, c);
+    add_label(c, "disk", 4);
 }
 
 void overview_draw_brokers(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
     const struct overview *o = v->extra;
-    int meter_cells = MAX((area.columns - 140) / 3, 11);
-    const struct column columns[] = {
+    int meter_cells = MAX((area.columns - 90) / 3, 8);
+    const struct column titled[] = {
         {"id", 8, 0, TEXT_LEFT, 0, broker_value},
         view_column(&view_brokers, "state", 0),
-        view_column(&view_brokers, "address", 9),
-        view_column(&view_brokers, "rack", 8),
-        {"partitions", 10, 0, TEXT_RIGHT, 0, leaders_value},
-        {"", 5, meter_cells, TEXT_LEFT, 0, leaders_meter},
-        {"used", 9, 0, TEXT_RIGHT, 0, disk_value},
-        {"", 5, meter_cells, TEXT_LEFT, 0, disk_meter},
-        view_column(&view_brokers, "size", 5),
-        /* The last two columns cannot be understood without their titles. */
-        view_column(&view_brokers, "replicas", 7),
-        view_column(&view_brokers, "restart?", 6),
+        view_column(&view_brokers, "rack", 9),
+        {"leads", 5, 0, TEXT_RIGHT, 1, leaders_value},
+        view_column(&view_brokers, "bytes in", 0),
+        {"", 5, meter_cells, TEXT_LEFT, 4, traffic_meter},
+        view_column(&view_brokers, "bytes out", 3),
+        view_column(&view_brokers, "response", 2),
+        {"disk", 4, 0, TEXT_RIGHT, 0, disk_value},
+        {"", 5, meter_cells, TEXT_LEFT, 5, disk_meter},
+        view_column(&view_brokers, "restart?", 8),
+    };
+    const struct column labelled[] = {
+        {"id", 8, 0, TEXT_LEFT, 0, broker_value},
+        {"state", 9, 0, TEXT_LEFT, 0, view_column(&view_brokers, "state", 0).value},
+        {"leads", 9, 0, TEXT_RIGHT, 2, labelled_leaders_value},
+        {"in", 9, 0, TEXT_RIGHT, 1, labelled_traffic_value},
+        {"", 5, meter_cells, TEXT_LEFT, 4, traffic_meter},
+        {"disk", 8, 0, TEXT_RIGHT, 0, labelled_disk_value},
+        {"", 5, meter_cells, TEXT_LEFT, 5, disk_meter},
     };
     int64_t most = 0;
-    for (int i = 0; i < v->model->broker_count; i++) {
-        most = MAX(most, v->model->brokers[i].leaders);
+    for (int i = 0; i < o->brokers.count; i++) {
+        struct cell traffic = {0};
+        traffic_value(&(struct row){.item = o->brokers.top[i].item, .owner = v->model}, &traffic);
+        most = MAX(most, traffic.number);
     }
-    struct list list = {"Brokers",   "No brokers",
-                        &o->brokers, v->model->broker_count,
-                        most,        1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
-                        columns,     (int)(sizeof columns / sizeof *columns) - (boxed ? 0 : 2)};
+    struct list list = {"Brokers",
+                        "No brokers",
+                        &o->brokers,
+                        v->model->broker_count,
+                        most,
+                        1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
+                        boxed ? titled : labelled,
+                        boxed ? sizeof titled / sizeof *titled
+                              : sizeof labelled / sizeof *labelled};
     draw_list(v, &list, s, area, boxed);
 }
 
@@ -127,16 +177,23 @@ static void draw_rate(const struct view *v, struct screen *s, struct area area, 
     const struct overview *o = v->extra;
     const struct model *m = v->model;
     struct cell now = {0};
-    struct graph graph =
-        bytes ? (struct graph){m->spark_bytes, m->spark_count, 1024, text_size, STYLE_SECOND_GRAPH}
-              : (struct graph){m->spark, m->spark_count, 1000, text_rate, STYLE_METER};
+    struct graph graph = {.values = bytes ? m->spark_bytes : m->spark,
+                          .times_ms = m->spark_ms,
+                          .count = m->spark_count,
+                          .now_ms = model_now_ms(m),
+                          .unit = bytes ? 1024 : 1000,
+                          .format = bytes ? text_size : text_rate,
+                          .style = bytes ? STYLE_SECOND_GRAPH : STYLE_METER};
     (bytes ? view_byte_rate : view_record_rate)(&now, o->throughput);
+    cell_group_digits(&now);
     bool current = m->unreachable_ms == 0 && model_known(now.number);
     struct panel_frame frame = {bytes ? "Bytes/s" : "Records/s", current ? now.text : "unknown",
-                                current && o->throughput.complete ? STYLE_TITLE : STYLE_WARNING,
+                                current && o->throughput.complete ? STYLE_EMPHASIS : STYLE_WARNING,
                                 boxed};
     graph.style = current ? graph.style : STYLE_BORDER;
-    panel_draw_graph(s, panel_draw(s, area, frame), &graph);
+    struct area inside = panel_draw(s, area, frame);
+    inside.rows += boxed; /* The bottom border serves as the time axis. */
+    panel_draw_graph(s, inside, &graph);
 }
 
 void overview_draw_record_rate(const struct view *v, struct screen *s, struct area area, bool boxed)
@@ -161,13 +218,13 @@ void overview_draw_topics(const struct view *v, struct screen *s, struct area ar
         view_column(&view_topics, "topic", 0),
         view_column(&view_topics, "rec/s", 0),
         {"", 5, MAX(area.columns - 56, 14), TEXT_LEFT, 0, topic_meter},
-        view_column(&view_topics, "bytes/s", 5),
-        view_column(&view_topics, "size", 6),
+        view_column(&view_topics, "bytes/s", 7),
+        view_column(&view_topics, "size", 8),
     };
     struct list list = {boxed ? "Busiest topics" : "Busiest topics, rec/s",
                         "No topics",
                         &o->topics,
-                        v->model->topic_count,
+                        o->topics.total,
                         o->topics.top[0].score,
                         1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS,
                         columns,
@@ -184,15 +241,26 @@ static void group_meter(const struct row *row, struct cell *c)
                                               : STYLE_NORMAL;
 }
 
+/* The health panel names the transaction that blocks a group. */
+static void group_status(const struct row *row, struct cell *c)
+{
+    view_column(&view_groups, "status", 0).value(row, c);
+    char *details = strstr(c->text, " by txn");
+    if (details != NULL) {
+        *details = '\0';
+        c->brief_bytes = 0;
+    }
+}
+
 void overview_draw_groups(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
     const struct overview *o = v->extra;
     const struct column columns[] = {
         view_column(&view_groups, "group", 0),
         view_column(&view_groups, "lag", 0),
-        {"", 4, MAX(area.columns - 50, 14), TEXT_LEFT, 2, group_meter},
+        {"", 4, MAX(area.columns - 50, 14), TEXT_LEFT, 6, group_meter},
         view_column(&view_groups, "behind", 5),
-        view_column(&view_groups, "status", 1),
+        {"status", 8, 0, TEXT_LEFT, 2, group_status},
     };
     struct list list = {"Consumer lag",
                         "No groups",

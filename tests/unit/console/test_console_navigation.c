@@ -59,11 +59,12 @@ static void test_overview_has_every_panel(void **state)
     (void)state;
     ui_show(&ui, model);
     assert_line("critical +broker 3 is down: 1 partition offline");
-    assert_line("broker 1 .*leads +2 .*disk +(99|100)%");
+    assert_line("broker 1 +up .* (99|100)%");
     keys("/down\n"); /* In a small window, the other problems would displace the last panels. */
-    assert_line("Records/s.*Bytes/s");
+    assert_line("Records/s");
     assert_line("Busiest topics.*Consumer lag");
     assert_line("workers +>=40");
+    assert_line("Hot partition");
     assert_line("Recent events");
 }
 

@@ -1,0 +1,284 @@
+/* The overview's health panel. Warnings and critical problems stay at the top whatever is selected;
+ * only the notices below them scroll. The frame counts every cause that is not shown. */
+#include <string.h>
+#include <sys/param.h>
+
+#include "console/term/panel.h"
+#include "console/ui/views/overview_internal.h"
+
+enum {
+    SEVERITY_CELLS = 11,
+    SINCE_CELLS = 6,
+    MAX_TEXT_ROWS = 3,
+    USUAL_NOTICES = 3,
+    BRIEF_NAME_CELLS = 30,
+    TALL_VIEW_ROWS = 40 /* The first notice is shown in full even before the cursor moves. */
+};
+
+/* The causes that pass the filter, with the notices last. */
+struct entries {
+    struct entry {
+        size_t index; /* Into the table's `shown`. */
+        const struct model_cause *cause;
+        int full_rows; /* With all symptoms and the remedy. */
+        int rows;      /* 0 if the cause is not shown. */
+    } at[MODEL_MAX_CAUSES];
+    int count;
+    int problems; /* The number of entries before the first notice. */
+    int selected; /* -1 if the cursor is not on a cause. */
+};
+
+static const struct overview_line *shown_line(const struct table *t, size_t index)
+{
+    return t->rows[t->shown[index]].item;
+}
+
+static struct area text_area(struct area entry)
+{
+    return (struct area){entry.row, entry.column + SEVERITY_CELLS, MIN(entry.rows, MAX_TEXT_ROWS),
+                         entry.columns - SEVERITY_CELLS - SINCE_CELLS};
+}
+
+/* Formats a cause, with separators in its lag. Other numbers may be ids or offsets. */
+static char *cause_text(const struct model_cause *c, char out[TEXT_MAX])
+{
+    char lag[TEXT_MAX] = "";
+    char *at = strstr(model_cause_text(c, out), ", lag ");
+    if (at != NULL) {
+        at += strlen(", lag ");
+        char *rest = at + strspn(at, "0123456789");
+        text_add(lag, "%.*s", (int)(rest - at), at);
+        text_add(text_group_digits(lag), "%s", rest);
+        *at = '\0';
+        text_add(out, "%s", lag);
+    }
+    return out;
+}
+
+/* Draws a cause's text and remedy, and returns the number of rows. Only counts them if `s` is NULL.
+ */
+static int draw_in_full(const struct model_cause *c, struct screen *s, struct area area,
+                        bool selected)
+{
+    char text[TEXT_MAX];
+    int rows = panel_draw_text(s, text_area(area), STYLE_NORMAL, cause_text(c, text));
+    struct area below = {area.row + rows, area.column + SEVERITY_CELLS, area.rows - rows,
+                         area.columns - SEVERITY_CELLS};
+    if (c->remedy[0] != '\0') {
+        text[0] = '\0';
+        text_add(text, "%s %s", text_is_utf8() ? "\u2192" : "->", c->remedy);
+        rows += panel_draw_text(s, below, selected ? STYLE_NORMAL : STYLE_DIM, text);
+    }
+    return rows;
+}
+
+static void replace_name(char text[TEXT_MAX], size_t from, const char *name, const char *brief)
+{
+    char replaced[TEXT_MAX] = "";
+    const char *at = strlen(text) < from ? NULL : strstr(text + from, name);
+    if (at != NULL) {
+        text_add(replaced, "%.*s%s%s", (int)(at - text), text, brief, at + strlen(name));
+        memcpy(text, replaced, sizeof replaced);
+    }
+}
+
+/* Fits a group's cause into `cells`: first its names lose their prefix, then only the lag remains
+ * of the symptoms. */
+static void shorten_group_cause(const struct model *m, struct model_cause *c, int cells)
+{
+    char text[TEXT_MAX];
+    int count;
+    const struct model_group *g = c->group == NULL ? NULL : model_find_group(m, c->group);
+    const struct model_offset *worst = g == NULL ? NULL : model_worst_offset(g, &count);
+    if (worst == NULL || text_cells(cause_text(c, text)) <= cells) {
+        return;
+    }
+    replace_name(c->what, strlen("group "), g->group,
+                 overview_group_name(m, g->group, BRIEF_NAME_CELLS, text));
+    replace_name(c->symptoms, 0, worst->topic,
+                 overview_topic_name(m, worst->topic, BRIEF_NAME_CELLS, text));
+    if (text_cells(cause_text(c, text)) > cells) {
+        c->symptoms[0] = '\0';
+        text_add(c->symptoms, "lag %s", text_count(model_group_lag(g), text));
+    }
+    if (text_cells(cause_text(c, text)) > cells || !model_known(model_group_lag(g))) {
+        c->symptoms[0] = '\0';
+    }
+}
+
+static void draw_entry(const struct view *v, const struct entry *e, struct screen *s,
+                       struct area area)
+{
+    char text[TEXT_MAX];
+    struct cell since = {0};
+    struct model_cause c = *e->cause;
+    struct area right = text_area(area);
+    enum style style = view_cause_style(c.severity);
+    bool selected = e->index == v->table.selected;
+    if (e->rows == 1) {
+        shorten_group_cause(v->model, &c, right.columns);
+    }
+    draw_in_full(&c, s, area, selected);
+    /* A highlighted row would hide the colour of the severity, so the cursor is an arrow. */
+    if (selected) {
+        screen_put(s, area.row, area.column, STYLE_EMPHASIS, text_is_utf8() ? "\u25b8" : ">");
+    }
+    screen_put(s, area.row, area.column + 2, style, model_severity_name(c.severity));
+    screen_restyle(s, area.row, right.column, MIN(text_cells(c.what), right.columns), style);
+    overview_since_value(&v->table.rows[v->table.shown[e->index]], &since);
+    screen_put(s, area.row, right.column + right.columns, STYLE_DIM,
+               text_fit(since.text, SINCE_CELLS, TEXT_RIGHT, text));
+    screen_add_target(s, area, TARGET_ROW, e->index);
+}
+
+static void list_entries(const struct table *t, int columns, struct entries *out)
+{
+    struct area unlimited = {.rows = 2 * MAX_TEXT_ROWS, .columns = columns};
+    out->count = 0;
+    out->selected = -1;
+    for (int notices = 0; notices < 2; notices++) {
+        out->problems = out->count;
+        for (size_t i = 0; i < t->shown_count; i++) {
+            const struct model_cause *c = &shown_line(t, i)->cause;
+            if (c->reason != MODEL_REASON_NONE && (c->severity == MODEL_HEALTH_OK) == notices) {
+                out->selected = i == t->selected ? out->count : out->selected;
+                out->at[out->count++] =
+                    (struct entry){i, c, MAX(draw_in_full(c, NULL, unlimited, false), 1), 0};
+            }
+        }
+    }
+}
+
+/* Lets an entry have up to `rows` rows, taken from *left. */
+static void grant_rows(struct entry *e, int rows, int *left)
+{
+    int more = MAX(MIN(rows - e->rows, *left), 0);
+    e->rows += more;
+    *left -= more;
+}
+
+static void share_rows(struct entries *e, int left, bool cursor_moved)
+{
+    struct entry *selected = e->selected < 0 ? NULL : &e->at[e->selected];
+    bool expands = selected != NULL && (cursor_moved || e->selected < e->problems);
+    if (expands) {
+        grant_rows(selected, 1, &left);
+    }
+    for (int i = 0; i < e->problems; i++) {
+        grant_rows(&e->at[i], 1, &left);
+    }
+    if (expands) {
+        grant_rows(selected, selected->full_rows, &left);
+    }
+    for (int i = 0; i < e->problems; i++) {
+        grant_rows(&e->at[i], e->at[i].full_rows, &left);
+    }
+    /* The notices that are shown are consecutive, and include the selected one. */
+    int has_rows = expands && e->selected >= e->problems;
+    for (int i = MAX(e->problems, e->selected + 1 - left - has_rows); i < e->count; i++) {
+        grant_rows(&e->at[i], 1, &left);
+    }
+    for (int i = e->problems; i < e->count; i++) {
+        if (e->at[i].rows > 0 && e->at[i].full_rows - e->at[i].rows <= left) {
+            grant_rows(&e->at[i], e->at[i].full_rows, &left);
+        }
+    }
+}
+
+struct overview_health_rows overview_measure_health(const struct view *v, struct area area,
+                                                    bool boxed)
+{
+    struct entries e;
+    int problem_rows = 0;
+    int problem_extra = 0;
+    int notice_extra = 0;
+    int fixed = (boxed ? 2 : 1) + 1; /* The frame and the totals. */
+    list_entries(&v->table, panel_inside(area, boxed).columns, &e);
+    /* The largest cause decides, so that the panel keeps its size while the cursor moves. */
+    for (int i = 0; i < e.count; i++) {
+        int *extra = i < e.problems ? &problem_extra : &notice_extra;
+        *extra = MAX(*extra, e.at[i].full_rows - 1);
+        problem_rows += i < e.problems ? e.at[i].full_rows : 0;
+    }
+    int notices = e.count - e.problems;
+    int cursor_extra = v->table.moved ? notice_extra : 0;
+    bool has_room = e.count == 1 || area.rows >= TALL_VIEW_ROWS;
+    int least = e.problems + MAX(problem_extra, MIN(notices, 1) + cursor_extra);
+    return (struct overview_health_rows){
+        .least = fixed + MAX(least, 1),
+        .usual = fixed + problem_rows + MIN(notices, USUAL_NOTICES) + cursor_extra,
+        .wanted = fixed + problem_rows + notices + (has_room ? notice_extra : cursor_extra)};
+}
+
+/* Writes a note such as "1 warning, 3 notices not shown", and returns the worst one's style. */
+static enum style count_omitted(const struct overview *o, const struct entries *e,
+                                char note[TEXT_MAX])
+{
+    static const enum model_health order[] = {MODEL_HEALTH_CRITICAL, MODEL_HEALTH_WARNING,
+                                              MODEL_HEALTH_UNKNOWN, MODEL_HEALTH_OK};
+    enum style style = STYLE_DIM;
+    for (size_t k = 0; k < sizeof order / sizeof *order; k++) {
+        int count = 0;
+        for (int i = 0; i < o->cause_count; i++) {
+            count += o->lines[i].cause.severity == order[k];
+        }
+        for (int i = 0; i < e->count; i++) {
+            count -= e->at[i].cause->severity == order[k] && e->at[i].rows > 0;
+        }
+        if (count > 0) {
+            bool is_noun = order[k] == MODEL_HEALTH_WARNING || order[k] == MODEL_HEALTH_OK;
+            style = note[0] == '\0' ? view_cause_style(order[k]) : style;
+            text_add(note, "%s%d %s%s", note[0] == '\0' ? "" : ", ", count,
+                     model_severity_name(order[k]), is_noun && count > 1 ? "s" : "");
+        }
+    }
+    text_add(note, "%s", note[0] == '\0' ? "" : " not shown");
+    return style;
+}
+
+static void draw_totals(const struct table *t, struct screen *s, struct area line)
+{
+    int at = line.column;
+    for (size_t i = 0; i < t->shown_count && at < line.column + line.columns; i++) {
+        char text[TEXT_MAX];
+        if (!shown_line(t, i)->is_total) {
+            continue;
+        }
+        enum style style = i == t->selected ? STYLE_SELECTED : t->stale ? STYLE_DIM : STYLE_NORMAL;
+        int cells =
+            text_cells(text_group_digits(text_sanitize(shown_line(t, i)->cause.what, text)));
+        struct area total = {line.row, at, 1, MIN(cells, line.column + line.columns - at)};
+        if (at > line.column) {
+            screen_put(s, line.row, at - 2, STYLE_BORDER, glyph(GLYPH_DOT));
+        }
+        panel_draw_text(s, total, style, text);
+        screen_add_target(s, total, TARGET_ROW, i);
+        at += cells + 3;
+    }
+}
+
+void overview_draw_health(const struct view *v, struct screen *s, struct area area, bool boxed)
+{
+    const struct overview *o = v->extra;
+    char note[TEXT_MAX] = "";
+    struct entries e;
+    struct area inside = panel_inside(area, boxed);
+    if (--inside.rows <= 0) {
+        return;
+    }
+    list_entries(&v->table, inside.columns, &e);
+    share_rows(&e, inside.rows, v->table.moved);
+    struct area next = inside;
+    for (int i = 0; i < e.count; next.row += e.at[i++].rows) {
+        next.rows = e.at[i].rows;
+        if (next.rows > 0) {
+            draw_entry(v, &e.at[i], s, next);
+        }
+    }
+    if (o->cause_count == 0 && model_evaluate_health(v->model) == MODEL_HEALTH_OK) {
+        screen_put(s, inside.row, inside.column, STYLE_GOOD, "No problems found");
+    }
+    panel_draw(s, area, (struct panel_frame){"Health", note, count_omitted(o, &e, note), boxed});
+    inside.row += inside.rows;
+    draw_totals(&v->table, s, inside);
+}
