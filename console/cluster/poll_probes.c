@@ -1,7 +1,8 @@
 /* Probes each broker, apart from the stages of a poll.
  *
- * Happy path: a poll starts with an ApiVersions request on each idle connection. That request costs
- * a broker nothing, so its round trip measures the broker and not the size of the cluster. A fenced
+ * Happy path: a poll starts with an ApiVersions request to each broker. That request costs
+ * a broker nothing, and the connection is idle unless the broker is late with the previous poll. So
+ * its round trip measures the broker and not the size of the cluster. A fenced
  * broker is missing from the metadata, so it is asked for its log directories at its last address:
  * a full disk is a common reason for being fenced.
  * Failure modes: a failed probe is ignored, because the poll's own requests report the error. */
@@ -148,8 +149,7 @@ void poll_send_probes(struct poll *p)
             list_push(&p->probes, &probe->link);
         }
         probe_fenced(probe, b);
-        if (b->alive && admin_client_is_connected(p->client, b->id) &&
-            oldest_request_ms(p, b->id) == 0) {
+        if (b->alive && admin_client_is_connected(p->client, b->id) && probe->sent_ms == 0) {
             send_versions(probe);
         }
     }

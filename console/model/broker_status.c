@@ -162,6 +162,8 @@ static void find_worst_replicas(const struct model *m, const struct model *previ
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *r = &p->replicas[i];
         int64_t lag_ms = model_replica_progress_of(r)->lag_ms;
+        /* A lag that began before the first poll has no estimate yet. */
+        lag_ms = lag_ms == MODEL_UNKNOWN && r->progress != NULL ? SLOW_FOLLOWER_MS / 2 : lag_ms;
         if (lag_ms < SLOW_FOLLOWER_MS / 2 || !r->in_sync || r->broker == p->leader) {
             continue;
         }
@@ -188,6 +190,7 @@ static void measure_followers(struct model *draft, const struct model *previous)
         struct broker_status *s = broker_status_set(draft, &draft->brokers[i]);
         const struct model_partition *p = worst[i].partition;
         int64_t lag_ms = answers_slowly(&draft->brokers[i]) ? 0 : worst[i].lag_ms;
+        s->behind_ms = lag_ms > 0 ? draft->taken_ms : s->behind_ms;
         if (measure(&s->slowness[SLOW_FOLLOWER], lag_ms, SLOW_FOLLOWER_MS, draft->taken_ms) &&
             p != NULL) {
             s->slow_topic = p->topic->name;
@@ -250,7 +253,8 @@ bool broker_needs_samples(const struct model *m, const struct model_broker *b)
             return true;
         }
     }
-    return s->waiting_ms > 0;
+    /* A follower that fetches rarely is caught up for a moment after each fetch. */
+    return s->waiting_ms > 0 || (s->behind_ms != 0 && m->taken_ms - s->behind_ms < REPORT_LEVEL_MS);
 }
 
 int64_t broker_response_us(const struct model_broker *b)

@@ -232,6 +232,10 @@ static void test_slow_follower_in_the_isr(void **state)
         m = replicate(m, 100, 1800);
         assert_string_equal(causes_of(m), "");
     }
+    /* A short check must go on while the length of a real lag is unknown. */
+    assert_false(broker_needs_samples(m, &m->brokers[1]));
+    m = replicate(m, 150, MODEL_UNKNOWN);
+    assert_true(broker_needs_samples(m, &m->brokers[1]));
     for (int i = 0; i < 2; i++) {
         m = replicate(m, 150, 3000);
     }
