@@ -157,7 +157,7 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
         text_add(out->symptoms, ", and %d more partition%s", count - 1, count == 2 ? "" : "s");
     }
     if (g->progress == MODEL_STALLED && g->waiting_ms > 0) {
-        text_add(out->symptoms, ", no commit for %s", text_age(g->waiting_ms, number));
+        text_add(out->symptoms, ", no progress for %s", text_age(g->waiting_ms, number));
     }
     text_add(out->remedy, "%s",
              g->progress == MODEL_BLOCKED && model_backlog_of(o)->hanging

@@ -65,10 +65,12 @@ static struct commit_history begin_history(const struct model_offset *o, int64_t
 }
 
 /* The estimate rises at once and falls slowly, because a rebalance causes an early commit. */
-static void learn_interval(struct commit_history *h, int64_t commit_ms, bool is_reported)
+static void learn_interval(struct commit_history *h, int64_t commit_ms, int64_t reported_ms)
 {
     int64_t waited_ms = h->waiting_since_ms == 0 ? 0 : commit_ms - h->waiting_since_ms;
     int64_t gap_ms = h->commit_ms == 0 ? 0 : MIN(commit_ms - h->commit_ms, MAX_IDLE_INTERVAL_MS);
+    bool is_reported = reported_ms > 0;
+    gap_ms = is_reported ? MIN(gap_ms, reported_ms) : gap_ms;
     h->interval_ms = MAX(MAX(waited_ms, gap_ms), h->interval_ms * 3 / 4);
     if (h->commit_ms != 0) {
         h->interval_samples = is_reported ? RELIABLE_SAMPLES
@@ -89,7 +91,7 @@ static void add_commit(struct commit_history *h, const struct step *s)
         h->rewound_ms = s->now_ms;
         h->latest.at_ms = 0;
     } else {
-        learn_interval(h, commit_ms, o->commit_interval_ms > 0);
+        learn_interval(h, commit_ms, o->commit_interval_ms);
     }
     h->caught_up_ms = consumed > 0 && least <= 0 ? s->now_ms : h->caught_up_ms;
     h->falls_behind = consumed > 0 && least > baseline && o->lag >= h->least_lag &&

@@ -505,10 +505,16 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
     int64_t lag = model_group_lag(g);
     g->lag_ms = g->eta_ms = MODEL_UNKNOWN;
     g->lag_trend = MODEL_STEADY;
+    const struct model_offset *largest = NULL;
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
         update_time_lag(h, draft, o);
         g->lag_ms = o->lag_ms > g->lag_ms ? o->lag_ms : g->lag_ms;
+        largest = largest == NULL || o->lag > largest->lag ? o : largest;
+    }
+    /* The other partitions say nothing about a backlog that is older than the history. */
+    if (largest != NULL && !model_known(largest->lag_ms)) {
+        g->lag_ms = MODEL_UNKNOWN;
     }
     group_progress_update(draft, g, h->last == NULL ? NULL : model_find_group(h->last, g->group));
     struct time_series *sums = model_known(lag) && name_fits_key(g->group)

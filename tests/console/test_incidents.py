@@ -85,6 +85,7 @@ def follower_slow_in_isr(t):
     workload = start_workload(t)
     workload.add_producer('shop', {('orders', partition): 20 for partition in range(3)}, acks=1, interval_s=0.2)
     yield
+    t.expect_output(['--check', '--standard-apis'], 1, 'broker 1 is a slow follower')
     version = subprocess.check_output([cluster_fixture.BARNABASD, '--version'], text=True).split()[1]
     brokers = t.cluster.console('brokers', '--sample', '2')
     t.assertEqual({broker['version'] for broker in brokers}, {version})
