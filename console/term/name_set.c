@@ -8,6 +8,7 @@
 
 enum {
     MAX_WORDS = 16,
+    MIN_REST_BYTES = 6,  /* A shorter remainder, such as "v2-0", is not a recognizable name. */
     MIN_PREFIX_BYTES = 3 /* Replacing a shorter prefix with an ellipsis gains too little. */
 };
 
@@ -190,6 +191,8 @@ static void drop_common_prefix(const struct name_set *set, const char *name, str
     split_words(name, w);
     size_t bytes = set->prefix_bytes == 0 ? 0 : common_bytes(w->name, set->prefix);
     bytes = set->count == 1 ? outer_bytes(w) : MIN(bytes, set->prefix_bytes);
+    size_t size = strlen(w->name);
+    bytes = MIN(bytes, size - MIN(size, (size_t)MIN_REST_BYTES));
     if (bytes >= MIN_PREFIX_BYTES) {
         drop_words(set, w, 0, bytes, 0);
     }

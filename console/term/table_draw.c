@@ -161,7 +161,8 @@ static void draw_row(const struct frame *f, int y, size_t index)
         }
         table_get_cell(t, c, row, &cell);
         bool healthy = cell.style == STYLE_NORMAL || cell.style == STYLE_GOOD;
-        enum style style = t->stale && healthy ? STYLE_DIM : cell.style;
+        bool blank = cell.text[0] == '\0' && cell.meter_total == 0;
+        enum style style = blank ? STYLE_NORMAL : t->stale && healthy ? STYLE_DIM : cell.style;
         screen_put(f->screen, y, x, selected ? style_selected(style) : style,
                    fit_cell(f, c, &cell, fitted));
         x += t->widths[c] + t->gap_cells;

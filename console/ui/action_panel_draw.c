@@ -1,8 +1,9 @@
 /* Lays out and draws the action dialog. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
-#include "console/term/screen.h"
+#include "console/term/name_set.h"
 #include "console/ui/ui_internal.h"
 #include "console/actions/broker_load.h"
 #include "console/actions/copy_progress.h"
@@ -37,24 +38,51 @@ static void panel_text(struct panel *p, const char *label, const char *text, enu
     }
 }
 
-/* Shortens a preview line such as "orders-3  leader 1 -> 2" to `cells` terminal columns. The name
- * is shortened first, so that the description of the change stays visible. */
-static char *fit_change(const char *text, int cells, char out[TEXT_MAX])
+/* The visible preview lines, each a name and a description, such as "orders-3  leader 1 -> 2". */
+struct changes {
+    struct name_set names;
+    int name_cells; /* The width of the longest name. */
+    int rest_cells; /* The width of the longest description, with the gap before it. */
+};
+
+/* Measures the preview lines [from, to). The caller frees `names`. */
+static struct changes measure_changes(const struct action *a, int from, int to)
+{
+    struct changes all = {0};
+    char text[TEXT_MAX];
+    for (int i = from; i < to; i++) {
+        char *rest = strstr(action_row_text(a, i, text), "  ");
+        if (rest != NULL) {
+            all.rest_cells = MAX(all.rest_cells, text_cells(rest));
+            *rest = '\0';
+            all.name_cells = MAX(all.name_cells, text_cells(text));
+            name_set_add(&all.names, text);
+        }
+    }
+    name_set_finish(&all.names);
+    return all;
+}
+
+/* Aligns a preview line with the others, and shortens it to `cells` terminal columns. The name is
+ * shortened first, so that the description of the change stays visible. */
+static char *fit_change(const struct changes *all, const char *text, int cells, char out[TEXT_MAX])
 {
     enum { MIN_NAME_CELLS = 16 };
     char name[TEXT_MAX];
-    char shorter[TEXT_MAX] = "";
+    char line[TEXT_MAX] = "";
     const char *rest = strstr(text, "  ");
-    if (rest != NULL && text_cells(text) > cells) {
-        int available = cells - text_cells(rest);
-        snprintf(name, sizeof name, "%.*s", (int)(rest - text), text);
-        available = available < MIN_NAME_CELLS ? MIN_NAME_CELLS : available;
-        text_add(shorter, "%s%s",
-                 text_cells(name) > available ? text_fit(name, available, TEXT_NAME, out) : name,
-                 rest);
-        text = shorter;
+    if (rest == NULL) {
+        return text_fit(text, cells, TEXT_LEFT, out);
     }
-    return text_fit(text, cells, TEXT_LEFT, out);
+    int available = MAX(cells - all->rest_cells, MIN_NAME_CELLS);
+    snprintf(name, sizeof name, "%.*s", (int)(rest - text), text);
+    if (all->name_cells > available) {
+        name_set_fit(&all->names, name, available, out);
+    } else {
+        text_fit(name, MAX(all->name_cells, text_cells(name)), TEXT_LEFT, out);
+    }
+    text_add(line, "%s%s", out, rest);
+    return text_fit(line, cells, TEXT_LEFT, out);
 }
 
 static void panel_change(struct panel *p, const char *text)
@@ -99,25 +127,25 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     char fitted[TEXT_MAX];
     int count = action_row_count(a);
     int first = p->wrap ? 0 : a->row_top;
-    int width = 0;
-    for (int i = first; p->s != NULL && i < first + available && i < count; i++) {
-        int cells = name_cells(action_row_text(a, i, text));
-        width = cells > width ? cells : width;
-    }
+    struct changes all =
+        measure_changes(a, first, p->s == NULL ? first : MIN(first + available, count));
     for (int i = 0; i < available; i++) {
         int row = a->row_top + i;
         /* Long entries are wrapped only if the whole list fits on screen, so the scroll position
          * can be ignored here. */
         if (p->wrap) {
-            panel_change(p, align_change(action_row_text(a, i, text), width, p->columns - 2));
+            panel_change(p,
+                         align_change(action_row_text(a, i, text), all.name_cells, p->columns - 2));
             continue;
         }
         if (p->s != NULL && row < count) {
-            align_change(action_row_text(a, row, text), width, p->columns - 2);
-            screen_put(p->s, p->row, 2, STYLE_NORMAL, fit_change(text, p->columns - 2, fitted));
+            action_row_text(a, row, text);
+            screen_put(p->s, p->row, 2, STYLE_NORMAL,
+                       fit_change(&all, text, p->columns - 2, fitted));
         }
         p->row++;
     }
+    name_set_free(&all.names);
     if (available < count) {
         text[0] = '\0';
         text_add(text, "rows %d to %d of %d; scroll: Down, Up, PgDn, PgUp, End", a->row_top + 1,
@@ -164,6 +192,7 @@ static void panel_copies(struct panel *p, const struct action *a)
                STYLE_NORMAL);
     int cells = p->columns / 5;
     int left = p->bars;
+    struct changes all = measure_changes(a, a->batch.from, MIN(a->batch.to, a->batch.from + left));
     p->row += !p->brief;
     for (int i = a->batch.from; i < a->batch.to && left > 0; i++) {
         const struct action_row *row = &a->plan.rows[i];
@@ -175,11 +204,12 @@ static void panel_copies(struct panel *p, const struct action *a)
             meter_with_percent(model_sum(row->copied_bytes, row->state == ACTION_ROW_DONE),
                                model_sum(action_row_copy_bytes(row), 1), cells, text);
             text_add(text, "  %s",
-                     fit_change(action_row_text(a, i, part), p->columns - cells - 7, fitted));
+                     fit_change(&all, action_row_text(a, i, part), p->columns - cells - 7, fitted));
             panel_row(p, text, row->state == ACTION_ROW_DONE ? STYLE_DIM : STYLE_NORMAL);
             left--;
         }
     }
+    name_set_free(&all.names);
     p->row += !p->brief;
 }
 

@@ -26,7 +26,7 @@ static void cell_waiting_groups(struct cell *c, const struct model *m,
                                 const struct transaction_partition *partitions, int count)
 {
     cell_text(c, "");
-    c->style = STYLE_WARNING;
+    c->style = STYLE_NOTICE;
     for (int i = 0; count > 0 && i < m->group_count; i++) {
         bool waits = false;
         for (int j = 0; j < count && !waits; j++) {
@@ -135,7 +135,7 @@ static const struct column list_columns[] = {
     {"epoch", 5, 0, TEXT_RIGHT, 7, epoch_value},
     {"parts", 5, 0, TEXT_RIGHT, 1, count_value},
     {"partitions", 14, 48, TEXT_LEFT, 6, partitions_value},
-    {"waiting groups", 14, 32, TEXT_LEFT, 5, groups_value},
+    {"waiting groups", 14, 32, TEXT_NAME, 5, groups_value},
 };
 
 static void load_list(struct view *v)
@@ -244,7 +244,7 @@ static const struct column partition_columns[] = {
     {"first offset", 12, 0, TEXT_RIGHT, 0, partition_offset_value},
     {"epoch", 5, 0, TEXT_RIGHT, 4, partition_epoch_value},
     {"last record", 11, 0, TEXT_RIGHT, 2, partition_record_value},
-    {"waiting groups", 14, 64, TEXT_LEFT, 1, partition_groups_value},
+    {"waiting groups", 14, 64, TEXT_NAME, 1, partition_groups_value},
 };
 
 static void load_partitions(struct view *v)

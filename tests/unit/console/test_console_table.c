@@ -65,11 +65,13 @@ static void test_a_name_outside_the_majority_is_shortened_too(void **state)
                  (const char *[]){"~filter-applied.v2", "~synonym-added.v2", "~invoice-sent.v2"});
 }
 
-static void test_a_single_name_keeps_its_end(void **state)
+static void test_the_names_of_one_topic_keep_their_end(void **state)
 {
     (void)state;
     expect_names((const char *[]){"prod.eu-west-1.shop.cart-viewed.v2"}, 1, 18,
                  (const char *[]){"~cart-viewed.v2"});
+    expect_names((const char *[]){"prod.shop.cart-viewed.v2-0", "prod.shop.cart-viewed.v2-1"}, 2,
+                 20, (const char *[]){"~cart-viewed.v2-0", "~cart-viewed.v2-1"});
 }
 
 static void assert_distinguishable(char names[][TEXT_MAX], size_t count, int least_cells)
@@ -310,7 +312,7 @@ int main(void)
         cmocka_unit_test(test_names_lose_their_shared_prefix_first),
         cmocka_unit_test(test_a_word_stays_if_it_tells_names_apart),
         cmocka_unit_test(test_a_name_outside_the_majority_is_shortened_too),
-        cmocka_unit_test(test_a_single_name_keeps_its_end),
+        cmocka_unit_test(test_the_names_of_one_topic_keep_their_end),
         cmocka_unit_test(test_shortened_names_stay_distinguishable),
         cmocka_unit_test(test_numbers_have_separators),
         cmocka_unit_test(test_each_meaning_has_its_own_colour),
