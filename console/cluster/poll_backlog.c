@@ -13,6 +13,8 @@ enum { MAX_PARTITIONS = 100, MAX_FETCH_VERSION = 12, READ_COMMITTED = 1 };
 enum { PARTITION_BYTES = 64 << 10, RESPONSE_BYTES = 1 << 20 };
 /* An unassigned partition with more lag than this is fetched only while its group is opened. */
 enum { SMALL_LAG = 1000 };
+/* Records this recent are probably consumed, and wait for the next automatic commit. */
+enum { RECENT_MS = 6000 };
 
 struct selection {
     const struct model_offset *offsets[MAX_PARTITIONS];
@@ -39,8 +41,12 @@ static bool needs_record(const struct model_offset *o, const struct model_partit
     if (model_backlog_of(o)->record_ms != MODEL_UNKNOWN) {
         return false;
     }
-    return consuming ? opened && (o->lag_read || !model_known(o->lag_ms))
-                     : opened || o->member >= 0 || o->lag <= SMALL_LAG;
+    /* The history of high watermarks gives no time lag for records that are older than it. */
+    bool is_estimated = model_known(o->lag_ms) && !o->lag_read;
+    if (consuming || (is_estimated && o->lag_ms < RECENT_MS && !opened)) {
+        return !is_estimated;
+    }
+    return opened || o->member >= 0 || o->lag <= SMALL_LAG;
 }
 
 static void on_records(struct call *c, const void *response)

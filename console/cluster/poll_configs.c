@@ -53,7 +53,8 @@ static bool is_due(struct poll *p, uint64_t *read_ms, uint64_t every_ms)
 /* Returns the interval for a category whose cost grows with the cluster, up to `limit_ms`. */
 static uint64_t scaled_interval_ms(const struct poll *p, enum model_part_id part, uint64_t limit_ms)
 {
-    if (p->is_refresh && p->scope.restart_safety) {
+    /* A scripted run must not depend on real time. */
+    if (clock_is_frozen() || (p->is_refresh && p->scope.restart_safety)) {
         return 0;
     }
     if (poll_is_unchanged(p, part)) {
@@ -62,7 +63,7 @@ static uint64_t scaled_interval_ms(const struct poll *p, enum model_part_id part
     uint64_t interval_ms = limit_ms * (uint64_t)poll_partition_count(p) / POLL_LARGE_PARTITIONS;
     /* After a failure, retry soon so that the error does not outlive its cause. */
     limit_ms = p->draft->parts[part].state == MODEL_FAILED ? POLL_CLUSTER_MS : limit_ms;
-    /* A small cluster is read in every poll, so that scripted runs do not depend on real time. */
+    /* A small cluster is read in every poll. */
     enum { NEGLIGIBLE_MS = 250 };
     return interval_ms < NEGLIGIBLE_MS ? 0 : interval_ms < limit_ms ? interval_ms : limit_ms;
 }

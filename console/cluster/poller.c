@@ -223,9 +223,11 @@ static void schedule(struct poll *p)
         return;
     }
     uint64_t now = uv_now(p->loop);
-    uint64_t gap = p->on_demand           ? 0
-                   : p->refresh_requested ? POLL_MIN_GAP_MS
-                                          : (uint64_t)p->interval_ms;
+    /* A broker has reported a change of the metadata, which this poll skipped as unchanged. */
+    bool hurries = p->skipped_metadata && !poll_is_unchanged(p, MODEL_CLUSTER);
+    uint64_t gap = p->on_demand                      ? 0
+                   : p->refresh_requested || hurries ? POLL_MIN_GAP_MS
+                                                     : (uint64_t)p->interval_ms;
     gap = p->failed_rounds == 1 && gap > POLL_RETRY_MS ? POLL_RETRY_MS : gap;
     gap = !p->on_demand && gap < rate_limit_gap_ms(p) ? rate_limit_gap_ms(p) : gap;
     uint64_t due = p->round == 0 ? now : p->round_began_ms + gap;
@@ -464,7 +466,8 @@ static void start_round(struct poll *p)
     if (p->round > 0 && now > p->round_began_ms && !clock_is_frozen()) {
         p->draft->request_rate_milli = p->sent * 1000000 / (int64_t)(now - p->round_began_ms);
     }
-    p->period_ms = p->round > 0 ? (int64_t)(now - p->round_began_ms) : p->interval_ms;
+    p->period_ms =
+        p->round > 0 && !clock_is_frozen() ? (int64_t)(now - p->round_began_ms) : p->interval_ms;
     p->sent = 0;
     p->sent_to_count = 0;
     p->round++;
@@ -473,7 +476,9 @@ static void start_round(struct poll *p)
     p->outstanding = 0;
     p->metadata_retried = false;
     poll_send_probes(p);
-    if (!cluster_is_due(p)) {
+    bool is_due = cluster_is_due(p);
+    p->skipped_metadata = !is_due && poll_is_unchanged(p, MODEL_CLUSTER);
+    if (!is_due) {
         next_stage(p);
         return;
     }

@@ -58,7 +58,7 @@ enum {
     POLL_SETTINGS_EVERY_MS = 10000,
     /* Above this size, metadata, configs and log directories are not read while the brokers report
      * no change, except once in POLL_UNCHANGED_EVERY_MS. */
-    POLL_SMALL_PARTITIONS = 1000,
+    POLL_SMALL_PARTITIONS = 200,
     POLL_UNCHANGED_EVERY_MS = 600000,
     POLL_LISTING_EVERY_MS = 30000, /* The same for the list of groups, in any cluster. */
     /* The partitions that one poll samples with ListOffsets: this many for each broker and each

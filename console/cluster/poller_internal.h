@@ -112,6 +112,7 @@ struct poll {
     int64_t groups_sent_ms; /* When this poll requested committed offsets, as Unix time. */
     int32_t forwarder;      /* The node that receives requests for the controller, or ANY_BROKER. */
     uint64_t metadata_sent_ms;
+    bool skipped_metadata;   /* This poll did so because the brokers had reported no change. */
     uint64_t metadata_round; /* The last poll that received Metadata. */
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;

@@ -454,8 +454,9 @@ static void update_time_lag(struct trends *h, const struct model *m, struct mode
         return;
     }
     struct time_series *watermarks =
-        name_fits_key(o->topic) ? get_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "")
-                                : NULL;
+        name_fits_key(o->topic)
+            ? find_series(h, KIND_HIGH_WATERMARK, o->partition, 0, o->topic, "", false)
+            : NULL;
     int64_t was_ms =
         watermarks != NULL ? time_series_time_of(watermarks, model_position(o)) : MODEL_UNKNOWN;
     int64_t record_ms = model_backlog_of(o)->record_ms;

@@ -47,6 +47,11 @@ class WholeCluster(unittest.TestCase):
         self.workload.append(*partition, 5)
         wait_for('playback has a lag of 782', lambda: lags() == [782])
 
+    def new_topic(self):
+        self.cluster.command('topic', 'create', 'added-later', '1', '3')
+        self.workload.append('added-later', 0, 42)
+        wait_for('playback has the new topic', lambda: [p['high_watermark'] for p in replay('partitions') if p['topic'] == 'added-later'] == [42])
+
     def traffic(self):
         def busiest():
             return max(replay('partitions'), key=lambda p: p['rate_milli'] or 0)
@@ -92,6 +97,7 @@ class WholeCluster(unittest.TestCase):
         self.terminal = Terminal('%s -b %s --interval 1' % (BARNABAS, self.cluster.bootstrap), 200, 50)
         self.addCleanup(self.terminal.close)
         self.group_off_screen()
+        self.new_topic()
         self.traffic()
         self.frozen_follower()
         graph = replay('overview')['rate_history_milli']
