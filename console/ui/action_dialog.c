@@ -333,8 +333,12 @@ static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_s
     size_t used = strlen(command);
     const char *value = setting->value == NULL || setting->sensitive ? "" : setting->value;
     bool has_unit = config_value_format(setting->name, config_value_number(value), readable);
-    snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=%s", setting->name,
-             has_unit ? readable : value);
+    int size = snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=%s", setting->name,
+                        has_unit ? readable : value);
+    if (size < 0 || used + (size_t)size > PROMPT_MAX_BYTES) {
+        /* A shortened value could be applied unnoticed. */
+        snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=", setting->name);
+    }
 }
 
 void action_dialog_edit_config(struct ui *ui)
