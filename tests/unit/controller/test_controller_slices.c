@@ -8,7 +8,7 @@ struct slices {
     struct fixture fixture;
     int64_t broker_epoch;
     size_t batches_before;
-    char names[TOPICS][8];
+    char names[TOPICS][16];
     struct create_topics_request_topic topics[TOPICS];
     struct create_topics_request request;
     struct fixture_call call;
