@@ -387,8 +387,9 @@ static void dispatch_call(struct pending_call *pending)
         return;
     }
     bool elsewhere = leader >= 0 && leader != broker->node_id;
-    pending->remote =
-        elsewhere ? client_for_leader(broker, leader, pending->outer->client != NULL) : NULL;
+    /* The controller queues this node's own CreateTopics with the requests of clients. */
+    bool forwards = pending->outer->client != NULL || pending->outer->api_key == WIRE_CREATE_TOPICS;
+    pending->remote = elsewhere ? client_for_leader(broker, leader, forwards) : NULL;
     if (pending->remote == NULL) {
         schedule_retry(pending);
         return;

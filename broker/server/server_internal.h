@@ -212,7 +212,7 @@ struct controller_connection {
     int32_t id;
     char host[256];
     uint16_t port;
-    bool forwards; /* The connection carries client requests instead of the node's own. */
+    bool forwards; /* The connection carries topic creations and client requests. */
     struct node_client *client;
 };
 

@@ -170,6 +170,8 @@ static void test_broker_request(void **state)
     struct recorded_request *received = fake_voters_last(t, WIRE_ALLOCATE_PRODUCER_IDS);
     const struct allocate_producer_ids_request *body = fake_voters_decode(t, received);
     assert_int_equal(body->broker_epoch, 5);
+    /* A topic creation can wait behind clients, so it must not delay the node's other requests. */
+    assert_ptr_not_equal(fake_voters_last(t, WIRE_CREATE_TOPICS)->link, received->link);
     received = fake_voters_last(t, WIRE_CREATE_TOPICS);
     assert_int_equal(received->header.api_version, wire_message_max(&wire_create_topics_request));
     respond_to_ids(t, fake_voters_last(t, WIRE_ALLOCATE_PRODUCER_IDS), 7000, KAFKA_NONE);
