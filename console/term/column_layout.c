@@ -44,9 +44,15 @@ static int without_long_meters(const struct table *t, int c)
     return t->content[c].is_meter ? compact_width(t, c) : capped_width(t, c);
 }
 
-static int full_unless_meter(const struct table *t, int c)
+/* A name that has lost its prefix has no use for more space, unless all of the prefix fits. */
+static int useful_width(const struct table *t, int c)
 {
-    return t->content[c].is_meter ? compact_width(t, c) : full_width(t, c);
+    return is_name(t, c) ? t->content[c].compact.cells : full_width(t, c);
+}
+
+static int useful_unless_meter(const struct table *t, int c)
+{
+    return t->content[c].is_meter ? compact_width(t, c) : useful_width(t, c);
 }
 
 static int without_prefix(const struct table *t, int c)
@@ -213,6 +219,11 @@ void layout_columns(struct table *t, int columns)
         t->widths[c] = capped_width(t, c);
     }
     narrow_table(t, columns);
+    for (int c = 0; c < t->column_count; c++) {
+        if (is_name(t, c) && t->widths[c] < capped_width(t, c)) {
+            t->widths[c] = MIN(t->widths[c], useful_width(t, c));
+        }
+    }
     grow_columns(t, columns, compact_width);
     restore_full_texts(t, columns);
     restore_columns(t, columns);
@@ -221,7 +232,8 @@ void layout_columns(struct table *t, int columns)
         grow_columns(t, columns, compact_width);
     }
     grow_columns(t, columns, capped_unless_name);
-    grow_columns(t, columns, full_unless_meter);
+    grow_columns(t, columns, useful_unless_meter);
+    grow_columns(t, columns, useful_width);
     grow_columns(t, columns, full_width);
     if (columns > WIDE_WINDOW_CELLS) {
         widen_gaps(t, columns);
