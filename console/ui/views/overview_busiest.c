@@ -83,7 +83,7 @@ static void summarize_partition(const struct view *v, int name_cells, struct sum
     const struct model_partition *p = b->partition;
     const char *dot = glyph(GLYPH_DOT);
     if (p == NULL) {
-        text_add(out->name, "%s", model_known(o->throughput.rate_milli) ? "no traffic" : "unknown");
+        text_add(out->name, "%s", o->throughput.complete ? "no traffic" : "unknown");
         return;
     }
     out->line = &b->partition_line;
