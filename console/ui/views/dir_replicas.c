@@ -50,7 +50,7 @@ static void moving_value(const struct row *row, struct cell *c)
         text_add(text, "to %s", at.future_dir->path);
     }
     cell_text(c, text);
-    c->style = STYLE_WARNING;
+    c->style = at.future != NULL ? STYLE_WARNING : STYLE_NORMAL;
 }
 
 static const struct column columns[] = {
