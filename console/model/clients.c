@@ -344,6 +344,16 @@ static bool same_source(const struct client_flood *a, const struct client_flood 
            strcmp(client_label(a->client_id), client_label(b->client_id)) == 0;
 }
 
+/* A client chooses its own id, so a shell must not interpret any of the command's characters. The
+ * size limit also excludes the names that a broker has truncated. */
+static bool is_safe_to_paste(const char *command)
+{
+    enum { MAX_BYTES = 250 };
+    size_t size = strspn(command, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+                                  " %+,-./:=@_");
+    return command[size] == '\0' && size <= MAX_BYTES;
+}
+
 void clients_describe_floods(const struct model *m, struct model_cause *out)
 {
     const struct model_clients *all = clients_of(m);
@@ -365,8 +375,12 @@ void clients_describe_floods(const struct model *m, struct model_cause *out)
         text_add(out->symptoms, "; other clients flood %d more", all->flood_count - same);
     }
     struct arena arena = {0};
-    text_add(out->remedy, ": press Q on it, or run: barnabas %sLIMIT",
-             client_quota_command(&arena, worst->user, worst->client_id, worst->measure));
+    const char *command =
+        client_quota_command(&arena, worst->user, worst->client_id, worst->measure);
+    text_add(out->remedy, ": press Q on it");
+    if (is_safe_to_paste(command)) {
+        text_add(out->remedy, ", or run: barnabas %sLIMIT", command);
+    }
     arena_free(&arena);
 }
 

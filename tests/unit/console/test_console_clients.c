@@ -209,6 +209,27 @@ static void test_floods(void **state)
     assert_int_equal(flood->measure, CLIENT_BYTES_IN);
 }
 
+static void test_the_remedy_of_a_flood_is_safe_to_paste(void **state)
+{
+    (void)state;
+    struct fake_client *crawler = add(1, "alice", "price crawler", 5000, 0);
+    add(1, "bob", "shop", 100, 0);
+    poll_twice();
+    struct model_cause cause = {0};
+    clients_describe_floods(ui.model, &cause);
+    assert_string_equal(cause.remedy, ": press Q on it, or run: barnabas quota set user=alice "
+                                      "client=price%20crawler request=LIMIT");
+    const char *truncated = memset(arena_alloc(&arena, 301), 'x', 300);
+    const char *ids[] = {"a;b", "$(a)", "`a`", "a|b", "a&b", "a>b", "a'b", "a\\b", "a?", truncated};
+    for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
+        crawler->client_id = ids[i];
+        poll_twice();
+        cause.remedy[0] = '\0';
+        clients_describe_floods(ui.model, &cause);
+        assert_string_equal(cause.remedy, ": press Q on it");
+    }
+}
+
 static const struct model *round_trip(const struct model *m, struct bytes *encoded)
 {
     const struct model *decoded = NULL;
@@ -316,6 +337,7 @@ static int run(const char *name)
         TEST(test_rates_are_merged_across_brokers),
         TEST(test_a_new_client_counts_in_full_and_a_restart_starts_over),
         TEST(test_floods),
+        TEST(test_the_remedy_of_a_flood_is_safe_to_paste),
         TEST(test_snapshots_and_recordings_keep_the_busiest),
         TEST(test_the_quota_key_quotes_hostile_names),
         TEST(test_a_partition_shows_its_writers_keys_and_replicas)};
