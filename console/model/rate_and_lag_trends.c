@@ -353,8 +353,10 @@ static void update_rates(struct trends *h, const struct model *m, struct model_p
     }
     update_record_size(h, m, p,
                        watermarks == NULL ? NULL : CONTAINER_OF(watermarks, struct entry, series));
-    /* Each leader counts its own bytes. */
-    int64_t before_ms = before->reporter == p->reporter ? before->sampled_ms : 0;
+    /* Each leader counts its own bytes. If the new leader reported before the metadata named it,
+     * the history still holds the old leader's counters. */
+    bool same_leader = model_partition_is_reported(before) && before->reporter == p->reporter;
+    int64_t before_ms = same_leader ? before->sampled_ms : 0;
     struct counter in = {KIND_BYTES_IN, before_ms, before->bytes_in, false, p->bytes_in};
     struct counter out = {KIND_BYTES_OUT, before_ms, before->bytes_out, false, p->bytes_out};
     p->bytes_in_per_s = byte_rate_of(h, m, p, in, before->bytes_in_per_s);

@@ -97,9 +97,11 @@ struct fixture {
      * far. */
     int64_t arrived;
     int64_t size_bytes; /* The size of the leader's log. */
-    int64_t stable;     /* The last stable offset, or 0 if unknown. */
-    int64_t record_ms;  /* Timestamp of the record at the committed offset, or 0. */
-    int64_t commit_ms;  /* The time of the last commit as a broker reports it, or 0. */
+    int32_t reporter;   /* If nonzero, the broker that has reported bytes_in. */
+    int64_t bytes_in;
+    int64_t stable;    /* The last stable offset, or 0 if unknown. */
+    int64_t record_ms; /* Timestamp of the record at the committed offset, or 0. */
+    int64_t commit_ms; /* The time of the last commit as a broker reports it, or 0. */
     int32_t commit_interval_ms;
     bool marker; /* True if the record at the committed offset is a transaction marker. */
 };
@@ -154,6 +156,10 @@ static struct model *draft_of(const struct fixture *s)
         r[i].in_sync = leads || !s->follower_out;
         r[i].end_offset = leads ? s->end : s->follower_unread ? MODEL_UNKNOWN : s->follower;
         r[i].sampled_ms = leads ? s->now_ms : s->now_ms - s->follower_early;
+    }
+    if (s->reporter != 0) {
+        p->reporter = s->reporter;
+        p->bytes_in = s->bytes_in;
     }
     r[0].size_bytes = s->size_bytes;
     b[0].dirs_read_ms = s->now_ms;
@@ -539,6 +545,24 @@ static void test_byte_rate_follows_log_growth(void **state)
     end(&s);
 }
 
+static void test_byte_rate_does_not_mix_the_counters_of_two_leaders(void **state)
+{
+    (void)state;
+    for (int metadata_delay = 0; metadata_delay < 3; metadata_delay++) {
+        struct fixture s = begin();
+        for (int i = 0; i < 12; i++) {
+            s.reporter = i < 4 ? 1 : 2;
+            s.leader = i < 4 + metadata_delay ? 1 : 2;
+            s.bytes_in = 2000 * i + (s.reporter == 2 ? 5000000 : 0);
+            step(&s, 100, 100, 100);
+            int64_t rate = partition(&s)->bytes_in_per_s;
+            assert_true(rate == 1000 || rate == MODEL_UNKNOWN);
+        }
+        assert_int_equal(partition(&s)->bytes_in_per_s, 1000);
+        end(&s);
+    }
+}
+
 static void test_rewound_status_expires(void **state)
 {
     (void)state;
@@ -769,6 +793,7 @@ int main(void)
         cmocka_unit_test(test_last_member_leaves),
         cmocka_unit_test(test_periodic_commits_are_healthy),
         cmocka_unit_test(test_byte_rate_follows_log_growth),
+        cmocka_unit_test(test_byte_rate_does_not_mix_the_counters_of_two_leaders),
         cmocka_unit_test(test_rewound_status_expires),
         cmocka_unit_test(test_group_time_lag_and_eta),
         cmocka_unit_test(test_time_lag_from_record_timestamp),
