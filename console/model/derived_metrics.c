@@ -135,7 +135,9 @@ static void flag_idle_brokers(struct model *m)
         bool empty = b->replicas == 0 && leaders >= m->broker_count;
         bool evacuated =
             b->replicas > b->leaders && b->leader_roles == 0 && roles >= m->broker_count;
-        b->idle = model_broker_responds(m, b->id) && (empty || evacuated);
+        bool may_lead_hidden =
+            model_has_hidden_replicas(m, b) || m->parts[MODEL_LOG_DIRS].state == MODEL_UNAUTHORIZED;
+        b->idle = model_broker_responds(m, b->id) && (empty || evacuated) && !may_lead_hidden;
     }
 }
 

@@ -137,8 +137,7 @@ static void explain_count(struct model_restart *r, int64_t count, const char *br
              count == 1 ? "" : "s", effect);
 }
 
-/* Metadata omits unauthorized topics, but the log directories count their replicas. */
-static bool has_hidden_replicas(const struct model *m, const struct model_broker *b)
+bool model_has_hidden_replicas(const struct model *m, const struct model_broker *b)
 {
     int64_t stored = 0;
     for (int i = 0; i < b->dir_count; i++) {
@@ -163,7 +162,7 @@ struct model_restart model_restart_of(const struct model *m, const struct model_
         explain_count(&r, b->stop_offline, "would go offline", "go offline");
     } else if (b->stop_under_min_isr > 0) {
         explain_count(&r, b->stop_under_min_isr, "at min ISR", "fall below min.insync.replicas");
-    } else if (has_hidden_replicas(m, b)) {
+    } else if (model_has_hidden_replicas(m, b)) {
         r.safety = MODEL_RESTART_UNKNOWN;
         explain(&r, "unknown", "ACLs hide some of its partitions from this user");
         return r;

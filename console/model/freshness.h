@@ -44,4 +44,7 @@ struct model_restart {
 };
 struct model_restart model_restart_of(const struct model *m, const struct model_broker *b);
 
+/* Returns true if the broker's log directories count replicas that ACLs hide from Metadata. */
+bool model_has_hidden_replicas(const struct model *m, const struct model_broker *b);
+
 #endif

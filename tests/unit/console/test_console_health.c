@@ -52,6 +52,36 @@ static void test_model_finds_partitions_behind_a_gap(void **state)
     model_unref(m);
 }
 
+static void test_a_broker_that_may_lead_hidden_topics_is_not_idle(void **state)
+{
+    (void)state;
+    struct model *m = model_new();
+    struct model_broker *b = model_set_brokers(m, 2);
+    struct model_topic *t = model_set_topics(m, 1);
+    struct model_partition *p = model_set_partitions(m, t, 2);
+    t->name = "visible";
+    for (int i = 0; i < 2; i++) {
+        b[i].id = i + 1;
+        b[i].alive = true;
+        p[i].partition = i;
+        p[i].leader = model_set_replicas(m, &p[i], 1)->broker = 1;
+    }
+    b[1].dirs = arena_alloc(&m->arena, sizeof *b[1].dirs);
+    b[1].dirs->path = "/data";
+    b[1].dir_count = 1;
+    m->security.restricted = true;
+    model_derive(m);
+    assert_true(b[1].idle);
+    b[1].dirs->replicas = 40;
+    model_derive(m);
+    assert_false(b[1].idle);
+    b[1].dir_count = 0;
+    m->parts[MODEL_LOG_DIRS].state = MODEL_UNAUTHORIZED;
+    model_derive(m);
+    assert_false(b[1].idle);
+    model_unref(m);
+}
+
 static struct model_lag lag_of(const struct model_partition *p, int32_t broker)
 {
     return model_lag_of(p, model_find_replica(p, broker));
@@ -463,6 +493,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_model_order_and_search),
         cmocka_unit_test(test_model_finds_partitions_behind_a_gap),
+        cmocka_unit_test(test_a_broker_that_may_lead_hidden_topics_is_not_idle),
         cmocka_unit_test(test_model_lag_and_unknown_values),
         cmocka_unit_test(test_an_unknown_lag_is_not_0),
         cmocka_unit_test(test_model_age_of_a_lag),
