@@ -527,7 +527,10 @@ static void record_failure(struct call *c, enum err error, const char *why)
         return; /* Failures of optional or superseded requests are not reported. */
     }
     format_call_error(c, why, text);
-    if (c->round != p->round) {
+    /* The current poll has skipped a broker with an overdue request, so it lacks that data too. */
+    bool was_skipped =
+        c->broker != ANY_BROKER && c->part != MODEL_CLUSTER && p->stage != STAGE_IDLE;
+    if (c->round != p->round && !was_skipped) {
         record_late_failure(c, text);
         return;
     }
