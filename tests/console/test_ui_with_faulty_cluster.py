@@ -67,13 +67,17 @@ class ConsoleOnAMock(unittest.TestCase):
     def test_every_view_in_every_format(self):
         with Mock() as mock:
             for view in VIEWS:
+                # Like Apache Kafka, the mock does not report its clients. A table says so itself.
+                gap = '^barnabas: the output is incomplete. Only barnabasd reports' if view == 'clients' else '^$'
                 status, table, errors = once(mock, view)
                 self.assertEqual((status, errors), (0, ''), view)
                 status, document, errors = once(mock, view, '--format', 'json')
-                self.assertEqual((status, errors), (0, ''), view)
+                self.assertEqual(status, 0, view)
+                self.assertRegex(errors, gap)
                 json.loads(document)
                 status, lines, errors = once(mock, view, '--format', 'csv')
-                self.assertEqual((status, errors), (0, ''), view)
+                self.assertEqual(status, 0, view)
+                self.assertRegex(errors, gap)
                 rows = list(csv.reader(lines.splitlines()))
                 self.assertEqual({len(row) for row in rows}, {len(rows[0])}, view)
 
@@ -304,7 +308,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 end = time.monotonic() + 60
                 while mock.counts()['Metadata'] < wanted and time.monotonic() < end:
                     time.sleep(0.05)
-                self.assertGreater(mock.counts()['DescribeQuorum'], before['DescribeQuorum'] + 1, view)
+                self.assertGreater(mock.counts()['DescribeQuorum'], before.get('DescribeQuorum', 0) + 1, view)
             terminal.close()
 
     def test_blocked_controller_request_does_not_stall_polling(self):
