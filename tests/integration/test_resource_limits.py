@@ -107,7 +107,7 @@ class ResourceLimits(unittest.TestCase):
                 with contextlib.suppress(BlockingIOError, ConnectionError):
                     while unsent[sock]:
                         unsent[sock] = unsent[sock][sock.send(unsent[sock]):]
-            return 'stalled while other requests' in target.log() and sum(not rest for rest in unsent.values()) >= 2
+            return 'too slow while other requests' in target.log() and sum(not rest for rest in unsent.values()) >= 2
         wait_for('a stalled request is replaced by the next one', send_more)
 
         batch = record_batch_builder.batch(1, 500000)

@@ -84,7 +84,7 @@ class Notifications(unittest.TestCase):
         def statistics():
             """Returns the broker section of DescribeStatistics, without decoding it."""
             with Conn(broker.address) as conn:
-                return conn.request(20001, 0, struct.pack('>bibib', 0, 1, 1, 0, 0)).data
+                return conn.request(20001, 0, struct.pack('>bibiqb', 0, 1, 1, 0, 0, 0)).data
 
         for invalid in (None, 'logger.level = debug\nnum.partitions = many\n'):
             self.assertIn('the last reload failed', reload(invalid))

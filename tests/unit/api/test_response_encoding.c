@@ -34,8 +34,9 @@ static void on_dropped(void *ctx, struct request *request, const char *why)
 static struct fake_server respond_with_ranges(int ranges)
 {
     struct fake_server server = {0};
+    struct env env = {0};
     struct api_context api = {
-        .send_response = on_response, .drop_connection = on_dropped, .ctx = &server};
+        .env = &env, .send_response = on_response, .drop_connection = on_dropped, .ctx = &server};
     struct request *request = mem_zalloc(sizeof *request);
     struct buf *bytes = buf_new(RANGE_BYTES);
     struct fetch_response_response topic = {.topic = wire_str("t")};
