@@ -59,7 +59,7 @@ class LogDirs(unittest.TestCase):
         terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.servers.root, os.path.abspath(cluster_fixture.BARNABAS),
                                                               self.servers.bootstrap), columns=130)
         self.addCleanup(terminal.close)
-        terminal.expect('Log dirs')
+        terminal.expect('^ok ')
         for keys, expected in [(['0'], 'data2'), (['/', '!data2', 'Enter', 'Enter'], r'orders +2'), (['M', 'Enter'], 'y: apply'),
                                (['y'], r'0 of 1 done, 1 copying'), (['Escape'], r'orders +0 .* to \S+data2')]:
             terminal.keys(*keys)
