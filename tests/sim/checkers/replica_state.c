@@ -443,11 +443,9 @@ struct checker_partition_health checker_partition_health(const struct checker *c
 
 bool checker_coordinators_agreed(const struct checker *checker)
 {
-    const struct server *best = server_with_newest_metadata(checker);
-    if (best == NULL) {
-        return true;
-    }
-    const struct image_topic *newest = image_topic_by_name(best->broker->image, offsets_topic);
+    /* The servers that knew the newest metadata may all have restarted. */
+    const struct image *committed = image_history_latest(checker->logs[0].history);
+    const struct image_topic *newest = image_topic_by_name(committed, offsets_topic);
     for (int i = 0; newest != NULL && i < checker->u->server_count; i++) {
         const struct server *server = &checker->u->servers[i];
         if (server->broker == NULL) {
