@@ -17,7 +17,7 @@
 #include "console/app/mute_group.h"
 #include "console/mock/mock.h"
 #include "console/model/clock.h"
-#include "console/actions/requests/action_executor.h"
+#include "console/actions/action_executor.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"
 #include "console/app/record_session.h"

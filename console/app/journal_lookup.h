@@ -2,7 +2,7 @@
 #ifndef CONSOLE_APP_JOURNAL_LOOKUP_H
 #define CONSOLE_APP_JOURNAL_LOOKUP_H
 
-#include "console/actions/journal.h"
+#include "console/actions/journal/journal.h"
 #include "console/ui/ui.h"
 
 /* Carries out a pending UI command that needs the history of past actions: undo, resume, forget,

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "console/actions/action.h"
+#include "console/actions/engine/action.h"
 #include "console/model/model.h"
 #include "console/ui/views/view.h"
 

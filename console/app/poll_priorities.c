@@ -1,7 +1,7 @@
 #include "console/app/poll_priorities.h"
 
-#include "console/actions/journal_entry.h"
-#include "console/actions/replication_throttle.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/replication_throttle.h"
 
 /* Gives priority to the partitions or groups on screen. */
 static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)

@@ -5,8 +5,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "console/actions/broker_load.h"
-#include "console/actions/copy_progress.h"
+#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/copy_progress.h"
 
 enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
 

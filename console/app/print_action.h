@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "console/actions/action.h"
+#include "console/actions/engine/action.h"
 #include "console/app/options.h"
 
 /* What has been printed so far. Zero-initialize it. */

@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/actions/requests/record_producer.h"
+#include "console/actions/record_producer.h"
 #include "console/records/scanner.h"
 
 enum { REDRAW_MS = 100 };

@@ -5,7 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/actions/journal_files.h"
+#include "console/actions/journal/journal_files.h"
 #include "console/model/time_format.h"
 
 enum { MAX_GAP_MS = 5000, MIN_GAP_MS = 100 };

@@ -8,7 +8,7 @@
 #include <uv.h>
 
 #include "common/base/mem.h"
-#include "console/actions/requests/record_producer.h"
+#include "console/actions/record_producer.h"
 #include "console/app/run_action.h"
 #include "console/app/topic_consume.h"
 #include "console/model/json_strings.h"

@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "console/actions/journal_entry.h"
+#include "console/actions/engine/journal_entry.h"
 #include "console/model/config_value.h"
 #include "console/ui/ui_internal.h"
-#include "console/actions/copy_progress.h"
-#include "console/actions/replication_throttle.h"
+#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/replication_throttle.h"
 #include "console/ui/views/security.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"

@@ -5,11 +5,11 @@
 #include <wchar.h>
 
 #include "common/base/assert.h"
-#include "console/actions/action_type_interface.h"
-#include "console/actions/journal_entry.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
-#include "console/actions/copy_progress.h"
+#include "console/actions/engine/copy_progress.h"
 
 struct lines {
     struct action_line *at;

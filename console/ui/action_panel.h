@@ -5,7 +5,7 @@
 #ifndef CONSOLE_UI_ACTION_PANEL_H
 #define CONSOLE_UI_ACTION_PANEL_H
 
-#include "console/actions/action.h"
+#include "console/actions/engine/action.h"
 #include "console/term/theme.h"
 
 enum { ACTION_MAX_LINES = 20 };

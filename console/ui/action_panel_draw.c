@@ -5,8 +5,8 @@
 
 #include "console/term/name_set.h"
 #include "console/ui/ui_internal.h"
-#include "console/actions/broker_load.h"
-#include "console/actions/copy_progress.h"
+#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/copy_progress.h"
 #include "console/model/meter.h"
 
 enum { LABEL_CELLS = 11, MIN_VISIBLE_CHANGES = 3, AMPLE_CHANGES = 20 };

@@ -76,28 +76,28 @@ unit_test(test_console_connection
 # These tests replace the admin client with the fake in action_fixture.c.
 unit_test(test_console_action
   SOURCES test_console_action.c action_fixture.c
-  USES console_requests console_actions console_ui console_model client wire base)
+  USES console_actions console_ui console_model client wire base)
 unit_test(test_console_elect_bulk
   SOURCES test_console_elect_bulk.c action_fixture.c
-  USES console_requests console_actions console_ui console_model client wire base)
+  USES console_actions console_ui console_model client wire base)
 unit_test(test_console_reassign
   SOURCES test_console_reassign.c action_fixture.c
-  USES console_requests console_actions console_ui console_responses console_model client wire base)
+  USES console_actions console_ui console_responses console_model client wire base)
 unit_test(test_console_admin_actions
   SOURCES test_console_admin_actions.c action_fixture.c
-  USES console_requests console_actions console_ui console_model client wire base)
+  USES console_actions console_ui console_model client wire base)
 unit_test(test_console_rebalance
   SOURCES test_console_rebalance.c action_fixture.c bulk_action_fixture.c
-  USES console_requests console_actions console_ui console_model client wire base)
+  USES console_actions console_ui console_model client wire base)
 unit_test(test_console_reassignment_run
   SOURCES test_console_reassignment_run.c action_fixture.c bulk_action_fixture.c
-  USES console_requests console_actions console_ui console_model client wire base)
+  USES console_actions console_ui console_model client wire base)
 unit_test(test_console_placement
   SOURCES test_console_placement.c
   USES console_actions console_model base)
 unit_test(test_console_evacuate_leaders
   SOURCES test_console_evacuate_leaders.c action_fixture.c bulk_action_fixture.c
-  USES console_requests console_actions console_ui console_model client wire base)
+  USES console_actions console_ui console_model client wire base)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 unit_test(test_console_journal
   SOURCES test_console_journal.c action_fixture.c bulk_action_fixture.c
@@ -108,10 +108,10 @@ unit_test(test_console_resume_undo
   USES console_app console_actions console_ui console_model client wire base)
 unit_test(test_console_reset_offsets
   SOURCES test_console_reset_offsets.c action_fixture.c group_fixture.c
-  USES console_requests console_actions console_ui console_model client wire base)
+  USES console_actions console_ui console_model client wire base)
 unit_test(test_console_reset_offsets_targets
   SOURCES test_console_reset_offsets_targets.c action_fixture.c group_fixture.c
-  USES console_requests console_actions console_ui console_model client wire base)
+  USES console_actions console_ui console_model client wire base)
 unit_test(test_console_playback
   SOURCES test_console_playback.c cluster_snapshot_fixture.c
   USES console_app console_recording console_ui console_model base)

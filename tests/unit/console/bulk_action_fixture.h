@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_CONSOLE_BULK_ACTION_FIXTURE_H
 #define TESTS_UNIT_CONSOLE_BULK_ACTION_FIXTURE_H
 
-#include "console/actions/action.h"
+#include "console/actions/engine/action.h"
 
 enum { BULK_MAX_PARTITIONS = 200, BULK_BROKERS = 4 };
 

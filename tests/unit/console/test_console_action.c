@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/requests/admin_request.h"
+#include "console/actions/engine/admin_request.h"
 #include "console/term/key_bindings.h"
 #include "tests/unit/console/action_fixture.h"
 

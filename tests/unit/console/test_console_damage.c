@@ -5,7 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/action.h"
+#include "console/actions/engine/action.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/damage.h"
 #include "console/model/recording/codec.h"

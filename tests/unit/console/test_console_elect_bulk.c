@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/journal_entry.h"
-#include "console/actions/requests/admin_request.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/admin_request.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {

@@ -13,8 +13,8 @@
 #include <jansson.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/journal_files.h"
-#include "console/actions/journal.h"
+#include "console/actions/journal/journal_files.h"
+#include "console/actions/journal/journal.h"
 #include "console/model/clock.h"
 #include "console/app/journal_lookup.h"
 #include "tests/unit/console/action_fixture.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/placement.h"
+#include "console/actions/kinds/placement.h"
 
 enum { MAX_BROKERS = 32, MIB = 1 << 20 };
 

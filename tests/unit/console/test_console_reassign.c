@@ -8,7 +8,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
-#include "console/actions/requests/admin_request.h"
+#include "console/actions/engine/admin_request.h"
 #include "tests/unit/console/action_fixture.h"
 
 struct cluster_state {

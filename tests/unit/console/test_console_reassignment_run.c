@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/replication_throttle.h"
+#include "console/actions/engine/replication_throttle.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 

@@ -8,7 +8,7 @@
 
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
-#include "console/actions/broker_load.h"
+#include "console/actions/engine/broker_load.h"
 
 static struct cluster_state cluster;
 static struct action action;

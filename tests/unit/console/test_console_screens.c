@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/journal_entry.h"
+#include "console/actions/engine/journal_entry.h"
 #include "console/term/screen.h"
 #include "console/model/causes.h"
 #include "tests/unit/console/screen_fixture.h"

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
-#include "console/actions/action.h"
+#include "console/actions/engine/action.h"
 #include "console/cluster/responses/transaction_scan.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"

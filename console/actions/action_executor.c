@@ -1,0 +1,164 @@
+/* Sends the admin requests of a confirmed action.
+ *
+ * Happy path: the request is recorded in the action journal, a Metadata request confirms the
+ * cluster id, the admin request is sent, and its response is journaled and passed to the callback.
+ *
+ * Failure modes: nothing is sent if the journal cannot be written, no broker responds, or the
+ * bootstrap address now resolves to a different cluster. */
+#include "console/actions/action_executor.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/wire/wire.h"
+#include "console/cluster/admin_client.h"
+
+enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
+
+void executor_init(struct executor *executor, struct journal *journal, struct admin_client *client,
+                   struct action *action,
+                   void (*callback)(void *ctx, const struct action_response *response), void *ctx)
+{
+    memset(executor, 0, sizeof *executor);
+    executor->journal = journal;
+    executor->client = client;
+    executor->action = action;
+    executor->callback = callback;
+    executor->ctx = ctx;
+}
+
+static void on_response(void *ctx, const struct action_response *response)
+{
+    struct executor *executor = ctx;
+    journal_write_response(executor->journal, executor->action, response);
+    executor->callback(executor->ctx, response);
+}
+
+static void send(struct executor *executor)
+{
+    struct action *a = executor->action;
+    if (a->throttle.updating) {
+        admin_send_resource_change(&executor->request, executor->client,
+                                   &(struct action_spec){.id = ACTION_THROTTLE},
+                                   &a->throttle.update, on_response, executor);
+        return;
+    }
+    if (a->spec.id == ACTION_SECURITY) {
+        admin_send_security(&executor->request, executor->client, a, false, on_response, executor);
+        return;
+    }
+    if (a->spec.id == ACTION_ABORT_TRANSACTION) {
+        admin_send_abort(&executor->request, executor->client, &a->plan, on_response, executor);
+        return;
+    }
+    if (a->spec.id == ACTION_MOVE_DIR) {
+        admin_send_dir_moves(&executor->request, executor->client, a, on_response, executor);
+        return;
+    }
+    if (a->spec.id == ACTION_SKIP_DAMAGE) {
+        admin_send_skip_damage(&executor->request, executor->client, &a->plan, on_response,
+                               executor);
+        return;
+    }
+    switch (a->batch.phase) {
+    case ACTION_PHASE_REPLICAS:
+        admin_send_reassignments(&executor->request, executor->client, &a->plan, a->batch,
+                                 on_response, executor);
+        break;
+    case ACTION_PHASE_LEADERS:
+        admin_send_elections(&executor->request, executor->client, &a->plan, a->batch, on_response,
+                             executor);
+        break;
+    case ACTION_PHASE_OFFSETS:
+        admin_send_offsets(&executor->request, executor->client, a->spec.group, &a->plan,
+                           on_response, executor);
+        break;
+    case ACTION_PHASE_RESOURCE:
+        admin_send_resource_change(&executor->request, executor->client, &a->spec, &a->plan,
+                                   on_response, executor);
+        break;
+    case ACTION_PHASE_COUNT:
+        UNREACHABLE("invalid admin request type");
+    }
+}
+
+static void on_cluster_id(void *ctx, const struct client_result *from)
+{
+    struct executor *executor = ctx;
+    char safe[TEXT_MAX];
+    char why[TEXT_MAX] = "";
+    const struct metadata_response *r = from->response;
+    const char *wanted = executor->action->cluster_id;
+    bool has_id = from->error == ERR_NONE && r->cluster_id.size > 0;
+    if (executor->ended) {
+        return;
+    }
+    /* Send the request if the cluster id matches, or if the broker is too old to report one. */
+    if ((from->not_sent && from->error == ERR_UNSUPPORTED) ||
+        (from->error == ERR_NONE && !has_id) ||
+        (has_id && (wanted[0] == '\0' || wire_str_is(r->cluster_id, wanted)))) {
+        send(executor);
+        return;
+    }
+    if (has_id) {
+        text_add(why, "bootstrap address %s now points to a different cluster",
+                 text_sanitize(executor->action->bootstrap, safe));
+    } else {
+        text_add(why, "%s", from->error_message);
+    }
+    on_response(executor,
+                &(struct action_response){.error = ERR_REFUSED, .why = why, .not_sent = true});
+}
+
+static void check_cluster_id(struct executor *executor)
+{
+    /* Request metadata for no topics, because only the cluster id is needed. */
+    wire_defaults(&wire_metadata_request, &executor->metadata);
+    struct client_request r = client_request_of(WIRE_METADATA, &executor->metadata,
+                                                METADATA_TIMEOUT_MS, on_cluster_id, executor);
+    r.min_version = WITH_CLUSTER_ID;
+    r.max_version = INT16_MAX;
+    admin_client_send(executor->client, cluster_any(), &r);
+    action_sent(executor->action);
+}
+
+void executor_advance(struct executor *executor)
+{
+    struct err_text text;
+    if (executor->action->state == ACTION_READY) {
+        if (journal_write_request(executor->journal, executor->action, &text) == ERR_NONE) {
+            check_cluster_id(executor);
+        } else {
+            action_abort(executor->action, text.text);
+        }
+    }
+    journal_write_outcome(executor->journal, executor->action);
+}
+
+bool executor_validate(struct executor *executor, admin_request_done_fn *done)
+{
+    struct action_spec spec = executor->action->spec;
+    if (spec.id == ACTION_SECURITY && spec.security_kind == SECURITY_QUOTA) {
+        admin_send_security(&executor->request, executor->client, executor->action, true, done,
+                            executor->ctx);
+        return true;
+    }
+    if (spec.id != ACTION_TOPIC_CREATE && spec.id != ACTION_TOPIC_GROW &&
+        spec.id != ACTION_CONFIG) {
+        return false;
+    }
+    spec.validate_only = true;
+    admin_send_resource_change(&executor->request, executor->client, &spec, &executor->action->plan,
+                               done, executor->ctx);
+    return true;
+}
+
+void executor_stop(struct executor *executor)
+{
+    executor->ended = true;
+}
+
+void executor_free(struct executor *executor)
+{
+    admin_request_free(&executor->request);
+}

@@ -1,0 +1,38 @@
+/* Executes an action that the operator has confirmed: records each admin request in the action
+ * journal, then sends it to the cluster. */
+#ifndef CONSOLE_ACTIONS_ACTION_EXECUTOR_H
+#define CONSOLE_ACTIONS_ACTION_EXECUTOR_H
+
+#include "console/actions/journal/journal.h"
+#include "console/actions/engine/admin_request.h"
+
+struct executor {
+    struct journal *journal;
+    struct admin_client *client;
+    struct action *action;
+    void (*callback)(void *ctx, const struct action_response *response);
+    void *ctx;
+    struct metadata_request metadata;
+    bool ended;
+    struct admin_request request;
+};
+
+/* Initializes the executor. The callback receives each admin response, and must call
+ * action_on_response() and then executor_advance(). All arguments must outlive the executor. */
+void executor_init(struct executor *executor, struct journal *journal, struct admin_client *client,
+                   struct action *action,
+                   void (*callback)(void *ctx, const struct action_response *response), void *ctx);
+/* Journals and sends the action's next admin request if one is ready, or journals the final status
+ * if the action has ended. Call this after every event that may have changed the action's state. */
+void executor_advance(struct executor *executor);
+/* Asks the broker to validate the previewed plan without applying it, and passes the result to
+ * `done`. Returns false, and sends nothing, if the action's API has no ValidateOnly field. */
+bool executor_validate(struct executor *executor, admin_request_done_fn *done);
+/* Cancels the admin request that is about to be sent, if any. Call this at shutdown. A request can
+ * be waiting because the executor checks the cluster id before each send. */
+void executor_stop(struct executor *executor);
+/* Frees any unfinished request. Free the admin client first, since it may still use that
+ * request. */
+void executor_free(struct executor *executor);
+
+#endif

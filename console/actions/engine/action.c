@@ -1,0 +1,750 @@
+/* The state machine shared by all admin actions (elections, reassignments, config changes, etc.).
+ *
+ * Happy path: the operator confirms the previewed plan. The plan is rebuilt from fresh cluster
+ * metadata and is unchanged, so the admin request is sent. It succeeds, and a later poll of the
+ * cluster shows the change.
+ *
+ * Failure modes:
+ * - Fresh metadata yields a different plan: a new preview is shown.
+ * - The target was deleted or the cluster is unreachable: nothing is sent.
+ * - The cluster rejects the request: the outcome gives the Kafka error and a remedy.
+ * - The response is lost or progress cannot be read: the outcome is reported as unknown. */
+#include "console/actions/engine/action.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/replication_throttle.h"
+
+const struct action_ops *action_ops_of(const struct action *a)
+{
+    static const struct action_ops *const table[] = {
+        [ACTION_ELECT] = &action_elect,
+        [ACTION_ELECT_MANY] = &action_elect_many,
+        [ACTION_REASSIGN] = &action_reassign,
+        [ACTION_RESET] = &action_reset,
+        [ACTION_EVACUATE] = &action_evacuate,
+        [ACTION_REPLAY] = &action_replay,
+        [ACTION_SET_LEADER] = &action_set_leader,
+        [ACTION_TOPIC_CREATE] = &action_topic_create,
+        [ACTION_TOPIC_GROW] = &action_topic_grow,
+        [ACTION_TOPIC_DELETE] = &action_topic_delete,
+        [ACTION_CONFIG] = &action_config,
+        [ACTION_SECURITY] = &action_security,
+        [ACTION_GROUP_DELETE] = &action_group_delete,
+        [ACTION_UNREGISTER] = &action_unregister,
+        [ACTION_DRAIN] = &action_drain,
+        [ACTION_SPREAD] = &action_spread,
+        [ACTION_BALANCE_LEADERS] = &action_balance_leaders,
+        [ACTION_BALANCE_BYTES] = &action_balance_bytes,
+        [ACTION_TOPIC_REPLICAS] = &action_topic_replicas,
+        [ACTION_ABORT_TRANSACTION] = &action_abort_transaction,
+        [ACTION_UNCLEAN] = &action_unclean,
+        [ACTION_MOVE_DIR] = &action_move_dir,
+        [ACTION_THROTTLE] = &action_throttle,
+        [ACTION_SKIP_DAMAGE] = &action_skip_damage,
+    };
+    ASSERT(a->spec.id < sizeof table / sizeof *table && table[a->spec.id] != NULL);
+    return table[a->spec.id];
+}
+
+bool action_same_text(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static bool same_rows(const struct action_plan *a, const struct action_plan *b)
+{
+    bool same = a->row_count == b->row_count;
+    for (int i = 0; same && i < a->row_count; i++) {
+        const struct action_row *x = &a->rows[i];
+        const struct action_row *y = &b->rows[i];
+        same = strcmp(x->topic, y->topic) == 0 && x->partition == y->partition &&
+               x->before == y->before && x->after == y->after &&
+               uuid_equal(&x->topic_id, &y->topic_id) &&
+               action_same_text(x->from_text, y->from_text) &&
+               action_same_text(x->to_text, y->to_text) &&
+               action_same_text(x->from_inherited, y->from_inherited) &&
+               action_same_text(x->to_inherited, y->to_inherited) &&
+               action_brokers_equal(x->replicas, y->replicas) &&
+               action_brokers_equal(x->to_replicas, y->to_replicas) &&
+               x->cancel_first == y->cancel_first &&
+               (x->skip_reason == NULL) == (y->skip_reason == NULL);
+    }
+    return same;
+}
+
+static bool same_plan(const struct action_plan *a, const struct action_plan *b)
+{
+    bool same = a->possible == b->possible && strcmp(a->confirm_name, b->confirm_name) == 0 &&
+                a->detail_count == b->detail_count && strcmp(a->title, b->title) == 0 &&
+                strcmp(a->fingerprint, b->fingerprint) == 0 && strcmp(a->notice, b->notice) == 0 &&
+                a->new_leader == b->new_leader;
+    for (int i = 0; same && i < a->detail_count; i++) {
+        same = strcmp(a->details[i].text, b->details[i].text) == 0;
+    }
+    return same && same_rows(a, b);
+}
+
+const char *action_name(const struct action *a)
+{
+    return action_ops_of(a)->name;
+}
+
+bool action_reversible(const struct action *a)
+{
+    /* Cancelling a reassignment discards its target, so the cancellation cannot be undone. */
+    bool cancels = a->spec.id == ACTION_REASSIGN && a->spec.replica_count == 0;
+    return action_ops_of(a)->reversible && !cancels && !a->plan.irreversible;
+}
+
+/* Returns true if the cluster appears to have an active controller; without one, brokers serve
+ * stale metadata. The evidence is a recent ListPartitionReassignments response, which only the
+ * active controller can give. Also returns true if that API is unsupported or not authorized. */
+static bool has_active_controller(const struct model *m)
+{
+    /* Metadata and ListPartitionReassignments are polled together. If the last reassignment
+     * response is this much older than the metadata, the controller is presumed to be down. */
+    enum { LATE_MS = 10000 };
+    const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
+    if (moves->state == MODEL_READ) {
+        return m->parts[MODEL_CLUSTER].read_ms - moves->read_ms < LATE_MS;
+    }
+    return moves->state == MODEL_UNAUTHORIZED ||
+           (moves->state == MODEL_UNREAD && moves->error != NULL);
+}
+
+static const char *cluster_id_of(const struct model *m)
+{
+    return m->cluster_id == NULL ? "" : m->cluster_id;
+}
+
+static bool is_awaited(const struct model *m, enum model_part_id part)
+{
+    return m->parts[part].state == MODEL_UNREAD && m->parts[part].error == NULL;
+}
+
+/* The first snapshot has only metadata. A reassignment planned from it would take every partition
+ * to be empty, and a moving partition to have an extra replica. */
+static void await_first_poll(const struct action *a, struct action_plan *plan,
+                             const struct model *m)
+{
+    bool copies = plan->copies_data && plan->needs_verification;
+    if (((copies || a->spec.id == ACTION_REPLAY) && is_awaited(m, MODEL_REASSIGNMENTS)) ||
+        (copies && is_awaited(m, MODEL_LOG_DIRS))) {
+        plan->pending = true;
+        plan->possible = plan->already_applied = plan->obsolete = false;
+        plan->row_count = plan->change_count = plan->load_count = 0;
+        plan->detail_count = 1; /* Only the cluster's name remains. */
+        snprintf(plan->notice, sizeof plan->notice,
+                 "Waiting for replica sizes and the reassignments in progress.");
+    }
+}
+
+/* Computes the changes that the action would make to cluster state `m` and stores them in `plan`.
+ * Returns false, with an error in `text`, if the action does not apply to this cluster. */
+static bool build_plan(const struct action *a, struct action_plan *plan, const struct model *m,
+                       const struct action_plan *previewed, struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char where[TEXT_MAX];
+    const struct journal_entry *entry = a->spec.entry;
+    memset(plan, 0, sizeof *plan);
+    /* Refuse to resume or undo an action that was run on a different cluster, because this cluster
+     * may have unrelated topics and groups with the same names. */
+    if (entry != NULL && strcmp(entry->cluster_id, cluster_id_of(m)) != 0) {
+        err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
+        return false;
+    }
+    if (entry != NULL && a->spec.id != ACTION_REPLAY && a->spec.id != ACTION_MOVE_DIR &&
+        journal_entry_has_recreated_topic(entry, m)) {
+        err_set(text, "action %s changed a topic that has since been deleted and recreated",
+                entry->id);
+        return false;
+    }
+    text_add(action_add_detail(plan, "cluster"), "%s at %s",
+             m->cluster_id == NULL ? "(no cluster id)" : text_sanitize(m->cluster_id, safe),
+             text_sanitize(a->bootstrap, where));
+
+    if (entry != NULL) {
+        text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
+    }
+    bool exists = action_ops_of(a)->plan(plan, &a->spec, m, previewed, text);
+    if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
+        plan->already_applied = false;
+        plan->pending = true;
+        plan->notice[0] = '\0';
+        text_add(plan->notice, "Waiting for an active controller; without one, leader and replica "
+                               "metadata may be stale.");
+    }
+    if (m->security.restricted && (a->spec.id == ACTION_DRAIN || a->spec.id == ACTION_EVACUATE)) {
+        text_add(plan->notice, "%sThe plan omits any topics that ACLs hide from this user.",
+                 plan->notice[0] == '\0' ? "" : " ");
+    }
+    await_first_poll(a, plan, m);
+    return exists;
+}
+
+static void update_estimate(struct action *a, const struct model *m)
+{
+    if (a->plan.copies_data && a->state != ACTION_CLOSED) {
+        throttle_observe(a, m);
+        copy_progress_update(a, m);
+    } else if (a->spec.id == ACTION_MOVE_DIR && a->state != ACTION_CLOSED) {
+        copy_progress_update(a, m);
+    }
+}
+
+/* Presents `plan` to the operator for confirmation. The action takes ownership of plan->arena. */
+static void open_preview(struct action *a, const struct action_plan *plan)
+{
+    arena_free(&a->plan.arena);
+    a->state = ACTION_PREVIEW;
+    a->plan = *plan;
+    a->drawn = false;
+    a->outdated = false;
+    a->row_top = 0;
+    a->rows_seen = 0;
+    a->confirmed_early = false;
+}
+
+enum err action_open(struct action *a, const struct model *m, const char *where,
+                     const struct action_spec *spec, struct err_text *text)
+{
+    struct action next = {.bootstrap = where, .spec = *spec};
+    struct action_plan plan;
+    if (a->state != ACTION_CLOSED) {
+        err_set(text, "still running: %s", a->plan.title);
+        return ERR_BUSY;
+    }
+    action_spec_resolve_partition(&next.spec, m);
+    if (!build_plan(&next, &plan, m, NULL, text)) {
+        arena_free(&plan.arena);
+        return ERR_NOT_FOUND;
+    }
+    snprintf(next.cluster_id, sizeof next.cluster_id, "%s", cluster_id_of(m));
+    action_free(a);
+    *a = next;
+    open_preview(a, &plan);
+    update_estimate(a, m);
+    return ERR_NONE;
+}
+
+void action_offer_resume(struct action *a, struct journal_entry *entry)
+{
+    char safe[TEXT_MAX];
+    if (a->state != ACTION_CLOSED) {
+        journal_entry_free(entry);
+        return;
+    }
+    action_free(a);
+    a->state = ACTION_RESUME_PROMPT;
+    a->spec.entry = entry;
+    text_add(a->plan.title, "Interrupted action: %s", text_sanitize(entry->title, safe));
+    text_add(action_add_detail(&a->plan, "action"), "%s, by %s", entry->id,
+             text_sanitize(entry->user, safe));
+    text_add(action_add_detail(&a->plan, "partitions"), "%d", entry->row_count);
+}
+
+void action_free(struct action *a)
+{
+    journal_entry_free(a->spec.entry);
+    journal_entry_free(a->spec.selection);
+    arena_free(&a->plan.arena);
+    arena_free(&a->throttle.update.arena);
+    model_unref(a->throttle.snapshot);
+    memset(a, 0, sizeof *a);
+}
+
+bool action_is_open(const struct action *a)
+{
+    return a->state != ACTION_CLOSED && !a->hidden;
+}
+
+bool action_is_running(const struct action *a)
+{
+    return a->state == ACTION_READY || a->state == ACTION_IN_FLIGHT || a->state == ACTION_VERIFYING;
+}
+
+bool action_resumable(const struct action *a)
+{
+    return a->entry_id[0] != '\0' && a->plan.needs_verification && !a->plan.unclean &&
+           !a->plan.irreversible &&
+           (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
+}
+
+bool action_wants_snapshot(const struct action *a, int64_t now_ms)
+{
+    /* Without further polls, the views would go on showing a throttle that has been removed. */
+    if (a->state == ACTION_OUTCOME && now_ms < a->throttle.visible_ms) {
+        return true;
+    }
+    if (a->state == ACTION_OUTCOME) {
+        return !a->verified && now_ms - a->response_ms < ACTION_WATCH_MS &&
+               (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
+                a->result == ACTION_UNKNOWN);
+    }
+    return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING;
+}
+
+static void set_outcome(struct action *a, enum action_result result)
+{
+    a->state = ACTION_OUTCOME;
+    action_erase_password(a);
+    a->result = result;
+    a->headline[0] = '\0';
+    a->advice[0] = '\0';
+    a->observed[0] = '\0';
+    a->verified = false;
+}
+
+/* Returns true if the current admin request is the first one that this action has sent. */
+static bool is_first_request(const struct action *a)
+{
+    return a->sent_count <= 1;
+}
+
+static void finish_not_sent(struct action *a, const char *why, const char *advice)
+{
+    char safe[TEXT_MAX];
+    set_outcome(a, ACTION_NOT_SENT);
+    text_add(a->headline, "Nothing was sent: %s", text_sanitize(why, safe));
+    text_add(a->advice, "%s", advice);
+}
+
+bool action_error_is_ambiguous(int16_t code)
+{
+    return code == KAFKA_REQUEST_TIMED_OUT || code == KAFKA_UNKNOWN_SERVER_ERROR ||
+           code == KAFKA_NETWORK_EXCEPTION;
+}
+
+bool action_error_takes_priority(int16_t code, int16_t so_far)
+{
+    return so_far == KAFKA_NONE
+               ? code != KAFKA_NONE
+               : action_error_is_ambiguous(code) && !action_error_is_ambiguous(so_far);
+}
+
+int16_t action_map_coordinator_error(int16_t code)
+{
+    return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
+}
+
+/* Ends the action early, and reports the reason `why` and how many of its changes were applied. */
+static void finish_stopped(struct action *a, const char *why)
+{
+    char safe[TEXT_MAX];
+    struct action_progress t = action_progress(a);
+    set_outcome(a, a->touched ? ACTION_PARTIAL : ACTION_REJECTED);
+    text_add(a->headline, "Stopped: %s. %d done, ", text_sanitize(why, safe), t.done);
+    if (a->copy.moving > 0) {
+        text_add(a->headline, "%d still copying, ", a->copy.moving);
+    }
+    text_add(a->headline, "%d failed, %d not attempted.", t.failed, t.left - a->copy.moving);
+}
+
+/* Ends the action when it is unknown whether the cluster applied the last request. `done` is the
+ * number of partitions in that request that are known to have succeeded. */
+static void finish_unknown(struct action *a, const char *why, int done)
+{
+    char safe[TEXT_MAX];
+    struct action_progress t = action_progress(a);
+    set_outcome(a, ACTION_UNKNOWN);
+    text_add(a->headline, "Unknown outcome: %s", text_sanitize(why, safe));
+    if (done > 0) {
+        text_add(a->headline, "; %d other change%s succeeded", done, action_plural(done));
+    }
+    if (t.done > 0) {
+        text_add(a->headline, "; %d earlier change%s succeeded", t.done, action_plural(t.done));
+    }
+    text_add(a->advice, "%s", action_ops_of(a)->unknown);
+}
+
+static void handle_error_code(struct action *a, const struct action_response *response)
+{
+    char safe[TEXT_MAX];
+    char why[TEXT_MAX] = "";
+    text_add(why, "%s", kafka_error_name(response->code));
+    if (response->message != NULL && response->message[0] != '\0') {
+        text_add(why, ": %s", text_sanitize(response->message, safe));
+    }
+    a->touched = a->touched || response->code == KAFKA_NONE || response->done > 0;
+    /* An accepted reassignment is not done until its replicas have been copied. */
+    bool copying = response->code == KAFKA_NONE && copy_progress_applies(a);
+    if (response->failed != NULL && !copying && !action_error_is_ambiguous(response->code)) {
+        batch_apply_results(a, response->failed);
+    }
+    if (response->code == KAFKA_NONE && (a->plan.needs_verification || !batch_is_last_request(a))) {
+        a->state = ACTION_VERIFYING;
+    } else if (response->code == KAFKA_NONE) {
+        batch_mark_rows(a, ACTION_ROW_DONE);
+        set_outcome(a, ACTION_DONE);
+        action_ops_of(a)->done(a, a->headline);
+    } else if (!action_error_is_ambiguous(response->code) &&
+               (!is_first_request(a) || (response->done > 0 && !batch_is_last_request(a)))) {
+        batch_abort(a, response->done > 0);
+        finish_stopped(a, why);
+    } else if (action_error_is_ambiguous(response->code)) {
+        finish_unknown(a, why, response->done);
+    } else if (response->done > 0) {
+        set_outcome(a, ACTION_PARTIAL);
+        text_add(a->headline, "Only %d of %d changes succeeded: %s", response->done,
+                 a->plan.change_count, why);
+        text_add(a->advice, "The other changes were not applied. Fix the error and retry them.");
+    } else {
+        set_outcome(a, ACTION_REJECTED);
+        text_add(a->headline, "%s: %s", action_ops_of(a)->failed, why);
+        text_add(a->advice, "%s", action_ops_of(a)->advice(response->code));
+    }
+}
+
+void action_sent(struct action *a)
+{
+    ASSERT(a->state == ACTION_READY);
+    a->state = ACTION_IN_FLIGHT;
+    a->sent_count += !a->throttle.updating;
+}
+
+static void finish_aborted(struct action *a, const char *why)
+{
+    if (!a->touched) {
+        finish_not_sent(a, why, "Nothing was changed.");
+    } else {
+        batch_abort(a, false);
+        finish_stopped(a, why);
+    }
+}
+
+static void end_throttle_update(struct action *a, const char *error, int64_t now_ms)
+{
+    char why[TEXT_MAX] = "";
+    throttle_end_update(a, error, now_ms);
+    if (error != NULL && a->state == ACTION_READY) {
+        text_add(why, "cannot throttle the replicas (%s)", error);
+        finish_aborted(a, why);
+        throttle_reconcile(a, a->throttle.snapshot);
+    }
+}
+
+void action_abort(struct action *a, const char *why)
+{
+    ASSERT(a->state == ACTION_READY);
+    if (a->throttle.updating) {
+        throttle_end_update(a, why, 0);
+    }
+    if (a->state == ACTION_READY) {
+        finish_aborted(a, why);
+        throttle_reconcile(a, NULL);
+    }
+}
+
+/* Closes an admin action that has finished while its dialog was hidden, and returns false so that
+ * the caller displays the result. In all other cases, does nothing and returns true. */
+static bool close_hidden(struct action *a)
+{
+    bool ended = a->hidden && a->state == ACTION_OUTCOME;
+    if (ended) {
+        a->hidden = false;
+        a->state = ACTION_CLOSED;
+    }
+    return !ended;
+}
+
+bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms)
+{
+    char advice[TEXT_MAX] = "";
+    ASSERT(a->state == ACTION_IN_FLIGHT);
+    if (a->throttle.updating) {
+        end_throttle_update(a,
+                            response->error != ERR_NONE    ? response->why
+                            : response->code != KAFKA_NONE ? kafka_error_name(response->code)
+                                                           : NULL,
+                            now_ms);
+        return close_hidden(a);
+    }
+    a->response_ms = now_ms;
+    a->unreadable_since_ms = 0;
+    if (response->error == ERR_NONE) {
+        handle_error_code(a, response);
+    } else if (!response->not_sent) {
+        finish_unknown(a, response->why, 0);
+    } else if (!is_first_request(a)) {
+        batch_abort(a, false);
+        finish_stopped(a, response->why);
+    } else if (response->error == ERR_UNSUPPORTED) {
+        text_add(advice, "The broker does not support %s.", action_ops_of(a)->api);
+        finish_not_sent(a, response->why, advice);
+    } else if (response->error == ERR_ACCESS) {
+        finish_not_sent(a, response->why, "Access was denied. Nothing was changed.");
+    } else {
+        finish_not_sent(a, response->why, "The broker could not be reached. Nothing was changed.");
+    }
+    /* If the request started nothing, the snapshot from before it still shows what is moving. */
+    bool rejected = response->error != ERR_NONE
+                        ? response->not_sent
+                        : response->code != KAFKA_NONE && response->done == 0 &&
+                              !action_error_is_ambiguous(response->code);
+    throttle_reconcile(a, rejected ? a->throttle.snapshot : NULL);
+    return close_hidden(a);
+}
+
+/* Returns true if the operator confirms a rule instead of a list of rows. A throttle applies to the
+ * partitions that are moving, and those change from one poll to the next. So do the directories of
+ * replicas whose moves are resumed or undone. */
+static bool has_volatile_rows(const struct action *a)
+{
+    return a->spec.id == ACTION_THROTTLE ||
+           (a->spec.id == ACTION_MOVE_DIR && a->spec.entry != NULL);
+}
+
+static void revalidate(struct action *a, const struct model *m, const struct action_plan *now)
+{
+    struct action_plan rebuilt;
+    struct err_text why;
+    if (same_plan(&a->plan, now)) {
+        batch_begin(a, m);
+    } else if (has_volatile_rows(a) && now->possible &&
+               strcmp(a->cluster_id, cluster_id_of(m)) == 0 &&
+               build_plan(a, &rebuilt, m, NULL, &why)) {
+        arena_free(&a->plan.arena);
+        a->plan = rebuilt;
+        batch_begin(a, m);
+    } else if (build_plan(a, &rebuilt, m, NULL, &why)) {
+        snprintf(a->cluster_id, sizeof a->cluster_id, "%s", cluster_id_of(m));
+        open_preview(a, &rebuilt);
+        a->replanned = true;
+    }
+}
+
+/* Ends the action with an unknown outcome if polls have failed to read its progress for
+ * ACTION_VERIFY_TIMEOUT_MS. The controller may never come back, and waiting forever would prevent
+ * the operator from starting another action. */
+static void check_progress_timeout(struct action *a, const char *why, int64_t now_ms)
+{
+    char message[TEXT_MAX] = "";
+    a->unreadable_since_ms = a->unreadable_since_ms == 0 ? now_ms : a->unreadable_since_ms;
+    if (now_ms - a->unreadable_since_ms > ACTION_VERIFY_TIMEOUT_MS) {
+        text_add(message, "timed out after %d s waiting for %s to report progress%s%s",
+                 ACTION_VERIFY_TIMEOUT_MS / 1000, action_awaited_node(a),
+                 why[0] == '\0' ? "" : ": ", why);
+        finish_unknown(a, message, 0);
+    }
+}
+
+static void verify_batch(struct action *a, const struct model *m)
+{
+    char why[TEXT_MAX] = "";
+    if (!action_ops_of(a)->is_fresh(&a->spec, m, a->response_ms, why)) {
+        check_progress_timeout(a, why, m->taken_ms);
+        return;
+    }
+    a->unreadable_since_ms = 0;
+    why[0] = '\0';
+    const struct action_ops *ops = action_ops_of(a);
+    switch (ops->advance != NULL ? ops->advance(a, m, why) : batch_advance(a, m, why)) {
+    case BATCH_STEP_WAIT:
+        break;
+    case BATCH_STEP_SEND:
+        a->state = ACTION_READY;
+        break;
+    case BATCH_STEP_STOP:
+        finish_stopped(a, why);
+        break;
+    case BATCH_STEP_END:
+        set_outcome(a, ACTION_DONE);
+        action_ops_of(a)->done(a, a->headline);
+        a->verified = action_ops_of(a)->verify(a, m, a->observed);
+        break;
+    }
+}
+
+/* Returns true if the previewed plan (`shown`) differs from the plan built from the latest metadata
+ * (`now`). Two plans that both failed validation are considered equal if they have the same error
+ * message. */
+static bool is_outdated(const struct action_plan *shown, const struct action_plan *now)
+{
+    return shown->possible || now->possible ? !same_plan(shown, now)
+                                            : strcmp(shown->notice, now->notice) != 0;
+}
+
+static void finish_unchecked(struct action *a, const char *why)
+{
+    finish_not_sent(a, why,
+                    "The plan could not be checked against the cluster, so nothing was changed.");
+}
+
+static void refresh_plan(struct action *a, const struct model *m)
+{
+    struct action_plan now;
+    struct err_text error;
+    char why[TEXT_MAX] = "";
+    if (a->state == ACTION_OUTCOME) {
+        if (action_ops_of(a)->is_fresh(&a->spec, m, a->response_ms, why)) {
+            a->observed[0] = '\0';
+            a->verified = action_ops_of(a)->verify(a, m, a->observed);
+        }
+        return;
+    }
+    if (a->state < ACTION_PREVIEW || a->state > ACTION_CHECKING) {
+        return;
+    }
+    bool exists = build_plan(a, &now, m, &a->plan, &error);
+    if (a->state != ACTION_CHECKING) {
+        a->outdated =
+            !exists || (!a->plan.pending && !has_volatile_rows(a) && is_outdated(&a->plan, &now));
+        if (!exists && a->plan.pending &&
+            (a->spec.id == ACTION_ABORT_TRANSACTION || a->spec.directory[0] != '\0')) {
+            finish_not_sent(a, error.text, "Nothing was changed.");
+        }
+        /* The cluster data that the plan was waiting for has arrived, so show the full preview. */
+        if (exists && a->plan.pending && !now.pending) {
+            struct action_plan complete;
+            arena_free(&now.arena);
+            memset(&now, 0, sizeof now);
+            if (build_plan(a, &complete, m, NULL, &error)) {
+                open_preview(a, &complete);
+            }
+        }
+    } else if (!action_ops_of(a)->is_fresh(&a->spec, m, a->confirmed_ms, why)) {
+        a->late = m->parts[MODEL_CLUSTER].read_ms - a->confirmed_ms >= ACTION_LATE_MS;
+        if (why[0] != '\0') {
+            finish_unchecked(a, why);
+        }
+    } else if (!exists) {
+        finish_not_sent(a, error.text, "The target no longer exists. Nothing was changed.");
+    } else if (!throttle_awaits_rates(a, m, a->confirmed_ms)) {
+        revalidate(a, m, &now);
+    }
+    arena_free(&now.arena);
+}
+
+bool action_on_snapshot(struct action *a, const struct model *m)
+{
+    bool verifying = a->state == ACTION_VERIFYING;
+    bool checking = a->state == ACTION_CHECKING;
+    if (verifying) {
+        verify_batch(a, m);
+    } else {
+        refresh_plan(a, m);
+    }
+    update_estimate(a, m);
+    if (verifying || (checking && a->state == ACTION_READY)) {
+        throttle_reconcile(a, a->unreadable_since_ms == 0 ? m : NULL);
+    }
+    return close_hidden(a);
+}
+
+bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms)
+{
+    if (a->state == ACTION_CHECKING) {
+        finish_unchecked(a, why);
+    } else if (a->state == ACTION_VERIFYING) {
+        check_progress_timeout(a, why, now_ms);
+        throttle_reconcile(a, NULL);
+    }
+    return close_hidden(a);
+}
+
+const char *action_required_name(const struct action *a)
+{
+    const char *names[2];
+    int count = 0;
+    if (a->protected_name != NULL) {
+        names[count++] = a->protected_name;
+    }
+    if (a->plan.confirm_name[0] != '\0') {
+        names[count++] = a->plan.confirm_name;
+    }
+    return a->typed_count < count ? names[a->typed_count] : NULL;
+}
+
+/* Prompts for the next cluster or resource name that the operator must type as confirmation. Once
+ * all are typed, starts rechecking the plan against fresh cluster metadata. */
+static void advance_confirmation(struct action *a, int64_t now_ms)
+{
+    if (action_required_name(a) != NULL) {
+        a->state = ACTION_TYPING;
+        a->typed[0] = '\0';
+    } else if (a->spec.needs_password && a->password[0] == '\0') {
+        a->state = ACTION_PASSWORD;
+        a->typed[0] = '\0';
+    } else {
+        a->state = ACTION_CHECKING;
+        a->confirmed_ms = now_ms;
+        a->late = false;
+    }
+}
+
+void action_confirm(struct action *a, int64_t now_ms)
+{
+    ASSERT(a->state == ACTION_PREVIEW && a->plan.possible);
+    a->typed_count = 0;
+    a->mistyped = false;
+    advance_confirmation(a, now_ms);
+}
+
+bool action_submit_name(struct action *a, const char *name, int64_t now_ms)
+{
+    const char *required = action_required_name(a);
+    ASSERT(a->state == ACTION_TYPING && required != NULL);
+    a->mistyped = strcmp(required, name) != 0;
+    a->typed_count += !a->mistyped;
+    advance_confirmation(a, now_ms);
+    return !a->mistyped;
+}
+
+void action_erase_password(struct action *a)
+{
+    explicit_bzero(a->password, sizeof a->password);
+    explicit_bzero(a->typed, sizeof a->typed);
+}
+
+void action_submit_password(struct action *a, int64_t now_ms)
+{
+    ASSERT(a->state == ACTION_PASSWORD && strlen(a->typed) < sizeof a->password);
+    bool repeated = a->password[0] != '\0';
+    a->mistyped = a->password_invalid || (repeated && strcmp(a->password, a->typed) != 0);
+    a->password_invalid = false;
+    if (a->mistyped) {
+        action_erase_password(a);
+    } else if (repeated) {
+        advance_confirmation(a, now_ms);
+    } else {
+        memcpy(a->password, a->typed, sizeof a->password);
+    }
+    explicit_bzero(a->typed, sizeof a->typed);
+}
+
+const char *action_awaited_node(const struct action *a)
+{
+    const struct action_ops *kind = action_ops_of(a);
+    return kind->is_fresh == action_reassignments_fresh ? "the active controller"
+           : kind->is_fresh == action_group_fresh       ? "the group coordinator"
+           : kind == &action_move_dir                   ? "the broker"
+                                                        : "all brokers";
+}
+
+bool action_has_rows(const struct action *a)
+{
+    return action_ops_of(a)->row != NULL;
+}
+
+char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    ASSERT(row >= 0 && row < a->plan.row_count && action_ops_of(a)->row != NULL);
+    const struct action_row *r = &a->plan.rows[row];
+    out[0] = '\0';
+    text_add(out, "%s", text_sanitize(r->topic, safe));
+    if (r->partition >= 0) {
+        text_add(out, "-%d", (int)r->partition);
+    }
+    text_add(out, "  ");
+    action_ops_of(a)->row(r, out);
+    return out;
+}

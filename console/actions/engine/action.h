@@ -1,0 +1,572 @@
+/* Actions: the changes that an operator makes from the console, such as leader elections, partition
+ * reassignments, offset resets and config changes.
+ *
+ * An action is a state machine that does no I/O. Its inputs are confirmations, cluster snapshots
+ * and responses. Its outputs are a preview, batches to send and an outcome. The caller supplies all
+ * times, as Unix time in milliseconds.
+ *
+ * Only the previewed plan is ever executed. After confirmation, the plan is rebuilt from a newer
+ * snapshot. If the two plans differ, nothing is sent and the new preview is shown.
+ *
+ * Requests are never retried. If a request may or may not have been applied, the outcome is
+ * reported as unknown.
+ *
+ * Large plans run in batches, with health checks in between; see run_plan_in_batches.c. */
+#ifndef CONSOLE_ACTIONS_ENGINE_ACTION_H
+#define CONSOLE_ACTIONS_ENGINE_ACTION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/arena.h"
+#include "common/base/err.h"
+#include "console/model/model.h"
+#include "console/model/command_table.h"
+#include "console/model/text_format.h"
+
+enum {
+    ACTION_TOPIC_BYTES = 250, /* Kafka limits topic names to 249 bytes. */
+    ACTION_GROUP_BYTES = 512,
+    ACTION_MAX_DETAILS = 8,
+    ACTION_MAX_REPLICAS = 32,
+    /* The default number of partitions to change at a time. Cluster health is checked in
+     * between. */
+    ACTION_BATCH_ROWS = 50,
+    /* The number of partitions to reassign at a time when replica data must be copied. */
+    ACTION_BATCH_COPIES = 10,
+    /* How long to wait for a change that the controller accepted to appear in cluster metadata. */
+    ACTION_VERIFY_TIMEOUT_MS = 30000,
+    /* How long a reassignment pauses between batches for a new health warning to clear. */
+    ACTION_PAUSE_MS = 60000,
+    /* The same for a critical condition. A leader that a reassignment has just removed can report
+     * its partition as leaderless until it receives the metadata update. */
+    ACTION_CRITICAL_PAUSE_MS = 5000,
+    /* How long to keep polling after an action's final response, to show the operator its
+     * effect. */
+    ACTION_WATCH_MS = 10000,
+    /* After the operator confirms an action, the console fetches fresh metadata. If that takes
+     * longer than this, the UI shows which node it is waiting for. */
+    ACTION_LATE_MS = 3000,
+    ACTION_CONFIGS_BYTES = 1024,
+    ACTION_PASSWORD_BYTES = 512,
+    ACTION_PATH_BYTES = 512,
+    ACTION_CLUSTER_BYTES = 64,
+    ACTION_ENTRY_ID_BYTES = 32
+};
+
+struct broker_load;
+struct damaged_range;
+struct journal_entry;
+
+enum action_id {
+    ACTION_ELECT,
+    ACTION_ELECT_MANY,
+    ACTION_REASSIGN,
+    ACTION_RESET,
+    ACTION_EVACUATE,
+    ACTION_REPLAY,
+    ACTION_SET_LEADER,
+    ACTION_TOPIC_CREATE,
+    ACTION_TOPIC_GROW,
+    ACTION_TOPIC_DELETE,
+    ACTION_CONFIG,
+    ACTION_SECURITY,
+    ACTION_GROUP_DELETE,
+    ACTION_UNREGISTER,
+    ACTION_DRAIN,
+    ACTION_SPREAD,
+    ACTION_BALANCE_LEADERS,
+    ACTION_BALANCE_BYTES,
+    ACTION_TOPIC_REPLICAS,
+    ACTION_ABORT_TRANSACTION,
+    ACTION_UNCLEAN,
+    ACTION_MOVE_DIR,
+    ACTION_THROTTLE,
+    ACTION_SKIP_DAMAGE
+};
+
+enum action_reset_target {
+    ACTION_TO_EARLIEST,
+    ACTION_TO_LATEST,
+    ACTION_TO_OFFSET,
+    ACTION_TO_SHIFT,
+    ACTION_TO_TIME,    /* Reset to the first record at or after a timestamp. */
+    ACTION_TO_FILE,    /* Reset to the offsets listed in a CSV file. */
+    ACTION_TO_NOTHING, /* Delete the committed offsets. */
+    /* Undo an earlier reset by restoring the offsets saved in the action journal. */
+    ACTION_TO_JOURNAL
+};
+
+/* The parameters of a requested action. Which fields apply depends on `id`. */
+struct action_spec {
+    enum action_id id;
+    /* The target topic. For an offset reset, an empty name means all of the group's topics. */
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition; /* For an offset reset, -1 means all partitions of the topic. */
+    /* The broker that the action applies to. For a bulk leader election, only partitions with this
+     * preferred leader are included; MODEL_NO_BROKER includes all partitions. */
+    int32_t broker;
+    char group[ACTION_GROUP_BYTES];       /* The consumer group to reset or delete. */
+    char transaction[ACTION_GROUP_BYTES]; /* The name of the transaction to abort. */
+    enum action_reset_target reset_target;
+    /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
+     * throttle: bytes per second, or 0 to remove it. For ACTION_SKIP_DAMAGE: an offset in the
+     * damaged range, or MODEL_NONE if the partition has only one. */
+    int64_t offset;
+    int32_t replicas[ACTION_MAX_REPLICAS]; /* The new assignment, preferred leader first. */
+    /* The length of `replicas`. A length of 0 cancels the ongoing reassignment. */
+    int replica_count;
+    /* The saved record of the earlier action to resume or undo. action_open() takes ownership of it
+     * on success. */
+    struct journal_entry *entry;
+    /* The items that the operator selected for a bulk election or an offset reset, or NULL if there
+     * is no selection. Each element of selection->rows is one of:
+     * - a partition;
+     * - a whole topic (`partition` is -1);
+     * - a broker (`topic` is empty and `partition` holds the broker id).
+     * The action owns the selection after action_open() succeeds. */
+    struct journal_entry *selection;
+    bool undo; /* True to undo the journal entry, false to resume it. */
+    /* The requested partition count, or the new replication factor for ACTION_TOPIC_REPLICAS. */
+    int32_t count;
+    /* The replication factor of a new topic, or -1 for the cluster's default. */
+    int32_t replication_factor;
+    /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. For
+     * ACTION_SECURITY, the command in the syntax of security_syntax.h. */
+    char configs[ACTION_CONFIGS_BYTES];
+    /* A log directory of `broker`. ACTION_MOVE_DIR moves the partition there, or empties it if
+     * `topic` is empty. ACTION_CONFIG adds it to cordoned.log.dirs if `cordon` is set, and
+     * otherwise removes it. */
+    char directory[ACTION_PATH_BYTES];
+    bool cordon;
+    enum security_kind security_kind;
+    bool needs_password;
+    bool validate_only; /* The broker checks the request without applying it. */
+};
+
+/* Parses any action command except undo and resume. words[0] is the command name. Like the
+ * constructors below, returns ERR_INVALID and sets `text` if the arguments are invalid. */
+enum err action_spec_parse(struct action_spec *spec, const struct command *c,
+                           const char *const words[], int count, int64_t now_ms,
+                           struct err_text *text);
+/* Specifies a preferred leader election for one partition. */
+enum err action_spec_elect(struct action_spec *spec, const char *topic, int32_t partition,
+                           struct err_text *text);
+/* Specifies an unclean leader election for one partition. */
+enum err action_spec_unclean(struct action_spec *spec, const char *topic, int32_t partition,
+                             struct err_text *text);
+/* Specifies a preferred leader election for the partitions of `topic` (empty for all topics) whose
+ * preferred leader is `broker` (MODEL_NO_BROKER for any). */
+enum err action_spec_elect_many(struct action_spec *spec, const char *topic, int32_t broker,
+                                struct err_text *text);
+/* Specifies a reassignment. `words` is a comma-separated replica list, or "cancel". */
+enum err action_spec_reassign(struct action_spec *spec, const char *topic, int32_t partition,
+                              const char *words, struct err_text *text);
+/* Specifies an offset reset. `words` is a target (earliest, latest, OFFSET, +N, -N, a time, @FILE
+ * or none), optionally followed by TOPIC or TOPIC:PARTITION. */
+enum err action_spec_reset(struct action_spec *spec, const char *group, const char *words,
+                           int64_t now_ms, struct err_text *text);
+
+/* Parses a user, acl or quota command. */
+enum err action_spec_security(struct action_spec *spec, const char *const words[], int count,
+                              struct err_text *text);
+/* Parses a topic, config, group or unregister command. */
+enum err action_spec_resource(struct action_spec *spec, const char *const words[], int count,
+                              struct err_text *text);
+/* Fills in `spec` to restore the config values from before the change recorded in `entry`. Returns
+ * ERR_TOO_LARGE if those values do not fit in spec->configs. */
+enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,
+                                 struct err_text *text);
+/* Fills in `spec` to make `broker` both the current and the preferred leader of a partition. */
+enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
+                                int32_t broker, struct err_text *text);
+/* Parses "drain ID", "spread ID", "balance leaders" or "balance bytes". */
+enum err action_spec_rebalance(struct action_spec *spec, const char *const words[], int count,
+                               struct err_text *text);
+/* Specifies the abort of a transaction. `name` is a transactional id or "producer:ID". */
+enum err action_spec_abort(struct action_spec *spec, const char *name, struct err_text *text);
+/* Parses the two or three arguments TOPIC PARTITION [OFFSET] of partition skip-damage. */
+enum err action_spec_skip_damage(struct action_spec *spec, const char *const args[], int count,
+                                 struct err_text *text);
+/* Parses a replication throttle: a rate per second such as "20MB", or "off". */
+enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text);
+/* Fills in `spec` to move all current and preferred leaderships off `broker`. */
+void action_spec_evacuate(struct action_spec *spec, int32_t broker);
+/* Fills in `spec` to give `broker` an even share of leaders. `restore` does this if the journal has
+ * no evacuation to undo, as when another operator evacuated the broker. */
+void action_spec_restore(struct action_spec *spec, int32_t broker);
+/* Fills in `spec` to resume or undo the earlier action recorded in `entry`. On success, `spec` owns
+ * `entry`. Returns ERR_UNSUPPORTED if that action cannot be resumed or undone; the caller then
+ * still owns `entry`. */
+enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entry, bool undo,
+                            struct err_text *text);
+
+enum action_state {
+    ACTION_CLOSED,
+    ACTION_RESUME_PROMPT, /* Prompting to resume, undo or forget an interrupted action. */
+    ACTION_PREVIEW,
+    ACTION_TYPING, /* Waiting for the operator to confirm by typing the cluster or resource name. */
+    ACTION_PASSWORD, /* Waiting for the operator to type a new password, twice. */
+    /* The operator has confirmed. Waiting for fresh metadata to check that the plan is still
+     * valid. */
+    ACTION_CHECKING,
+    /* The next admin request is ready; the caller must send it and call action_sent(). */
+    ACTION_READY,
+    ACTION_IN_FLIGHT, /* Waiting for the response to an admin request. */
+    /* The request succeeded. Waiting for its effect to appear in the cluster metadata. */
+    ACTION_VERIFYING,
+    ACTION_OUTCOME
+};
+
+/* One "label: value" line in the preview of an admin action. JSON output uses the label as the
+ * key. */
+struct action_detail {
+    const char *label;
+    char text[TEXT_MAX];
+};
+
+/* The types of admin request that an action can send, in the order in which they are sent. For
+ * example, a reassignment precedes the leader election that depends on it. */
+enum action_phase {
+    ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
+    ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
+    ACTION_PHASE_OFFSETS,  /* Sends OffsetCommit or OffsetDelete. */
+    /* Sends a request such as CreateTopics, DeleteGroups or IncrementalAlterConfigs. */
+    ACTION_PHASE_RESOURCE,
+    ACTION_PHASE_COUNT
+};
+
+enum action_row_state { ACTION_ROW_PENDING, ACTION_ROW_DONE, ACTION_ROW_FAILED };
+
+struct action_brokers {
+    /* The memory is owned by the action's plan, or outlives it. */
+    const int32_t *ids;
+    int count;
+};
+
+/* One step in the abort of a transaction: a marker or, if `topic` is NULL, fencing the producer. */
+struct abort_step {
+    int32_t broker;     /* The partition's leader, or the coordinator. */
+    int32_t timeout_ms; /* The transaction timeout, which fencing preserves. */
+    const char *topic;
+    int32_t partition;
+    int64_t first_offset;
+    int64_t producer_id;
+    int16_t producer_epoch;
+    int32_t coordinator_epoch;
+};
+
+/* One planned change. `before` and `after` are committed offsets in an offset reset, and leader ids
+ * otherwise. In a config or resource change, `topic` is the config or resource name. */
+struct action_row {
+    /* The memory is owned by the action's plan, or outlives it. */
+    const char *topic;
+    int32_t partition;
+    int64_t before;
+    int64_t after;
+    /* An extra value whose meaning depends on the type of action:
+     * - offset reset: the partition's high watermark;
+     * - bulk election: the id of the preferred leader;
+     * - throttle: 1 if the resource is a broker, 0 if it is a topic;
+     * - resume or undo: 1 if this change has already been applied. */
+    int64_t end;
+    int64_t size_bytes;      /* For a reassignment, the partition's size; may be MODEL_UNKNOWN. */
+    int64_t copied_bytes;    /* The bytes that its new replicas have copied so far. */
+    const char *skip_reason; /* Why this change will be skipped, or NULL if it will be applied. */
+    const char *from_text;   /* The old value of a config or resource; NULL if it has none. */
+    const char *to_text;
+    /* For a topic's throttle, the list of followers; to_text is then the list of leaders. */
+    const char *to_followers;
+    /* The value that the config inherits when it has no override, as display text such as
+     * "604800000 (default)". May be NULL. */
+    const char *from_inherited;
+    const char *to_inherited;
+    struct uuid topic_id;
+    const struct security_entry *security; /* The entry that `topic` names, or NULL. */
+    struct action_brokers replicas;        /* The partition's current replica assignment. */
+    struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
+    bool cancel_first;                 /* An ongoing reassignment must be cancelled first. */
+    bool copies_to_dir; /* The replica is copied from log directory from_text to to_text. */
+    const struct abort_step *abort;     /* NULL in other actions. */
+    const struct damaged_range *damage; /* The range to skip; NULL in other actions. */
+    enum action_row_state state;
+};
+
+/* The list of changes that an action will make, which the operator previews and confirms. Before
+ * anything is sent, the plan is rebuilt from fresh metadata to check that it has not changed. */
+struct action_plan {
+    bool possible;
+    bool already_applied; /* The cluster is already in the requested state. */
+    /* The action can never be resumed or undone, because its partitions have since been deleted or
+     * reassigned. */
+    bool obsolete;
+    bool irreversible; /* This plan cannot be resumed or undone, whatever its type allows. */
+    bool pending;      /* The plan needs cluster data that is still being fetched. */
+    char title[TEXT_MAX];
+    struct action_detail details[ACTION_MAX_DETAILS];
+    int detail_count;
+    /* Identifies the target (for example by topic id), to detect that it was recreated between the
+     * preview and execution. It is not displayed. */
+    char fingerprint[TEXT_MAX];
+    char notice[TEXT_MAX]; /* A warning, or the reason why the plan cannot run; may be empty. */
+    int32_t new_leader;    /* The broker to elect. */
+    /* The topic name, group id or broker id that the operator must type to confirm a destructive
+     * action. Empty for other actions. */
+    char confirm_name[ACTION_GROUP_BYTES];
+    /* The request types that the plan needs, with one bit per enum action_phase value. */
+    unsigned phases;
+    /* The planned changes, one per partition or resource; allocated in `arena`. */
+    struct action_row *rows;
+    int row_count;
+    /* The number of planned changes that still need to be sent to the cluster. */
+    int change_count;
+    /* If true, a successful response is not enough: the action completes only once the change
+     * appears in the cluster metadata. */
+    bool needs_verification;
+    bool unclean;     /* The election type is UNCLEAN. */
+    bool copies_data; /* The plan adds replicas, whose data can take a long time to copy. */
+    int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
+    struct broker_load *loads; /* The data of the preview's chart, or NULL; allocated in `arena`. */
+    int load_count;
+    struct arena arena;
+};
+
+/* Returns true if applying the planned change `row` requires an admin request of type `phase`. */
+bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
+                      enum action_phase phase);
+/* Returns true if the planned change `row` has any effect: it is neither skipped nor a no-op. */
+bool action_row_changes(const struct action_plan *plan, const struct action_row *row);
+bool action_brokers_equal(struct action_brokers a, struct action_brokers b);
+bool action_brokers_contain(struct action_brokers b, int32_t broker);
+/* Returns true if the planned change `row` creates a replica on `broker`. */
+bool action_row_adds(const struct action_row *row, int32_t broker);
+/* These return the number of replicas that `row` creates, and their total size as far as known. */
+int action_row_copies(const struct action_row *row);
+int64_t action_row_copy_bytes(const struct action_row *row);
+
+/* Counts the consecutive entries of plan->rows, from index `first`, that belong to the same
+ * topic. */
+int action_rows_of_topic(const struct action_plan *plan, int first);
+
+/* The subset of an action's partitions that is sent in one admin request. `phase` is the request
+ * type. The partitions are plan.rows[from] up to, but excluding, plan.rows[to]. */
+struct action_batch {
+    enum action_phase phase;
+    int from;
+    int to;
+};
+struct wire_str;
+/* Returns the index in plan->rows of the given partition, or -1 if that partition is not part of
+ * the request described by `batch`. */
+int action_batch_find(const struct action_plan *plan, struct action_batch batch,
+                      struct wire_str topic, int32_t partition);
+
+/* The result of an admin request. Its pointers are valid only during the callback. */
+struct action_response {
+    enum err error;  /* A transport error, or ERR_NONE if a response arrived. */
+    const char *why; /* A human-readable description of the transport error. */
+    /* True if the transport error occurred before the request was sent. If false, the broker may
+     * have applied the request despite the error. */
+    bool not_sent;
+    int16_t code;        /* The top-level Kafka error code, or that of a failed partition. */
+    const char *message; /* The broker's error message, or NULL. */
+    int done; /* The number of partitions or resources that succeeded, even if others failed. */
+    /* One flag per planned change, set if that change failed. NULL if the response has no
+     * per-partition results. */
+    const bool *failed;
+};
+
+/* Returns true if a request that failed with `code` may still have been applied. */
+bool action_error_is_ambiguous(int16_t code);
+/* Chooses which error to report when several partitions fail. Returns true if `code` should replace
+ * the error chosen so far. The first error is normally kept, but an error with an unknown outcome
+ * (such as a timeout) takes priority. */
+bool action_error_takes_priority(int16_t code, int16_t so_far);
+/* Maps COORDINATOR_NOT_AVAILABLE to REQUEST_TIMED_OUT, so that the outcome is reported as unknown.
+ * A group coordinator returns COORDINATOR_NOT_AVAILABLE when replicating a write times out, and
+ * that write may still commit. */
+int16_t action_map_coordinator_error(int16_t code);
+
+enum action_result {
+    ACTION_DONE,
+    ACTION_PARTIAL,
+    ACTION_REJECTED, /* The cluster rejected the request; nothing changed. */
+    ACTION_NOT_SENT, /* The request was never sent; nothing changed. */
+    ACTION_UNKNOWN   /* The request was sent and may have been applied. */
+};
+
+/* The progress of an action that copies replicas; see copy_progress.h. */
+struct action_copy {
+    int64_t total_bytes;
+    int64_t copied_bytes;
+    int64_t bytes_per_s; /* The measured rate, or MODEL_UNKNOWN. */
+    int64_t eta_ms;      /* The estimated time left. */
+    int moving;          /* The partitions of the current batch that are being reassigned. */
+    /* The rate is measured from the start of the action or the last change of the throttle. */
+    int64_t baseline_ms;
+    int64_t baseline_bytes;
+    int64_t baseline_throttle;
+    int64_t paused_ms; /* When the next batch began to wait for the cluster's health, or 0. */
+    char pause_reason[TEXT_MAX];
+    char wait_reason[TEXT_MAX]; /* Why the current batch cannot finish, or empty. */
+};
+
+/* The throttle of an action that copies replicas; see replication_throttle.h. */
+struct action_throttle {
+    int64_t rate;   /* The lowest result of throttle_rate_of() that is a number, if there is one. */
+    bool enabled;   /* A live broker has a rate. */
+    bool rates_due; /* The rates should be read again. */
+    bool listed;    /* The topics of plan.rows[from, to) may list throttled replicas. */
+    int from;
+    int to;
+    bool change_requested; /* The operator has asked for `requested_rate`. */
+    int64_t requested_rate;
+    int64_t changed_ms; /* When this action last changed the rate, or 0. */
+    int64_t visible_ms; /* When all brokers should report the last update. */
+    bool updating;      /* The current request is `update`, after which `suspended` resumes. */
+    enum action_state suspended;
+    struct action_plan update;
+    int64_t update_rate;          /* The rate that `update` sets, or MODEL_NONE. */
+    bool update_lists;            /* `update` leaves some replicas listed. */
+    const struct model *snapshot; /* A reference to the snapshot that `update` was built from. */
+    char error[TEXT_MAX];         /* Why the last update failed, or empty. */
+};
+
+struct action {
+    enum action_state state;
+    const char *bootstrap; /* The bootstrap servers; borrowed. */
+    /* The --command-config path to include when displaying the equivalent kafka-*.sh command, or
+     * NULL. The caller owns the string and sets this field after action_open(). */
+    const char *command_config;
+    struct action_spec spec;
+    struct action_plan plan;
+    /* The partitions currently being changed. Set once the state reaches ACTION_READY. */
+    struct action_batch batch;
+    struct action_copy copy;
+    struct action_throttle throttle;
+    /* The counts of offline and under-min-ISR partitions when the action started. */
+    struct model_counts health;
+    /* Cluster health when the action started. The action stops if health gets worse. */
+    enum model_health health_status;
+    /* The id of the cluster that the plan was built for; empty if it reports no id. */
+    char cluster_id[ACTION_CLUSTER_BYTES];
+    /* The id of this action in the on-disk action journal; empty until it is recorded there. */
+    char entry_id[ACTION_ENTRY_ID_BYTES];
+    int sent_count; /* The number of requests sent. */
+    bool touched;   /* The cluster has applied at least part of the plan. */
+    bool stop;      /* The operator asked to stop once the current batch of partitions is done. */
+    /* If console.ini marks the cluster as protected, the cluster name that the operator must type
+     * to confirm the action; otherwise NULL. The caller sets it after action_open(). */
+    const char *protected_name;
+    /* The text that the operator has typed so far at the "type the name to confirm" prompt. */
+    char typed[ACTION_GROUP_BYTES + 1];
+    /* The password to set. Only the request builder reads it, and it is erased afterwards. */
+    char password[ACTION_PASSWORD_BYTES];
+    bool password_invalid; /* A typed character could not be stored. */
+    /* How many of the required names (cluster, then resource) the operator has typed correctly. */
+    int typed_count;
+    bool mistyped; /* The operator typed the wrong name at the confirmation prompt. */
+    bool drawn; /* The preview fits on screen and has been drawn, so the operator may confirm it. */
+    /* The scroll position: the index of the first planned change visible in the preview. */
+    int row_top;
+    int page; /* The number of planned changes that fit on screen at once. */
+    /* How far the operator has scrolled through the preview, as a count of planned changes. */
+    int rows_seen;
+    /* The operator pressed `y` (confirm) before scrolling to the end of the preview. */
+    bool confirmed_early;
+    bool outdated; /* The cluster has changed since the preview was built. */
+    /* The confirmed plan no longer matched the cluster, so a new plan is shown for confirmation. */
+    bool replanned;
+    bool hidden;          /* The action is running in the background. */
+    int64_t confirmed_ms; /* When the operator confirmed the preview. */
+    /* Fresh metadata has still not arrived ACTION_LATE_MS after the operator confirmed. */
+    bool late;
+    int64_t response_ms;
+    /* When polls began failing to read the action's progress, or 0 if the last poll succeeded. */
+    int64_t unreadable_since_ms;
+    /* The last time that a poll showed this action's reassignments still in progress. */
+    int64_t copied_ms;
+    enum action_result result;
+    char headline[TEXT_MAX]; /* A one-line summary of the outcome. */
+    char advice[TEXT_MAX];
+    /* Display text for the state after the change, such as the new leader. It is empty until the
+     * cluster has been polled again. */
+    char observed[TEXT_MAX];
+    bool verified; /* A poll has confirmed that the cluster is in the planned state. */
+};
+
+/* Records that the operator confirmed the previewed plan; plan.possible must be true. Before
+ * sending anything, the action may prompt for the cluster or resource name, and then rechecks the
+ * plan against fresh metadata. */
+void action_confirm(struct action *a, int64_t now_ms);
+/* Returns the next name that the operator must type as confirmation, or NULL if none remains. The
+ * cluster name is required first if the cluster is marked as protected. A destructive action then
+ * requires the name of its topic, group or broker. */
+const char *action_required_name(const struct action *a);
+/* Checks the cluster or resource name that the operator typed as confirmation, and returns false if
+ * it is wrong. The state must be ACTION_TYPING. */
+bool action_submit_name(struct action *a, const char *name, int64_t now_ms);
+/* Accepts a->typed as the new password or as its repetition. The state must be ACTION_PASSWORD. */
+void action_submit_password(struct action *a, int64_t now_ms);
+void action_erase_password(struct action *a);
+/* Plans the action `spec` against cluster state `m` and opens its preview. `a` must be zeroed
+ * before its first use. Returns ERR_BUSY if another action is open, or ERR_NOT_FOUND if the target
+ * does not exist, with an error message in `text`. */
+enum err action_open(struct action *a, const struct model *m, const char *where,
+                     const struct action_spec *spec, struct err_text *text);
+/* Asks the operator whether to resume the interrupted action recorded in `entry`, unless another
+ * action is open. Always takes ownership of `entry`. */
+void action_offer_resume(struct action *a, struct journal_entry *entry);
+/* Releases the action's memory and closes it. Valid in any state. */
+void action_free(struct action *a);
+/* Returns true while the action's panel is visible and receives all keys. */
+bool action_is_open(const struct action *a);
+/* Returns true from the time that the first request is ready until the outcome is known. */
+bool action_is_running(const struct action *a);
+/* Returns true if the action has started but not completed, and `resume` can continue it. */
+bool action_resumable(const struct action *a);
+/* Returns true if the caller should poll the cluster now, because the action needs fresh metadata
+ * to recheck its plan or to verify its result. */
+bool action_wants_snapshot(const struct action *a, int64_t now_ms);
+/* Passes the latest poll result `m` to the action. Returns false if the action has just finished in
+ * the background, in which case the caller must display a->headline. */
+bool action_on_snapshot(struct action *a, const struct model *m);
+/* Notifies the action that polling the cluster failed with the non-empty error `why`. Returns false
+ * if this ends a background action, in which case the caller must display a->headline. */
+bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms);
+/* Records that the caller has sent the next admin request. The state must be ACTION_READY. */
+void action_sent(struct action *a);
+/* Ends the action with error `why` instead of sending its next admin request. The state must be
+ * ACTION_READY. */
+void action_abort(struct action *a, const char *why);
+/* Returns the action's type as written to the journal, such as "elect" or "evacuate". */
+const char *action_name(const struct action *a);
+/* Returns true if the action can be undone. */
+bool action_reversible(const struct action *a);
+struct action_progress {
+    int done;
+    int failed;
+    int left; /* The number of planned changes that have not been attempted yet. */
+};
+struct action_progress action_progress(const struct action *a);
+/* Returns true if requests remain to be sent, so that quitting would leave the action
+ * unfinished. */
+bool action_has_more(const struct action *a);
+/* Handles the response to the action's in-flight admin request. Returns false if the action has
+ * just finished in the background, in which case the caller must display its result
+ * (a->headline). */
+bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
+
+/* Appends one shell word, quoted if necessary. */
+void action_add_shell_word(char out[TEXT_MAX], const char *word);
+/* Writes the equivalent Apache Kafka command line to `out`. */
+void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX]);
+/* Returns true if the preview of this type of action lists each changed partition or config. */
+bool action_has_rows(const struct action *a);
+/* Returns the plural suffix for `count`: "s", or "" for 1. */
+const char *action_plural(int64_t count);
+/* Formats the planned change at index `row`, such as "orders-3  leader 1 -> 2", and returns
+ * `out`. */
+char *action_row_text(const struct action *a, int row, char out[TEXT_MAX]);
+
+#endif

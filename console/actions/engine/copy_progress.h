@@ -1,0 +1,21 @@
+/* Measures the progress of a plan that copies replicas, and estimates the time that it needs. */
+#ifndef CONSOLE_ACTIONS_ENGINE_COPY_PROGRESS_H
+#define CONSOLE_ACTIONS_ENGINE_COPY_PROGRESS_H
+
+#include "console/actions/engine/action.h"
+
+/* Recomputes a->copy, and the copied bytes of the running batch, from snapshot `m`. */
+void copy_progress_update(struct action *a, const struct model *m);
+/* Returns true if the action waits for replicas to be copied. */
+bool copy_progress_applies(const struct action *a);
+
+/* The functions below format one line and return `out`. */
+
+/* For the preview: "About 4 min at the current throttle of 100.0 KiB/s. Keep the console...". */
+char *copy_progress_estimate(const struct action *a, char out[TEXT_MAX]);
+/* A meter of `cells` cells and a percentage, for any running action. */
+char *copy_progress_meter(const struct action *a, int cells, char out[TEXT_MAX]);
+/* "12.0 MiB of 65.0 MiB, 1.0 MiB/s, ETA 53 s". */
+char *copy_progress_bytes(const struct action *a, char out[TEXT_MAX]);
+
+#endif

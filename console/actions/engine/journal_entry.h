@@ -1,0 +1,42 @@
+/* A journal entry in memory: one action's planned changes, with old and new values, and its
+ * status. */
+#ifndef CONSOLE_ACTIONS_ENGINE_JOURNAL_ENTRY_H
+#define CONSOLE_ACTIONS_ENGINE_JOURNAL_ENTRY_H
+
+#include "console/actions/engine/action.h"
+
+/* The final status stored in the journal for an action that was rejected or never sent. */
+#define JOURNAL_CHANGED_NOTHING "nothing was changed"
+
+struct journal_entry {
+    struct arena arena; /* Owns the memory of the entry's strings and planned changes. */
+    char id[ACTION_ENTRY_ID_BYTES];
+    const char *kind; /* The action's type, from action_name(). */
+    const char *title;
+    const char *cluster_id; /* Empty if the cluster had no id. */
+    const char *user;
+    const char *group;  /* The target group, or empty. */
+    const char *topic;  /* The target topic, or empty. */
+    const char *status; /* The final status; empty if the action was interrupted or is running. */
+    const char *undone_by; /* The id of the entry that undid this one, or empty. */
+    int64_t started_ms;
+    int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
+    bool reversible;
+    unsigned phases;
+    struct action_row *rows;
+    int row_count;
+};
+
+/* The marker stored in the journal when the operator undoes an action whose changes were already
+ * reverted by someone else. Do not reword it: it is part of the file format. */
+#define JOURNAL_UNDONE_EXTERNALLY "what was found so"
+
+/* Converts an action's status from its stored form in the journal to text for display. */
+const char *journal_status_text(const char *stored);
+
+struct journal_entry *journal_entry_new(void);
+void journal_entry_free(struct journal_entry *r); /* Accepts NULL. */
+/* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
+bool journal_entry_has_recreated_topic(const struct journal_entry *r, const struct model *m);
+
+#endif

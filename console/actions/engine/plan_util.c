@@ -1,0 +1,272 @@
+/* Helpers for building plans, shared by all types of action. */
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/model/dir_contents.h"
+
+char *action_add_detail(struct action_plan *plan, const char *label)
+{
+    ASSERT(plan->detail_count < ACTION_MAX_DETAILS);
+    struct action_detail *line = &plan->details[plan->detail_count++];
+    line->label = label;
+    return line->text;
+}
+
+void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    const struct model_broker *b = model_find_broker(m, id);
+    out[0] = '\0';
+    if (b == NULL || b->host == NULL) {
+        text_add(out, "%d (address unknown)", (int)id);
+    } else {
+        text_add(out, "%d@%s:%d", (int)id, text_sanitize(b->host, safe), (int)b->port);
+    }
+}
+
+void action_leader_text(const struct model *m, const struct model_partition *p, char out[TEXT_MAX])
+{
+    char word[TEXT_MAX];
+    action_broker_text(m, p->leader, word);
+    text_add(out, "%s", p->leader == MODEL_NO_BROKER ? "none: the partition is offline" : word);
+}
+
+struct action_row *action_add_single_row(struct action_plan *plan, const struct model_partition *p,
+                                         int64_t after)
+{
+    ASSERT(plan->row_count == 0);
+    plan->rows = arena_array(&plan->arena, 1, sizeof *plan->rows);
+    struct action_row *row = action_add_partition(plan, p);
+    row->after = after;
+    row->skip_reason = plan->possible ? NULL : "the plan cannot be applied";
+    plan->change_count = plan->possible;
+    return row;
+}
+
+bool action_cluster_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                          char why[TEXT_MAX])
+{
+    (void)spec;
+    (void)why;
+    return m->parts[MODEL_CLUSTER].state == MODEL_READ &&
+           m->parts[MODEL_CLUSTER].read_ms >= since_ms;
+}
+
+bool action_reassignments_fresh(const struct action_spec *spec, const struct model *m,
+                                int64_t since_ms, char why[TEXT_MAX])
+{
+    const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
+    if (m->parts[MODEL_CLUSTER].read_ms >= since_ms && moves->state == MODEL_UNAUTHORIZED) {
+        text_add(why, "%s", moves->error);
+    }
+    return action_cluster_fresh(spec, m, since_ms, why) && moves->state == MODEL_READ &&
+           moves->read_ms >= since_ms;
+}
+
+struct action_brokers action_replicas_of(struct action_plan *plan, const struct model_partition *p)
+{
+    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
+    for (int i = 0; i < p->replica_count; i++) {
+        ids[i] = p->replicas[i].broker;
+    }
+    return (struct action_brokers){ids, p->replica_count};
+}
+
+struct action_brokers action_target_replicas(struct action_plan *plan,
+                                             const struct model_partition *p)
+{
+    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
+    int count = 0;
+    for (int i = 0; i < p->replica_count; i++) {
+        if (!p->replicas[i].removing) {
+            ids[count++] = p->replicas[i].broker;
+        }
+    }
+    return (struct action_brokers){ids, count};
+}
+
+bool action_has_target_replicas(const struct model_partition *p, struct action_brokers order)
+{
+    int count = 0;
+    bool same = true;
+    for (int i = 0; i < p->replica_count; i++) {
+        if (!p->replicas[i].removing) {
+            same = same && count < order.count && p->replicas[i].broker == order.ids[count];
+            count++;
+        }
+    }
+    return same && count == order.count;
+}
+
+bool action_lacks_disk_space(const struct model_broker *b, int64_t bytes)
+{
+    return model_known(b->usable_bytes) && model_known(bytes) && bytes > b->usable_bytes;
+}
+
+void action_brokers_list(char text[TEXT_MAX], struct action_brokers b)
+{
+    for (int i = 0; i < b.count; i++) {
+        text_add(text, "%s%d", i == 0 ? "" : ",", (int)b.ids[i]);
+    }
+}
+
+const char *action_common_advice(int16_t code)
+{
+    if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+        return "The topic or partition no longer exists.";
+    }
+    return kafka_error_retriable(code) ? "Nothing was changed. Try again in a few seconds."
+                                       : "Nothing was changed.";
+}
+
+int action_rows_of_topic(const struct action_plan *plan, int first)
+{
+    int count = 0;
+    while (first + count < plan->row_count &&
+           strcmp(plan->rows[first + count].topic, plan->rows[first].topic) == 0) {
+        count++;
+    }
+    return count;
+}
+
+struct action_brokers action_reordered(struct action_plan *plan, const struct model_partition *p,
+                                       int32_t first, int32_t last)
+{
+    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
+    int count = 0;
+    ids[count++] = first;
+    for (int i = 0; i < p->replica_count; i++) {
+        if (p->replicas[i].broker != first && p->replicas[i].broker != last) {
+            ids[count++] = p->replicas[i].broker;
+        }
+    }
+    if (model_find_replica(p, last) != NULL) {
+        ids[count++] = last;
+    }
+    ASSERT(count == p->replica_count);
+    return (struct action_brokers){ids, count};
+}
+
+const char *action_plural(int64_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text)
+{
+    if (strlen(topic) >= sizeof spec->topic) {
+        err_set(text, "invalid topic name: longer than 249 bytes");
+        return ERR_INVALID;
+    }
+    memcpy(spec->topic, topic, strlen(topic) + 1);
+    return ERR_NONE;
+}
+
+void action_reserve_rows(struct action_plan *plan, const struct model *m)
+{
+    size_t count = 0;
+    for (int i = 0; i < m->topic_count; i++) {
+        count += (size_t)m->topics[i].partition_count;
+    }
+    plan->rows = arena_array(&plan->arena, count + 1, sizeof *plan->rows);
+}
+
+struct action_row *action_add_partition(struct action_plan *plan, const struct model_partition *p)
+{
+    struct action_row *row = &plan->rows[plan->row_count++];
+    int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
+    *row = (struct action_row){
+        .topic = arena_strdup(&plan->arena, p->topic->name),
+        .topic_id = p->topic->id,
+        .partition = p->partition,
+        .before = leader,
+        .after = leader,
+    };
+    return row;
+}
+
+void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX])
+{
+    char number[TEXT_MAX];
+    text_add(out, "leader %s", text_number(r->before, number));
+    if (r->skip_reason != NULL) {
+        text_add(out, ", skipped: %s", r->skip_reason);
+        return;
+    }
+    if (r->before != r->after) {
+        text_add(out, " -> %s", text_number(r->after, number));
+    }
+    if (!action_brokers_equal(r->replicas, r->to_replicas)) {
+        text_add(out, "; replicas ");
+        action_brokers_list(out, r->replicas);
+        text_add(out, " -> ");
+        action_brokers_list(out, r->to_replicas);
+    }
+}
+
+bool action_brokers_contain(struct action_brokers b, int32_t broker)
+{
+    for (int i = 0; i < b.count; i++) {
+        if (b.ids[i] == broker) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool action_row_adds(const struct action_row *row, int32_t broker)
+{
+    return row->skip_reason == NULL && action_brokers_contain(row->to_replicas, broker) &&
+           !action_brokers_contain(row->replicas, broker);
+}
+
+int action_row_copies(const struct action_row *row)
+{
+    int count = 0;
+    for (int i = 0; i < row->to_replicas.count; i++) {
+        count += action_row_adds(row, row->to_replicas.ids[i]);
+    }
+    return count;
+}
+
+int64_t action_row_copy_bytes(const struct action_row *row)
+{
+    int64_t bytes = 0;
+    for (int i = action_row_copies(row) + row->copies_to_dir; i > 0; i--) {
+        bytes = model_sum(bytes, row->size_bytes);
+    }
+    return bytes;
+}
+
+bool action_awaits_dirs(struct action_plan *plan, const struct model *m,
+                        const struct model_broker *b)
+{
+    char safe[TEXT_MAX];
+    const char *error = !b->alive           ? "the broker is down"
+                        : b->dir_count == 0 ? m->parts[MODEL_LOG_DIRS].error
+                                            : NULL;
+    plan->pending = error == NULL && !dir_contents_known(b);
+    if (error != NULL) {
+        text_add(plan->notice, "Cannot read the log directories of broker %d: %s.", (int)b->id,
+                 text_sanitize(error, safe));
+    } else if (plan->pending) {
+        text_add(plan->notice, "Waiting for the log directories of broker %d.", (int)b->id);
+    }
+    return error != NULL || plan->pending;
+}
+
+const struct model_dir *action_find_dir(const struct model_broker *b, const char *path,
+                                        struct err_text *text)
+{
+    char paths[TEXT_MAX] = "";
+    const struct model_dir *d = model_find_dir(b, path);
+    if (d == NULL) {
+        for (int i = 0; i < b->dir_count; i++) {
+            text_add(paths, "%s%s", i == 0 ? "" : ", ", b->dirs[i].path);
+        }
+        err_set(text, "broker %d has no log directory %s; it has %s", (int)b->id, path, paths);
+    }
+    return d;
+}

@@ -1,0 +1,53 @@
+/* Replication throttles (KIP-73).
+ *
+ * A throttle consists of a rate on each broker, and of lists on each topic that name the replicas
+ * to which the rate applies. The rate has no effect by itself, and stays until `throttle off`. The
+ * console lists only partitions that are being reassigned, so other followers recover at full
+ * speed. Entries for other partitions, and the wildcard, stay until `throttle off`.
+ */
+#ifndef CONSOLE_ACTIONS_ENGINE_REPLICATION_THROTTLE_H
+#define CONSOLE_ACTIONS_ENGINE_REPLICATION_THROTTLE_H
+
+#include "console/actions/engine/action.h"
+
+enum throttle_side { THROTTLE_LEADER, THROTTLE_FOLLOWER, THROTTLE_SIDES };
+
+/* Returns a broker's rate in bytes per second, MODEL_NONE if it has none, MODEL_DENIED if it hides
+ * the value, or MODEL_UNKNOWN if its configs have not been read. */
+int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_side side);
+/* Adds a row to `plan` that sets a broker's rates; a `rate` of 0 removes them. Brokers must be
+ * added before topics. */
+void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_t broker,
+                         int64_t rate);
+/* A change to one topic's lists. Rows of other topics are ignored. */
+struct throttle_list_change {
+    const struct action_row *unlisted; /* The existing entries of these partitions are dropped. */
+    int unlisted_count;
+    /* List the reassignments in progress and the pending rows among `starting`. */
+    bool enabled;
+    const struct action_row *starting;
+    int starting_count;
+    bool force; /* The topic may have entries to drop that the snapshot does not show yet. */
+};
+/* Adds a row to `plan` if the change has an effect. Returns true if it lists a new replica. */
+bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t,
+                           const struct throttle_list_change *change);
+
+/* The functions below (throttle_batches.c) maintain the throttle of an action that copies data. */
+
+/* Updates a->throttle.rate from snapshot `m`. */
+void throttle_observe(struct action *a, const struct model *m);
+/* Returns true if the next poll should read the brokers' configs. */
+bool throttle_wants_rates(const struct action *a);
+/* Returns true if the action must wait for rates that were read at or after `since_ms`. */
+bool throttle_awaits_rates(const struct action *a, const struct model *m, int64_t since_ms);
+/* Asks a running action to change the rate; 0 removes it. Returns false if no copy is running. */
+bool throttle_request_rate(struct action *a, int64_t rate);
+/* Call after each step of a running action. If the throttle must change first, this suspends the
+ * action's state and makes a->throttle.update its next request. `m` is NULL if no snapshot shows
+ * which partitions are moving now. */
+void throttle_reconcile(struct action *a, const struct model *m);
+/* Ends that request and restores the state. `error` is NULL if the request succeeded. */
+void throttle_end_update(struct action *a, const char *error, int64_t now_ms);
+
+#endif

@@ -1,0 +1,640 @@
+/* Writes and queries the action journal.
+ *
+ * Happy path: the plan is synced before the first request, an audit line is synced before each
+ * request, each response is appended to both files, and the final status ends the plan file.
+ *
+ * Failure modes: if a write fails before a request, the request is not sent. If a write fails
+ * afterwards, the error goes to syslog. If the process dies, the plan file is left unlocked and
+ * without a final status. */
+#include "console/actions/journal/journal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <syslog.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/journal/journal_files.h"
+#include "console/model/clock.h"
+#include "console/model/json_strings.h"
+
+enum { MAX_SCANNED_ENTRIES = 100, NAME_BYTES = 64 };
+
+struct journal {
+    int plan_fd; /* The descriptor of the running action's journal file, or -1. */
+    char id[ACTION_ENTRY_ID_BYTES];
+    char undoes[ACTION_ENTRY_ID_BYTES]; /* The id of the action being undone, or empty. */
+    /* If a resume or undo finds nothing to change, the original action is marked as finished in the
+     * journal. This is the id of the last such action, kept to avoid marking it twice. */
+    char last_closed_id[ACTION_ENTRY_ID_BYTES];
+    char root[JOURNAL_PATH_BYTES];
+};
+
+struct journal *journal_new(void)
+{
+    struct journal *l = mem_zalloc(sizeof *l);
+    l->plan_fd = -1;
+    openlog("barnabas", LOG_PID, LOG_USER);
+    return l;
+}
+
+static void close_plan_file(struct journal *l)
+{
+    if (l->plan_fd >= 0) {
+        close(l->plan_fd);
+    }
+    l->plan_fd = -1;
+}
+
+void journal_free(struct journal *l)
+{
+    if (l != NULL) {
+        close_plan_file(l);
+        mem_free(l);
+    }
+}
+
+static const char *user_name(char out[NAME_BYTES])
+{
+    const struct passwd *entry = getpwuid(getuid());
+    if (entry != NULL) {
+        snprintf(out, NAME_BYTES, "%s", entry->pw_name);
+    } else {
+        snprintf(out, NAME_BYTES, "uid %u", (unsigned)getuid());
+    }
+    return out;
+}
+
+/* Creates a journal line with the current time and user. */
+static json_t *new_event_line(const char *what, const char *id)
+{
+    char text[NAME_BYTES];
+    struct tm utc;
+    int64_t ms = clock_ms();
+    time_t seconds = (time_t)(ms / 1000);
+    json_t *o = json_object();
+    gmtime_r(&seconds, &utc);
+    strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc);
+    journal_set(o, what, json_text_encode(id));
+    journal_set(o, "time", json_text_encode(text));
+    journal_set(o, "time_ms", json_integer(ms));
+    journal_set(o, "user", json_text_encode(user_name(text)));
+    journal_set(o, "sudo_user", json_text_encode(getenv("SUDO_USER")));
+    journal_set(o, "ssh_connection", json_text_encode(getenv("SSH_CONNECTION")));
+    return o;
+}
+
+/* If `a` is an undo, returns the id of the earlier action that it reverts; otherwise NULL. */
+static const char *undone_id(const struct action *a)
+{
+    return a->spec.entry != NULL && a->spec.undo ? a->spec.entry->id : NULL;
+}
+
+/* Returns true if `a` resumes an interrupted action, and so appends to that action's journal
+ * file. */
+static bool is_resume(const struct action *a)
+{
+    return a->spec.entry != NULL && !a->spec.undo;
+}
+
+static json_t *head_of(const struct journal *l, const struct action *a)
+{
+    json_t *o = new_event_line("plan", l->id);
+    json_t *changes = json_array();
+    const struct journal_entry *from = a->spec.entry;
+    for (int phase = 0; phase < ACTION_PHASE_COUNT; phase++) {
+        if ((a->plan.phases >> phase & 1) != 0) {
+            json_array_append_new(changes,
+                                  json_string(journal_phase_name((enum action_phase)phase)));
+        }
+    }
+    journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
+    journal_set(o, "asked_at", json_text_encode(a->bootstrap));
+    journal_set(o, "action", json_text_encode(action_name(a)));
+    journal_set(o, "what", json_text_encode(a->plan.title));
+    journal_set(o, "changes", changes);
+    journal_set(o, "reversible", json_boolean(action_reversible(a)));
+    journal_set(o, "undoes", json_text_encode(undone_id(a)));
+    journal_set(o, "broker", json_integer(from != NULL ? from->broker : a->spec.broker));
+    journal_set(o, "group", json_text_encode(a->spec.group));
+    journal_set(o, "topic", json_text_encode(a->spec.topic));
+    journal_set(o, "rows", json_integer(a->plan.row_count));
+    return o;
+}
+
+static json_t *row_of(const struct action *a, int i)
+{
+    const struct action_row *row = &a->plan.rows[i];
+    char id[UUID_TEXT_BYTES];
+    json_t *o = json_object();
+    journal_set(o, "row", json_integer(i));
+    journal_set(o, "topic", json_text_encode(row->topic));
+    journal_set(o, "topic_id", json_text_encode(uuid_format(&row->topic_id, id)));
+    journal_set(o, "partition", json_integer(row->partition));
+    journal_set(o, "before", journal_number(row->before));
+    journal_set(o, "after", journal_number(row->after));
+    if ((a->plan.phases >> ACTION_PHASE_RESOURCE & 1) != 0) {
+        journal_set(o, "from", json_text_encode(row->from_text));
+        journal_set(o, "to", json_text_encode(row->to_text));
+    }
+    if ((a->plan.phases >> ACTION_PHASE_REPLICAS & 1) != 0) {
+        journal_set(o, "replicas_before", journal_brokers(row->replicas));
+        journal_set(o, "replicas_after", journal_brokers(row->to_replicas));
+    }
+    if (row->skip_reason != NULL) {
+        journal_set(o, "stays", json_text_encode(row->skip_reason));
+    }
+    return o;
+}
+
+static enum err write_plan(struct journal *l, const struct action *a, struct err_text *text)
+{
+    enum err e = journal_create(l->root, l->id, &l->plan_fd, text);
+    if (e == ERR_NONE) {
+        e = journal_append_unsynced(l->plan_fd, head_of(l, a), l->id, text);
+    }
+    for (int i = 0; e == ERR_NONE && i < a->plan.row_count; i++) {
+        e = journal_append_unsynced(l->plan_fd, row_of(a, i), l->id, text);
+    }
+    if (e == ERR_NONE) {
+        json_t *o = json_object();
+        journal_set(o, "planned", json_integer(a->plan.row_count));
+        e = journal_append(l->plan_fd, o, l->id, text);
+    }
+    return e;
+}
+
+static enum err reopen_plan(struct journal *l, const char *id, struct err_text *text)
+{
+    enum err e = journal_reopen(l->root, id, &l->plan_fd, text);
+    if (e == ERR_NONE) {
+        snprintf(l->id, sizeof l->id, "%s", id);
+        json_t *o = new_event_line("resumed", id);
+        journal_set(o, "resumed_ms", json_integer(clock_ms()));
+        e = journal_append(l->plan_fd, o, id, text);
+    }
+    return e;
+}
+
+static enum err open_plan_file(struct journal *l, struct action *a, struct err_text *text)
+{
+    enum err e = journal_root(l->root, text);
+    if (e == ERR_NONE) {
+        e = journal_create_dirs(l->root, text);
+    }
+    if (e != ERR_NONE) {
+        return e;
+    }
+    l->undoes[0] = '\0';
+    if (undone_id(a) != NULL && journal_is_locked(l->root, undone_id(a))) {
+        err_set(text, "action %s is running in another barnabas process", undone_id(a));
+        return ERR_BUSY;
+    }
+    if (is_resume(a)) {
+        e = reopen_plan(l, a->spec.entry->id, text);
+    } else {
+        snprintf(l->undoes, sizeof l->undoes, "%s", undone_id(a) == NULL ? "" : undone_id(a));
+        e = write_plan(l, a, text);
+    }
+    if (e == ERR_NONE) {
+        snprintf(a->entry_id, sizeof a->entry_id, "%s", l->id);
+    } else {
+        close_plan_file(l);
+    }
+    return e;
+}
+
+/* Returns true if the journal file that is currently open belongs to action `a`. */
+static bool is_written(const struct journal *l, const struct action *a)
+{
+    return l->plan_fd >= 0 && strcmp(a->entry_id, l->id) == 0;
+}
+
+static const char *request_name(const struct action *a)
+{
+    return a->throttle.updating ? "throttle" : journal_phase_name(a->batch.phase);
+}
+
+static json_t *change_of(const struct action *a, const struct action_row *row)
+{
+    bool replicas = a->batch.phase == ACTION_PHASE_REPLICAS;
+    json_t *o = json_object();
+    if (a->batch.phase == ACTION_PHASE_RESOURCE || a->throttle.updating) {
+        journal_set(o, "name", json_text_encode(row->topic));
+        journal_set(o, "old", json_text_encode(row->from_text));
+        journal_set(o, "new", json_text_encode(row->to_text));
+        if (a->spec.id == ACTION_MOVE_DIR) {
+            journal_set(o, "partition", json_integer(row->partition));
+        }
+        if (row->to_followers != NULL) {
+            journal_set(o, "new_followers", json_text_encode(row->to_followers));
+        }
+        return o;
+    }
+    journal_set(o, "topic", json_text_encode(row->topic));
+    journal_set(o, "partition", json_integer(row->partition));
+    journal_set(o, "old", replicas ? journal_brokers(row->replicas) : journal_number(row->before));
+    journal_set(o, "new",
+                replicas ? journal_brokers(row->to_replicas) : journal_number(row->after));
+    return o;
+}
+
+static json_t *changes_of(const struct action *a, const bool *failed)
+{
+    json_t *list = json_array();
+    if (a->throttle.updating) {
+        for (int i = 0; i < a->throttle.update.row_count; i++) {
+            json_array_append_new(list, change_of(a, &a->throttle.update.rows[i]));
+        }
+        return list;
+    }
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        if (action_row_needs(&a->plan, &a->plan.rows[i], a->batch.phase)) {
+            json_t *o = change_of(a, &a->plan.rows[i]);
+            if (failed != NULL) {
+                journal_set(o, "failed", json_boolean(failed[i]));
+            }
+            json_array_append_new(list, o);
+        }
+    }
+    return list;
+}
+
+static json_t *audit_line(const struct journal *l, const struct action *a, const char *event,
+                          const bool *failed)
+{
+    char inverse[NAME_BYTES];
+    snprintf(inverse, sizeof inverse, "barnabas undo %s", l->id);
+    json_t *o = new_event_line("id", l->id);
+    journal_set(o, "event", json_text_encode(event));
+    journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
+    journal_set(o, "asked_at", json_text_encode(a->bootstrap));
+    journal_set(o, "action", json_text_encode(action_name(a)));
+    journal_set(o, "what", json_text_encode(a->plan.title));
+    journal_set(o, "group",
+                a->spec.group[0] == '\0' ? json_null() : json_text_encode(a->spec.group));
+    journal_set(o, "changes_what", json_text_encode(request_name(a)));
+    journal_set(o, "changes", changes_of(a, failed));
+    journal_set(o, "inverse", action_reversible(a) ? json_text_encode(inverse) : json_null());
+    return o;
+}
+
+static enum err append_audit(const struct journal *l, json_t *line, struct err_text *text)
+{
+    char path[JOURNAL_PATH_BYTES];
+    snprintf(path, sizeof path, "%.4000s/audit.jsonl", l->root);
+    int fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        enum err e = err_from_errno(errno);
+        err_set(text, "cannot write the audit log: open %.300s: %s", path, strerror(errno));
+        json_decref(line);
+        return e;
+    }
+    enum err e = journal_append(fd, line, path, text);
+    close(fd);
+    return e;
+}
+
+static void write_syslog(const struct journal *l, const struct action *a, int level,
+                         const char *event)
+{
+    char name[NAME_BYTES];
+    const char *ssh = getenv("SSH_CONNECTION");
+    char safe[TEXT_MAX];
+    syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
+           a->plan.title, request_name(a), a->batch.from + 1, a->batch.to, a->plan.row_count,
+           text_sanitize(a->cluster_id, safe), user_name(name), ssh == NULL ? "" : " from ",
+           ssh == NULL ? "" : ssh, event);
+}
+
+enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text)
+{
+    ASSERT(a->state == ACTION_READY);
+    if (!is_written(l, a)) {
+        close_plan_file(l);
+        enum err e = open_plan_file(l, a, text);
+        if (e != ERR_NONE) {
+            return e;
+        }
+    }
+    enum err e = append_audit(l, audit_line(l, a, "sending", NULL), text);
+    if (e == ERR_NONE) {
+        write_syslog(l, a, LOG_NOTICE, "sending");
+    }
+    return e;
+}
+
+enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
+                               const char *result, struct err_text *text)
+{
+    struct journal *l = journal_new();
+    enum err e = journal_root(l->root, text);
+    e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
+    if (e == ERR_NONE) {
+        json_t *o = new_event_line("event", result == NULL ? "sending" : "answered");
+        journal_set(o, "cluster_id", json_text_encode(cluster_id));
+        journal_set(o, "asked_at", json_text_encode(bootstrap));
+        journal_set(o, "action", json_string("produce"));
+        journal_set(o, "what", json_text_encode(what));
+        journal_set(o, "result", json_text_encode(result));
+        e = append_audit(l, o, text);
+    }
+    if (e == ERR_NONE) {
+        char name[NAME_BYTES];
+        char safe[TEXT_MAX];
+        syslog(LOG_NOTICE, "%s on cluster %s by %s: %s", what, text_sanitize(cluster_id, safe),
+               user_name(name), result == NULL ? "sending" : result);
+    }
+    journal_free(l);
+    return e;
+}
+
+static const char *result_of(const struct action_response *response)
+{
+    if (response->error == ERR_NONE) {
+        return response->code == KAFKA_NONE                ? "done"
+               : action_error_is_ambiguous(response->code) ? "unknown"
+               : response->done > 0                        ? "partly"
+                                                           : "refused";
+    }
+    return response->not_sent ? "not sent" : "unknown";
+}
+
+void journal_write_response(struct journal *l, const struct action *a,
+                            const struct action_response *response)
+{
+    struct err_text text;
+    ASSERT(l->plan_fd >= 0);
+    const char *result = result_of(response);
+    json_t *o = audit_line(l, a, "answered", response->failed);
+    const char *why = response->error != ERR_NONE    ? response->why
+                      : response->code != KAFKA_NONE ? kafka_error_name(response->code)
+                                                     : NULL;
+    journal_set(o, "result", json_text_encode(result));
+    journal_set(o, "error", json_text_encode(why));
+    journal_set(o, "message", json_text_encode(response->message));
+    if (append_audit(l, o, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+    write_syslog(l, a, LOG_NOTICE, result);
+    json_t *line = new_event_line("answered", l->id);
+    journal_set(line, "changes", json_text_encode(request_name(a)));
+    journal_set(line, "from", json_integer(a->batch.from));
+    journal_set(line, "to", json_integer(a->batch.to));
+    journal_set(line, "result", json_text_encode(result));
+    journal_set(line, "error", json_text_encode(why));
+    if (journal_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
+static void write_end(const struct journal *l, const struct action *a, const char *status)
+{
+    struct err_text text;
+    struct action_progress t = action_progress(a);
+    json_t *o = new_event_line("ended", l->id);
+    journal_set(o, "end", json_text_encode(status));
+    journal_set(o, "done", json_integer(t.done));
+    journal_set(o, "failed", json_integer(t.failed));
+    journal_set(o, "not_tried", json_integer(t.left));
+    if (journal_append(l->plan_fd, o, l->id, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
+/* Appends a final status to the journal file of the earlier action `id`. `undone_by` is the id of
+ * the action that undid it, or NULL. */
+static void end_earlier(struct journal *l, const struct action *a, const char *id,
+                        const char *status, const char *undone_by)
+{
+    struct err_text text;
+    int fd = -1;
+    enum err e = journal_reopen(l->root, id, &fd, &text);
+    if (e == ERR_NONE) {
+        json_t *end = new_event_line("ended", id);
+        journal_set(end, "end", json_text_encode(status));
+        e = journal_append_unsynced(fd, end, id, &text);
+    }
+    if (e == ERR_NONE && undone_by != NULL) {
+        json_t *o = new_event_line("taken_back", id);
+        journal_set(o, "undone_by", json_text_encode(undone_by));
+        e = journal_append(fd, o, id, &text);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    if (e != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
+void journal_write_outcome(struct journal *l, const struct action *a)
+{
+    bool ended = a->state == ACTION_OUTCOME || a->state == ACTION_CLOSED;
+    const struct journal_entry *from = a->spec.entry;
+    if (a->state == ACTION_PREVIEW && a->plan.already_applied && from != NULL &&
+        from->undone_by[0] == '\0' && (undone_id(a) != NULL || from->status[0] == '\0') &&
+        strcmp(l->last_closed_id, from->id) != 0) {
+        snprintf(l->last_closed_id, sizeof l->last_closed_id, "%s", from->id);
+        end_earlier(l, a, from->id, undone_id(a) != NULL ? "taken back" : "done",
+                    undone_id(a) != NULL ? JOURNAL_UNDONE_EXTERNALLY : NULL);
+    }
+    if (!ended || !is_written(l, a)) {
+        return;
+    }
+    switch (a->result) {
+    case ACTION_DONE:
+        write_end(l, a, "done");
+        if (l->undoes[0] != '\0') {
+            end_earlier(l, a, l->undoes, "taken back", l->id);
+        }
+        break;
+    case ACTION_NOT_SENT:
+    case ACTION_REJECTED:
+        /* Record that the action changed nothing. Skip this when resuming an interrupted action,
+         * whose first run may have changed the cluster. */
+        if (!is_resume(a)) {
+            write_end(l, a, JOURNAL_CHANGED_NOTHING);
+        }
+        break;
+    case ACTION_PARTIAL:
+    case ACTION_UNKNOWN:
+        /* Write a final status only if the action cannot be resumed. An entry without a status is
+         * later offered to the operator for resuming. */
+        if (!a->plan.needs_verification || a->plan.irreversible) {
+            write_end(l, a, a->result == ACTION_PARTIAL ? "done in part" : "unknown");
+        }
+        break;
+    }
+    close_plan_file(l);
+}
+
+/* Returns the newest journaled action on cluster `cluster_id` for which `matches` returns true, or
+ * NULL. Incomplete journal files are skipped; no request is sent until the file is complete. */
+static struct journal_entry *
+find_newest(struct journal *l, const char *cluster_id,
+            bool (*matches)(const struct journal *l, const struct journal_entry *r, int32_t broker),
+            int32_t broker)
+{
+    struct journal_entry *found = NULL;
+    char **ids = NULL;
+    struct err_text text;
+    int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
+    for (int i = 0; i < count; i++) {
+        struct journal_entry *r = NULL;
+        if (found == NULL && i < MAX_SCANNED_ENTRIES &&
+            journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+            if (strcmp(r->cluster_id, cluster_id) == 0 && matches(l, r, broker)) {
+                found = r;
+            } else {
+                journal_entry_free(r);
+            }
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+    return found;
+}
+
+static bool is_interrupted(const struct journal *l, const struct journal_entry *r, int32_t broker)
+{
+    (void)broker;
+    return r->status[0] == '\0' && !journal_is_locked(l->root, r->id);
+}
+
+static bool is_evacuation(const struct journal *l, const struct journal_entry *r, int32_t broker)
+{
+    return strcmp(r->kind, "evacuate") == 0 && r->broker == broker && r->undone_by[0] == '\0' &&
+           strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0 && !journal_is_locked(l->root, r->id);
+}
+
+struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id)
+{
+    return find_newest(l, cluster_id, is_interrupted, MODEL_NO_BROKER);
+}
+
+struct journal_entry *journal_find_evacuation(struct journal *l, const char *cluster_id,
+                                              int32_t broker)
+{
+    return find_newest(l, cluster_id, is_evacuation, broker);
+}
+
+/* Resolves the alias "last" in `id` to the id of the newest action that may have changed the
+ * cluster. If there is no such action, `id` remains "last". */
+static void find_last(const struct journal *l, char id[ACTION_ENTRY_ID_BYTES])
+{
+    char **ids = NULL;
+    bool found = false;
+    int count = journal_list(l->root, &ids);
+    for (int i = 0; i < count; i++) {
+        struct journal_entry *r = NULL;
+        if (!found && journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
+            found = strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0;
+            snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", found ? r->id : "last");
+            journal_entry_free(r);
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+}
+
+enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
+                      struct err_text *text)
+{
+    char name[ACTION_ENTRY_ID_BYTES];
+    enum err e = journal_root(l->root, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    snprintf(name, sizeof name, "%.*s", (int)sizeof name - 1, id);
+    if (strcmp(id, "last") == 0) {
+        find_last(l, name);
+    }
+    return journal_read(l->root, name, out, text);
+}
+
+enum err journal_forget(struct journal *l, const char *id, struct err_text *text)
+{
+    struct journal_entry *r = NULL;
+    int fd = -1;
+    enum err e = journal_load(l, id, &r, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    e = journal_reopen(l->root, r->id, &fd, text);
+    if (e == ERR_NONE && r->status[0] == '\0') {
+        json_t *o = new_event_line("ended", r->id);
+        journal_set(o, "end", json_text_encode("given up"));
+        e = journal_append(fd, o, r->id, text);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    journal_entry_free(r);
+    return e;
+}
+
+static void print_one(const struct journal *l, const struct journal_entry *r, FILE *to)
+{
+    char title[TEXT_MAX];
+    char user[TEXT_MAX];
+    const char *status = r->undone_by[0] != '\0' ? r->undone_by : r->status;
+    if (r->status[0] == '\0') {
+        status = journal_is_locked(l->root, r->id) ? "running"
+                                                   : "interrupted (resume, undo or forget it)";
+    }
+    fprintf(to, "%s  %s, by %s: %s%s\n", r->id, text_sanitize(r->title, title),
+            text_sanitize(r->user, user), r->undone_by[0] != '\0' ? "undone by " : "",
+            journal_status_text(status));
+}
+
+static json_t *summary_of(const struct journal *l, const struct journal_entry *r)
+{
+    json_t *o = json_object();
+    const char *status = r->status[0] != '\0'                ? journal_status_text(r->status)
+                         : journal_is_locked(l->root, r->id) ? "running"
+                                                             : "interrupted";
+    journal_set(o, "id", json_text_encode(r->id));
+    journal_set(o, "action", json_text_encode(r->title));
+    journal_set(o, "cluster_id", json_text_encode(r->cluster_id));
+    journal_set(o, "user", json_text_encode(r->user));
+    journal_set(o, "started_ms", journal_number(r->started_ms));
+    journal_set(o, "status", json_text_encode(status));
+    journal_set(o, "reversible", json_boolean(r->reversible));
+    journal_set(
+        o, "undone_by",
+        json_text_encode(r->undone_by[0] == '\0' ? NULL : journal_status_text(r->undone_by)));
+    return o;
+}
+
+void journal_print(struct journal *l, bool as_json, FILE *to)
+{
+    json_t *list = json_array();
+    char **ids = NULL;
+    struct err_text text;
+    int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
+    for (int i = 0; i < count; i++) {
+        struct journal_entry *r = NULL;
+        if (i < MAX_SCANNED_ENTRIES && journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+            if (as_json) {
+                json_array_append_new(list, summary_of(l, r));
+            } else {
+                print_one(l, r, to);
+            }
+            journal_entry_free(r);
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+    if (as_json) {
+        json_dumpf(list, to, JSON_INDENT(2) | JSON_ENSURE_ASCII);
+        fputc('\n', to);
+    }
+    json_decref(list);
+}

@@ -1,0 +1,61 @@
+/* The action journal and audit log, which make admin actions resumable, reversible and traceable.
+ *
+ * The files are in $XDG_STATE_HOME/barnabas (default ~/.local/state/barnabas) and are readable only
+ * by their owner:
+ * - audit.jsonl has a line before and after each request, with the user, cluster, old and new
+ *   values, undo command and result. A summary also goes to syslog.
+ * - plans/ID.jsonl has a header, one line per planned change and a `planned` marker, all synced
+ *   before the first request. One line per event follows, and `end` comes last. The file is locked
+ *   while the action runs, so an unlocked file without `end` belongs to an interrupted action.
+ *
+ * A request is not sent unless it has been journaled. The caller frees returned entries with
+ * journal_entry_free(). */
+#ifndef CONSOLE_ACTIONS_JOURNAL_JOURNAL_H
+#define CONSOLE_ACTIONS_JOURNAL_JOURNAL_H
+
+#include <stdio.h>
+
+#include "console/actions/engine/journal_entry.h"
+
+struct journal;
+
+/* Creates the journal handle without accessing any file. */
+struct journal *journal_new(void);
+/* Frees `l`, which may be NULL. An action that is still running will appear in the journal as
+ * interrupted. */
+void journal_free(struct journal *l);
+
+/* Records the admin request that action `a` is about to send. The first call for an action also
+ * saves its whole plan and sets a->entry_id. On failure, `text` holds the error and the caller must
+ * not send the request. */
+enum err journal_write_request(struct journal *l, struct action *a, struct err_text *text);
+/* Records the response to an admin request in the journal. Call this before
+ * action_on_response(). */
+void journal_write_response(struct journal *l, const struct action *a,
+                            const struct action_response *response);
+/* Records the action's final status in the journal if it has finished or needed no changes. */
+void journal_write_outcome(struct journal *l, const struct action *a);
+
+/* Writes an audit line for produced records, which have no plan. `result` is NULL before the first
+ * request, and the outcome after the last. `what` must not contain record contents. */
+enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
+                               const char *result, struct err_text *text);
+
+/* Loads the past action `id` from the journal. The id "last" selects the newest action that may
+ * have changed the cluster. On failure, sets `text` and returns ERR_NOT_FOUND, ERR_IO or
+ * ERR_CORRUPT. */
+enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
+                      struct err_text *text);
+/* Returns the cluster's newest interrupted action, or NULL. */
+struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id);
+/* Returns the newest `evacuate` action (which moves all leaderships off a broker) for `broker` that
+ * has not been undone, or NULL. */
+struct journal_entry *journal_find_evacuation(struct journal *l, const char *cluster_id,
+                                              int32_t broker);
+/* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
+ * Returns ERR_BUSY if the action is still running. */
+enum err journal_forget(struct journal *l, const char *id, struct err_text *text);
+/* Prints the most recent actions in the journal, one per line or as a JSON array. */
+void journal_print(struct journal *l, bool as_json, FILE *to);
+
+#endif

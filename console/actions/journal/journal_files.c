@@ -1,0 +1,415 @@
+#include "console/actions/journal/journal_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/model/clock.h"
+#include "console/model/json_strings.h"
+
+enum { MAX_FILE_BYTES = 256 << 20, MAX_ROWS = 10000000, TRIES = 100 };
+
+void journal_set(json_t *o, const char *name, json_t *value)
+{
+    int failed = json_object_set_new(o, name, value);
+    ASSERT(failed == 0);
+}
+
+json_t *journal_number(int64_t n)
+{
+    return model_known(n) ? json_integer(n) : json_null();
+}
+
+json_t *journal_brokers(struct action_brokers b)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < b.count; i++) {
+        json_array_append_new(list, json_integer(b.ids[i]));
+    }
+    return list;
+}
+
+const char *journal_phase_name(enum action_phase phase)
+{
+    static const char *const names[ACTION_PHASE_COUNT] = {
+        [ACTION_PHASE_REPLICAS] = "replicas",
+        [ACTION_PHASE_LEADERS] = "leader",
+        [ACTION_PHASE_OFFSETS] = "committed",
+        [ACTION_PHASE_RESOURCE] = "object",
+    };
+    ASSERT(phase < ACTION_PHASE_COUNT);
+    return names[phase];
+}
+
+static enum err fail(struct err_text *text, const char *what, const char *path)
+{
+    enum err e = err_from_errno(errno);
+    err_set(text,
+            "cannot write the action journal: %s %.300s: %s. Set XDG_STATE_HOME to a writable "
+            "directory",
+            what, path, strerror(errno));
+    return e;
+}
+
+enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text)
+{
+    if (!state_directory(out)) {
+        err_set(text,
+                "cannot write the action journal: set XDG_STATE_HOME or HOME to an absolute path");
+        return ERR_NOT_FOUND;
+    }
+    return ERR_NONE;
+}
+
+enum err journal_create_dirs(const char *root, struct err_text *text)
+{
+    char path[JOURNAL_PATH_BYTES];
+    snprintf(path, sizeof path, "%s/plans", root);
+    for (char *slash = strchr(path + 1, '/');; slash = strchr(slash + 1, '/')) {
+        if (slash != NULL) {
+            *slash = '\0';
+        }
+        if (mkdir(path, 0700) != 0 && errno != EEXIST) {
+            return fail(text, "mkdir", path);
+        }
+        if (slash == NULL) {
+            return ERR_NONE;
+        }
+        *slash = '/';
+    }
+}
+
+static void plan_path(const char *root, const char *id, char out[JOURNAL_PATH_BYTES])
+{
+    snprintf(out, JOURNAL_PATH_BYTES, "%.4000s/plans/%s.jsonl", root, id);
+}
+
+/* Returns true if the file ends in a partial line, for example after the disk was full. */
+static bool is_torn(int fd)
+{
+    char last = '\n';
+    off_t end = lseek(fd, 0, SEEK_END);
+    return end > 0 && pread(fd, &last, 1, end - 1) == 1 && last != '\n';
+}
+
+enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text)
+{
+    char *json = json_dumps(line, JSON_COMPACT | JSON_ENSURE_ASCII);
+    ASSERT(json != NULL);
+    size_t size = strlen(json);
+    json[size++] = '\n'; /* The newline replaces the terminating NUL. */
+    size_t written = 0;
+    enum err e = is_torn(fd) && write(fd, "\n", 1) != 1 ? fail(text, "write", path) : ERR_NONE;
+    while (e == ERR_NONE && written < size) {
+        ssize_t got = write(fd, json + written, size - written);
+        if (got < 0 && errno != EINTR) {
+            e = fail(text, "write", path);
+        }
+        written += got > 0 ? (size_t)got : 0;
+    }
+    free(json);
+    json_decref(line);
+    return e;
+}
+
+enum err journal_append(int fd, json_t *line, const char *path, struct err_text *text)
+{
+    enum err e = journal_append_unsynced(fd, line, path, text);
+    if (e == ERR_NONE && fsync(fd) != 0 && errno != EINVAL && errno != EROFS) {
+        e = fail(text, "sync", path);
+    }
+    return e;
+}
+
+/* Returns the timestamp to use in a new action's id. It is never earlier than that of the `newest`
+ * existing id, so ids sort in creation order even if the clock was set back. */
+static time_t next_time(const char *newest)
+{
+    struct tm utc = {0};
+    time_t now = (time_t)(clock_ms() / 1000);
+    time_t last = strptime(newest, "%Y%m%d-%H%M%S", &utc) == NULL ? 0 : timegm(&utc);
+    return last > now ? last + 1 : now;
+}
+
+/* Deletes the journal files of the oldest actions to enforce the retention limit. Frees `ids`. */
+static void prune(const char *root, char **ids, int count)
+{
+    char path[JOURNAL_PATH_BYTES];
+    for (int i = 0; i < count; i++) {
+        if (i >= JOURNAL_MAX_PLANS && !journal_is_locked(root, ids[i])) {
+            plan_path(root, ids[i], path);
+            unlink(path);
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+}
+
+static enum err sync_folder(const char *root, struct err_text *text)
+{
+    char path[JOURNAL_PATH_BYTES];
+    snprintf(path, sizeof path, "%.4000s/plans", root);
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    enum err e =
+        fd < 0 || (fsync(fd) != 0 && errno != EINVAL) ? fail(text, "sync", path) : ERR_NONE;
+    if (fd >= 0) {
+        close(fd);
+    }
+    return e;
+}
+
+enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *fd,
+                        struct err_text *text)
+{
+    char path[JOURNAL_PATH_BYTES];
+    char **ids = NULL;
+    int count = journal_list(root, &ids);
+    time_t seconds = next_time(count == 0 ? "" : ids[0]);
+    struct tm utc;
+    gmtime_r(&seconds, &utc);
+    prune(root, ids, count);
+    for (int i = 0; i < TRIES; i++) {
+        size_t size = strftime(id, ACTION_ENTRY_ID_BYTES, "%Y%m%d-%H%M%S", &utc);
+        snprintf(id + size, ACTION_ENTRY_ID_BYTES - size, "-%02d", i);
+        plan_path(root, id, path);
+        *fd = open(path, O_RDWR | O_APPEND | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (*fd >= 0) {
+            /* The result of flock() is ignored, because this process has only just created the
+             * file. */
+            flock(*fd, LOCK_EX | LOCK_NB);
+            return sync_folder(root, text);
+        }
+        if (errno != EEXIST) {
+            break;
+        }
+    }
+    return fail(text, "create", path);
+}
+
+enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text)
+{
+    char path[JOURNAL_PATH_BYTES];
+    plan_path(root, id, path);
+    *fd = open(path, O_RDWR | O_APPEND | O_CLOEXEC);
+    if (*fd < 0) {
+        return fail(text, "open", path);
+    }
+    if (flock(*fd, LOCK_EX | LOCK_NB) != 0) {
+        close(*fd);
+        *fd = -1;
+        err_set(text, "action %s is running in another barnabas process", id);
+        return ERR_BUSY;
+    }
+    return ERR_NONE;
+}
+
+bool journal_is_locked(const char *root, const char *id)
+{
+    char path[JOURNAL_PATH_BYTES];
+    plan_path(root, id, path);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0;
+    if (fd >= 0) {
+        close(fd);
+    }
+    return locked;
+}
+
+static int newest_first(const void *a, const void *b)
+{
+    const char *const *x = a;
+    const char *const *y = b;
+    return strcmp(*y, *x);
+}
+
+int journal_list(const char *root, char ***ids)
+{
+    char path[JOURNAL_PATH_BYTES];
+    size_t count = 0;
+    size_t capacity = 0;
+    *ids = NULL;
+    snprintf(path, sizeof path, "%.4000s/plans", root);
+    DIR *folder = opendir(path);
+    struct dirent *entry;
+    while (folder != NULL && (entry = readdir(folder)) != NULL) {
+        size_t size = strlen(entry->d_name);
+        if (size > 6 && size < ACTION_ENTRY_ID_BYTES + 6 &&
+            strcmp(entry->d_name + size - 6, ".jsonl") == 0) {
+            char *id = mem_strdup(entry->d_name);
+            id[size - 6] = '\0';
+            *MEM_PUSH(*ids, count, capacity) = id;
+        }
+    }
+    if (folder != NULL) {
+        closedir(folder);
+    }
+    if (count > 1) {
+        qsort(*ids, count, sizeof **ids, newest_first);
+    }
+    return (int)count;
+}
+
+static char *read_file(const char *path, size_t *size, struct err_text *text)
+{
+    FILE *in = fopen(path, "re");
+    struct stat st;
+    if (in == NULL || fstat(fileno(in), &st) != 0 || st.st_size > MAX_FILE_BYTES) {
+        err_set(text, "read %.300s: %s", path, in == NULL ? strerror(errno) : "too large");
+        if (in != NULL) {
+            fclose(in);
+        }
+        return NULL;
+    }
+    char *data = mem_alloc((size_t)st.st_size + 1);
+    *size = fread(data, 1, (size_t)st.st_size, in);
+    data[*size] = '\0';
+    fclose(in);
+    return data;
+}
+
+static const char *text_or_null(struct arena *a, const json_t *o, const char *name)
+{
+    return json_text_decode(a, json_object_get(o, name));
+}
+
+static const char *string_of(struct arena *a, const json_t *o, const char *name)
+{
+    const char *s = text_or_null(a, o, name);
+    return s == NULL ? "" : s;
+}
+
+static int64_t number_of(const json_t *o, const char *name)
+{
+    const json_t *n = json_object_get(o, name);
+    return json_is_integer(n) ? json_integer_value(n) : MODEL_NONE;
+}
+
+static int32_t id_of(int64_t n)
+{
+    return n >= 0 && n <= INT32_MAX ? (int32_t)n : MODEL_NO_BROKER;
+}
+
+static struct action_brokers brokers_of(struct arena *a, const json_t *o, const char *name)
+{
+    const json_t *list = json_object_get(o, name);
+    size_t count = json_array_size(list);
+    count = count > ACTION_MAX_REPLICAS ? ACTION_MAX_REPLICAS : count;
+    int32_t *ids = arena_array(a, count + 1, sizeof *ids);
+    for (size_t i = 0; i < count; i++) {
+        ids[i] = id_of(json_integer_value(json_array_get(list, i)));
+    }
+    return (struct action_brokers){ids, (int)count};
+}
+
+static void read_row(struct journal_entry *r, const json_t *o)
+{
+    struct action_row *row = &r->rows[r->row_count++];
+    *row = (struct action_row){
+        .topic = string_of(&r->arena, o, "topic"),
+        .partition = (int32_t)number_of(o, "partition"),
+        .before = number_of(o, "before"),
+        .after = number_of(o, "after"),
+        .from_text = text_or_null(&r->arena, o, "from"),
+        .to_text = text_or_null(&r->arena, o, "to"),
+        .skip_reason = text_or_null(&r->arena, o, "stays"),
+        .replicas = brokers_of(&r->arena, o, "replicas_before"),
+        .to_replicas = brokers_of(&r->arena, o, "replicas_after"),
+    };
+    const char *id = json_string_value(json_object_get(o, "topic_id"));
+    if (id != NULL && !uuid_parse(id, &row->topic_id)) {
+        row->topic_id = (struct uuid){0};
+    }
+}
+
+/* Parses the header line of a journal file into `r`. Returns the number of planned changes that the
+ * header declares, or -1 if that number is invalid. */
+static int64_t read_head(struct journal_entry *r, const json_t *o)
+{
+    r->kind = string_of(&r->arena, o, "action");
+    r->title = string_of(&r->arena, o, "what");
+    r->cluster_id = string_of(&r->arena, o, "cluster_id");
+    r->user = string_of(&r->arena, o, "user");
+    r->group = string_of(&r->arena, o, "group");
+    r->topic = string_of(&r->arena, o, "topic");
+    r->broker = id_of(number_of(o, "broker"));
+    r->started_ms = number_of(o, "time_ms");
+    r->reversible = json_is_true(json_object_get(o, "reversible"));
+    const json_t *changes = json_object_get(o, "changes");
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        const char *name = json_string_value(json_array_get(changes, i));
+        for (int phase = 0; name != NULL && phase < ACTION_PHASE_COUNT; phase++) {
+            r->phases |=
+                strcmp(name, journal_phase_name((enum action_phase)phase)) == 0 ? 1u << phase : 0;
+        }
+    }
+    int64_t rows = number_of(o, "rows");
+    bool valid = rows >= 0 && rows <= MAX_ROWS;
+    r->rows = arena_array(&r->arena, valid ? (size_t)rows + 1 : 1, sizeof *r->rows);
+    return valid ? rows : -1;
+}
+
+static void read_line(struct journal_entry *r, const json_t *o, int64_t *expected_rows,
+                      bool *planned)
+{
+    const json_t *end = json_object_get(o, "end");
+    const json_t *by = json_object_get(o, "undone_by");
+    if (json_object_get(o, "plan") != NULL && r->rows == NULL) {
+        *expected_rows = read_head(r, o);
+    } else if (json_object_get(o, "row") != NULL && r->row_count < *expected_rows) {
+        read_row(r, o);
+    } else if (json_object_get(o, "planned") != NULL) {
+        *planned = true;
+    } else if (json_is_string(end)) {
+        r->status = string_of(&r->arena, o, "end");
+    } else if (json_object_get(o, "resumed_ms") != NULL) {
+        /* This journal line shows that the action was resumed, so any earlier final status no
+         * longer applies. */
+        r->status = r->undone_by = "";
+    } else if (json_is_string(by)) {
+        r->undone_by = string_of(&r->arena, o, "undone_by");
+    }
+}
+
+enum err journal_read(const char *root, const char *id, struct journal_entry **out,
+                      struct err_text *text)
+{
+    char path[JOURNAL_PATH_BYTES];
+    size_t size = 0;
+    int64_t expected_rows = 0;
+    bool planned = false;
+    plan_path(root, id, path);
+    char *data = strchr(id, '/') != NULL || strlen(id) >= ACTION_ENTRY_ID_BYTES
+                     ? NULL
+                     : read_file(path, &size, text);
+    if (data == NULL) {
+        err_set(text, "action %.60s is not in the journal; list actions with `barnabas plans`", id);
+        return ERR_NOT_FOUND;
+    }
+    struct journal_entry *r = journal_entry_new();
+    snprintf(r->id, sizeof r->id, "%s", id);
+    for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
+        json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
+        if (o != NULL) {
+            read_line(r, o, &expected_rows, &planned);
+            json_decref(o);
+        }
+    }
+    mem_free(data);
+    if (r->rows == NULL || !planned || r->row_count != expected_rows) {
+        err_set(text,
+                "the journal entry for action %s is incomplete; nothing was sent to the cluster",
+                id);
+        journal_entry_free(r);
+        return ERR_CORRUPT;
+    }
+    *out = r;
+    return ERR_NONE;
+}

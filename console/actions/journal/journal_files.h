@@ -1,0 +1,41 @@
+/* File access for the action journal, used only by journal.c and its tests. */
+#ifndef CONSOLE_ACTIONS_JOURNAL_JOURNAL_FILES_H
+#define CONSOLE_ACTIONS_JOURNAL_JOURNAL_FILES_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "console/actions/engine/journal_entry.h"
+#include "console/model/state_directory.h"
+
+enum { JOURNAL_PATH_BYTES = STATE_PATH_BYTES, JOURNAL_MAX_PLANS = 1000 };
+
+/* Writes the journal's directory to `out`. Fails if neither XDG_STATE_HOME nor HOME is usable. */
+enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text);
+/* Creates root/plans and any missing parent directories. */
+enum err journal_create_dirs(const char *root, struct err_text *text);
+/* Appends one JSON line and syncs the file. Takes ownership of `line`. */
+enum err journal_append(int fd, json_t *line, const char *path, struct err_text *text);
+/* Like journal_append(), but without the fsync. */
+enum err journal_append_unsynced(int fd, json_t *line, const char *path, struct err_text *text);
+/* Creates and locks the journal file for a new action, and stores its unique id in `id`. Old files
+ * are deleted so that only the newest JOURNAL_MAX_PLANS remain. */
+enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *fd,
+                        struct err_text *text);
+/* Opens and locks an existing plan file. Returns ERR_BUSY if another process holds the lock. */
+enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text);
+bool journal_is_locked(const char *root, const char *id);
+/* Lists all plan ids, newest first, and returns their count. The caller releases each id and the
+ * array with mem_free(). */
+int journal_list(const char *root, char ***ids);
+/* Parses a plan file. Returns ERR_NOT_FOUND, or ERR_CORRUPT if the plan is incomplete. */
+enum err journal_read(const char *root, const char *id, struct journal_entry **out,
+                      struct err_text *text);
+
+/* Returns the name that journal files use for a request type, such as "replicas" or "leader". */
+const char *journal_phase_name(enum action_phase phase);
+json_t *journal_number(int64_t n);
+json_t *journal_brokers(struct action_brokers b);
+void journal_set(json_t *o, const char *name, json_t *value);
+
+#endif

@@ -1,0 +1,218 @@
+/* Moves all leaderships off a broker before maintenance, without copying data.
+ *
+ * Each partition's replicas are reordered so that another in-sync replica comes first, and that
+ * replica is elected. The evacuated broker goes last, so automatic leader rebalancing does not move
+ * leadership back. The new leader is the candidate that leads the fewest partitions. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "console/actions/engine/action_ops.h"
+
+void action_spec_evacuate(struct action_spec *spec, int32_t broker)
+{
+    *spec = (struct action_spec){.id = ACTION_EVACUATE, .partition = -1, .broker = broker};
+}
+
+struct leader_counts {
+    const struct model *m;
+    /* The number of partitions that each broker will lead, in the order of m->brokers. */
+    int64_t *leaders;
+};
+
+static int64_t *leaders_of(struct leader_counts *s, int32_t broker)
+{
+    const struct model_broker *b = model_find_broker(s->m, broker);
+    ASSERT(b != NULL); /* can_lead() checked that the broker exists. */
+    return &s->leaders[b - s->m->brokers];
+}
+
+static bool can_lead(const struct model *m, const struct model_replica *r)
+{
+    const struct model_broker *b = model_find_broker(m, r->broker);
+    return r->in_sync && !r->adding && !r->removing && !r->offline && b != NULL && b->alive;
+}
+
+/* Returns true if the replica's broker does not respond. A hung broker stays in the ISR until it is
+ * fenced, but must not be chosen as leader. */
+static bool is_unresponsive(const struct model *m, const struct model_replica *r)
+{
+    return model_find_broker(m, r->broker)->unresponsive_since_ms != 0;
+}
+
+/* Returns true if `a` is a better leader than `b`. */
+static bool is_better(struct leader_counts *s, const struct model_replica *a,
+                      const struct model_replica *b)
+{
+    bool silent = is_unresponsive(s->m, a);
+    return silent != is_unresponsive(s->m, b)
+               ? !silent
+               : *leaders_of(s, a->broker) < *leaders_of(s, b->broker);
+}
+
+/* Chooses the replica that should lead `p` instead of broker `away_from`, or returns NULL if none
+ * is eligible. If another broker already leads the partition, it remains the leader. */
+static const struct model_replica *choose_leader(struct leader_counts *s,
+                                                 const struct model_partition *p, int32_t away_from)
+{
+    const struct model_replica *best = NULL;
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        if (r->broker == away_from || !can_lead(s->m, r)) {
+            continue;
+        }
+        if (r->broker == p->leader) {
+            return r;
+        }
+        best = best == NULL || is_better(s, r, best) ? r : best;
+    }
+    return best;
+}
+
+static bool is_selected(const struct model_partition *p, int32_t broker)
+{
+    return p->replica_count > 0 && (p->leader == broker || p->replicas[0].broker == broker);
+}
+
+static void add_row(struct action_plan *plan, struct leader_counts *s,
+                    const struct model_partition *p, int32_t broker)
+{
+    const struct model_replica *to = choose_leader(s, p, broker);
+    struct action_row *row = action_add_partition(plan, p);
+    row->replicas = action_replicas_of(plan, p);
+    row->to_replicas = row->replicas;
+    if (model_is_reassigning(p)) {
+        row->skip_reason = "a reassignment is in progress";
+    } else if (p->replica_count == 1) {
+        row->skip_reason = "the replication factor is 1";
+    } else if (to == NULL) {
+        row->skip_reason = "no other replica is in sync";
+    } else {
+        row->after = to->broker;
+        row->to_replicas = action_reordered(plan, p, to->broker, broker);
+        plan->change_count++;
+        if (row->before != row->after) {
+            (*leaders_of(s, to->broker))++;
+        }
+    }
+}
+
+static void add_rows(struct action_plan *plan, const struct model *m, int32_t broker)
+{
+    struct leader_counts s = {m, mem_array((size_t)m->broker_count, sizeof *s.leaders)};
+    for (int i = 0; i < m->broker_count; i++) {
+        s.leaders[i] = m->brokers[i].leaders;
+    }
+    action_reserve_rows(plan, m);
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            if (is_selected(&m->topics[i].partitions[j], broker)) {
+                add_row(plan, &s, &m->topics[i].partitions[j], broker);
+            }
+        }
+    }
+    mem_free(s.leaders);
+}
+
+/* Adds a line to the preview with the number of leaderships that each broker will take over. */
+static void add_shares(struct action_plan *plan, const struct model *m)
+{
+    char *text = action_add_detail(plan, "to");
+    int named = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        int count = 0;
+        for (int j = 0; j < plan->row_count; j++) {
+            const struct action_row *row = &plan->rows[j];
+            count += row->before != row->after && row->after == m->brokers[i].id;
+        }
+        if (count > 0) {
+            text_add(text, "%sbroker %d gets %d leader%s", named++ == 0 ? "" : ", ",
+                     (int)m->brokers[i].id, count, action_plural(count));
+        }
+    }
+    text_add(text, "%s", named == 0 ? "no leader changes" : "");
+}
+
+static void describe_changes(struct action_plan *plan)
+{
+    int led = 0;
+    int ordered = 0;
+    for (int i = 0; i < plan->row_count; i++) {
+        led += plan->rows[i].before != plan->rows[i].after;
+        ordered += action_row_needs(plan, &plan->rows[i], ACTION_PHASE_REPLICAS);
+    }
+    text_add(action_add_detail(plan, "partitions"),
+             "%d to reorder, %d to change leader, %d skipped; no data is copied", ordered, led,
+             plan->row_count - plan->change_count);
+}
+
+static bool plan_evacuation(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m, const struct action_plan *previewed,
+                            struct err_text *text)
+{
+    char word[TEXT_MAX];
+    (void)previewed;
+    text_add(plan->title, "Evacuate the leaders of broker %d", (int)spec->broker);
+    if (model_find_broker(m, spec->broker) == NULL) {
+        err_set(text, "broker %d does not exist", (int)spec->broker);
+        return false;
+    }
+    plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
+    plan->needs_verification = true;
+    action_broker_text(m, spec->broker, word);
+    text_add(action_add_detail(plan, "from"), "%s", word);
+    add_rows(plan, m, spec->broker);
+    add_shares(plan, m);
+    describe_changes(plan);
+    plan->possible = plan->change_count > 0;
+    if (plan->row_count == 0) {
+        text_add(
+            plan->notice,
+            "Nothing to do: the broker is not the current or preferred leader of any partition.");
+        plan->already_applied = true;
+    } else if (plan->change_count == 0) {
+        text_add(plan->notice, "Cannot evacuate any partition; see the reasons above.");
+    } else if (plan->change_count < plan->row_count) {
+        text_add(plan->notice, "%d partition%s cannot be evacuated; see the reasons above.",
+                 plan->row_count - plan->change_count,
+                 action_plural(plan->row_count - plan->change_count));
+    }
+    return true;
+}
+
+static void format_success(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline,
+             "Evacuated: %d partition%s. When broker %d is back, run: barnabas restore %d",
+             action_progress(a).done, action_plural(action_progress(a).done), (int)a->spec.broker,
+             (int)a->spec.broker);
+}
+
+static const char unknown_advice[] = "The last request may have succeeded and will not be retried. "
+                                     "Resuming is safe: completed partitions are skipped.";
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_broker *b = model_find_broker(m, a->spec.broker);
+    int64_t leads = b == NULL ? 0 : b->leaders;
+    text_add(now, "broker %d leads %" PRId64 " partition%s", (int)a->spec.broker, leads,
+             action_plural(leads));
+    return leads == a->plan.row_count - a->plan.change_count;
+}
+
+const struct action_ops action_evacuate = {
+    .name = "evacuate",
+    .reversible = true,
+    .plan = plan_evacuation,
+    .is_fresh = action_reassignments_fresh,
+    .confirm_hint = "y: evacuate",
+    .failed = "Evacuation failed",
+    .api = "AlterPartitionReassignments",
+    .state_label = "leaders",
+    .row = action_format_leader_row,
+    .done = format_success,
+    .unknown = unknown_advice,
+    .advice = action_reassign_advice,
+    .verify = verify,
+};

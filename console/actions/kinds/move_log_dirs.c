@@ -1,0 +1,302 @@
+/* Moves replicas between the log directories of one broker (KIP-113).
+ *
+ * Happy path: one request starts all moves, which the broker then queues and throttles. The action
+ * follows the future replicas in DescribeLogDirs until each has replaced its original.
+ *
+ * Failure modes: a future replica that disappears counts as a failed move. Resume and undo compare
+ * the journal with the current directories, so an undo also cancels the unfinished moves. */
+#include <string.h>
+
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/model/dir_contents.h"
+
+/* Kafka can list neither copy of a replica for a moment while it swaps them. */
+enum { MISSING_GRACE_MS = 3000 };
+
+struct planner {
+    struct action_plan *plan;
+    const struct model *model;
+    const struct model_broker *broker;
+    int64_t *planned_bytes; /* The bytes that each directory has yet to receive. */
+    const char *obstacle;   /* Why the plan cannot run, or NULL. */
+};
+
+static void skip(struct planner *p, struct action_row *row, const char *reason)
+{
+    row->skip_reason = reason;
+    p->plan->change_count--;
+}
+
+/* Adds the move of a replica to `to`. If the replica is there, that cancels its current move. */
+static void add_move(struct planner *p, struct replica_location at, const struct model_dir *to)
+{
+    char safe[TEXT_MAX];
+    const struct model_dir *from = at.dir == to && at.future != NULL ? at.future_dir : at.dir;
+    const struct model_topic *topic = model_find_topic(p->model, at.current->topic);
+    struct action_row *row = action_resource_row(p->plan, at.current->topic, from->path, to->path);
+    row->partition = at.current->partition;
+    row->topic_id = topic != NULL ? topic->id : uuid_zero();
+    row->size_bytes = at.current->size_bytes;
+    row->copies_to_dir = at.dir != to;
+    if (from == to) {
+        skip(p, row, "the replica is already there");
+    }
+    if (!row->copies_to_dir || at.future_dir == to) {
+        return;
+    }
+    int64_t *planned = &p->planned_bytes[to - p->broker->dirs];
+    /* The extra byte spreads empty replicas over the directories. */
+    *planned = model_sum(model_sum(*planned, row->size_bytes), 1);
+    const char *problem = to->error != NULL ? "is offline"
+                          : to->cordoned    ? "is cordoned; uncordon it first"
+                          : model_known(to->usable_bytes) && *planned > to->usable_bytes
+                              ? "has too little free space"
+                              : NULL;
+    if (problem != NULL && p->obstacle == NULL) {
+        p->obstacle =
+            arena_printf(&p->plan->arena, "%s %s", text_sanitize(to->path, safe), problem);
+    }
+}
+
+static bool plan_one(struct planner *p, const struct action_spec *spec, struct err_text *text)
+{
+    struct replica_location at = dir_contents_locate(p->broker, spec->topic, spec->partition);
+    if (at.dir == NULL) {
+        err_set(text, "broker %d has no online replica of %s-%d", (int)spec->broker, spec->topic,
+                (int)spec->partition);
+        return false;
+    }
+    const struct model_dir *to = strcmp(spec->directory, "cancel") == 0
+                                     ? at.dir
+                                     : action_find_dir(p->broker, spec->directory, text);
+    action_resource_begin(p->plan, 1);
+    if (to != NULL) {
+        add_move(p, at, to);
+    }
+    return to != NULL;
+}
+
+static bool plan_emptying(struct planner *p, const struct action_spec *spec,
+                          const struct action_plan *previewed, struct err_text *text)
+{
+    const struct model_dir *dir = action_find_dir(p->broker, spec->directory, text);
+    if (dir == NULL) {
+        return false;
+    }
+    p->obstacle = dir->error != NULL ? "the directory is offline" : NULL;
+    action_resource_begin(p->plan, dir->content_count + 1);
+    for (int i = 0; i < dir->content_count; i++) {
+        struct replica_location at =
+            dir_contents_locate(p->broker, dir->contents[i].topic, dir->contents[i].partition);
+        /* A replica that is moving in stays where it is, and one that is moving out continues. */
+        const struct model_dir *to = at.dir != dir ? at.dir : at.future_dir;
+        if (at.dir == NULL) {
+            continue;
+        }
+        /* Free space changes all the time, so the previewed destinations are kept. */
+        if (to == NULL && previewed != NULL && p->plan->row_count < previewed->row_count) {
+            to = model_find_dir(p->broker, previewed->rows[p->plan->row_count].to_text);
+        }
+        to = to != NULL ? to : model_emptiest_dir(p->broker, dir, p->planned_bytes);
+        if (to != NULL) {
+            add_move(p, at, to);
+        } else {
+            p->obstacle = "the broker has no other usable log directory; drain the broker instead";
+        }
+    }
+    if (!dir->cordoned && p->obstacle == NULL && p->plan->change_count > 0) {
+        text_add(p->plan->notice, "The directory is not cordoned, so it can receive new replicas.");
+    }
+    return true;
+}
+
+static void plan_replay(struct planner *p, const struct journal_entry *entry, bool undo)
+{
+    action_resource_begin(p->plan, entry->row_count + 1);
+    for (int i = 0; i < entry->row_count; i++) {
+        const struct action_row *old = &entry->rows[i];
+        if (old->skip_reason != NULL || old->from_text == NULL || old->to_text == NULL) {
+            continue;
+        }
+        const char *from = undo ? old->to_text : old->from_text;
+        const char *to = undo ? old->from_text : old->to_text;
+        const struct model_dir *target = model_find_dir(p->broker, to);
+        const struct model_topic *topic = model_find_topic(p->model, old->topic);
+        struct replica_location at = dir_contents_locate(p->broker, old->topic, old->partition);
+        const char *reason = NULL;
+        if (target == NULL || target->error != NULL) {
+            reason = p->obstacle = "the destination is offline or no longer exists";
+        } else if (at.dir == NULL || (topic != NULL && !uuid_equal(&topic->id, &old->topic_id))) {
+            reason = "the replica is offline or was deleted";
+        } else if (at.dir != target && strcmp(at.dir->path, from) != 0) {
+            reason = "the replica has since moved to another directory";
+        } else {
+            add_move(p, at, target);
+            continue;
+        }
+        struct action_row *row = action_resource_row(p->plan, old->topic, from, to);
+        row->partition = old->partition;
+        skip(p, row, reason);
+    }
+}
+
+static void set_title(char title[TEXT_MAX], const struct action_spec *spec)
+{
+    char safe[TEXT_MAX];
+    if (spec->entry != NULL) {
+        text_add(title, "%s", text_sanitize(spec->entry->title, safe));
+    } else if (spec->topic[0] == '\0') {
+        text_add(title, "Empty %s on broker %d", text_sanitize(spec->directory, safe),
+                 (int)spec->broker);
+    } else {
+        text_add(title, "%s %s-%d on broker %d",
+                 strcmp(spec->directory, "cancel") == 0 ? "Cancel the move of" : "Move",
+                 text_sanitize(spec->topic, safe), (int)spec->partition, (int)spec->broker);
+    }
+}
+
+static bool plan_moves(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, const struct action_plan *previewed,
+                       struct err_text *text)
+{
+    struct planner p = {.plan = plan, .model = m, .broker = model_find_broker(m, spec->broker)};
+    if (p.broker == NULL) {
+        err_set(text, "broker %d does not exist", (int)spec->broker);
+        return false;
+    }
+    set_title(plan->title, spec);
+    if (action_awaits_dirs(plan, m, p.broker)) {
+        return true;
+    }
+    p.planned_bytes = arena_array(&plan->arena, (size_t)p.broker->dir_count, sizeof(int64_t));
+    if (spec->entry != NULL) {
+        plan_replay(&p, spec->entry, spec->undo);
+    } else if (spec->topic[0] != '\0' ? !plan_one(&p, spec, text)
+                                      : !plan_emptying(&p, spec, previewed, text)) {
+        return false;
+    }
+    plan->needs_verification = true;
+    plan->possible = p.obstacle == NULL && plan->change_count > 0;
+    plan->already_applied = p.obstacle == NULL && plan->change_count == 0;
+    if (p.obstacle != NULL) {
+        text_add(plan->notice, "Cannot move: %s.", p.obstacle);
+    } else if (plan->already_applied) {
+        text_add(plan->notice, "Nothing to do: no replica needs to move.");
+    }
+    return true;
+}
+
+static bool dirs_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                       char why[TEXT_MAX])
+{
+    const struct model_broker *b = model_find_broker(m, spec->broker);
+    if (b == NULL || !b->alive || b->unresponsive_since_ms != 0) {
+        text_add(why, "broker %d is not responding", (int)spec->broker);
+        return false;
+    }
+    return dir_contents_known(b) && b->dirs_read_ms >= since_ms;
+}
+
+static bool has_arrived(const struct action_row *row, struct replica_location at)
+{
+    return at.dir != NULL && at.future == NULL && strcmp(at.dir->path, row->to_text) == 0;
+}
+
+static enum batch_step track_moves(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    const struct model_broker *b = model_find_broker(m, a->spec.broker);
+    a->copy.moving = 0;
+    for (int i = 0; i < a->plan.row_count; i++) {
+        struct action_row *row = &a->plan.rows[i];
+        struct replica_location at = dir_contents_locate(b, row->topic, row->partition);
+        if (row->skip_reason != NULL || row->state != ACTION_ROW_PENDING) {
+            continue;
+        }
+        if (has_arrived(row, at)) {
+            row->state = ACTION_ROW_DONE;
+        } else if (at.dir != NULL && at.future != NULL &&
+                   strcmp(at.future_dir->path, row->to_text) == 0) {
+            a->copy.moving++;
+            a->copied_ms = b->dirs_read_ms;
+            row->size_bytes = at.current->size_bytes;
+            row->copied_bytes =
+                model_sum(0, at.future->size_bytes < row->size_bytes ? at.future->size_bytes
+                                                                     : row->size_bytes);
+        }
+    }
+    if (action_progress(a).left == 0) {
+        return BATCH_STEP_END;
+    }
+    if (b->dirs_read_ms - (a->copied_ms > a->response_ms ? a->copied_ms : a->response_ms) <
+        MISSING_GRACE_MS) {
+        return BATCH_STEP_WAIT;
+    }
+    batch_mark_rows(a, ACTION_ROW_FAILED);
+    text_add(why, "a move failed or was cancelled; the log of broker %d has the reason",
+             (int)b->id);
+    return BATCH_STEP_STOP;
+}
+
+static bool verify_moves(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_broker *b = model_find_broker(m, a->spec.broker);
+    int arrived = 0;
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        arrived += row->skip_reason == NULL &&
+                   has_arrived(row, dir_contents_locate(b, row->topic, row->partition));
+    }
+    text_add(now, "%d of %d in the planned directory", arrived, a->plan.change_count);
+    return arrived == a->plan.change_count;
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    char from[TEXT_MAX];
+    char to[TEXT_MAX];
+    char size[TEXT_MAX];
+    text_sanitize(row->from_text, from);
+    text_sanitize(row->to_text, to);
+    if (row->skip_reason != NULL) {
+        text_add(out, "to %s, skipped: %s", to, row->skip_reason);
+    } else if (row->copies_to_dir) {
+        text_add(out, "%s -> %s (%s)", from, to, text_size(row->size_bytes, size));
+    } else {
+        text_add(out, "stays in %s; cancels the move to %s", to, from);
+    }
+}
+
+static const char *advice(int16_t code)
+{
+    switch (code) {
+    case KAFKA_INVALID_REPLICA_ASSIGNMENT:
+        return "The directory is cordoned. Uncordon it, and try again.";
+    case KAFKA_KAFKA_STORAGE_ERROR:
+        return "The destination is full, or one of the broker's log directories is offline.";
+    case KAFKA_INVALID_TOPIC_EXCEPTION:
+        return "The topic's name is too long for a move. Reassign the replica to another broker.";
+    case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+        return "Moving a replica needs the ALTER permission on the cluster.";
+    default:
+        return action_common_advice(code);
+    }
+}
+
+const struct action_ops action_move_dir = {
+    .name = "move-dir",
+    .reversible = true,
+    .plan = plan_moves,
+    .is_fresh = dirs_fresh,
+    .confirm_hint = "y: apply",
+    .failed = "Move failed",
+    .api = "AlterReplicaLogDirs",
+    .state_label = "replicas",
+    .row = format_row,
+    .done = action_resource_done,
+    .unknown = "The broker may still be moving the replicas. Resume the action to follow them.",
+    .advice = advice,
+    .verify = verify_moves,
+    .advance = track_moves,
+};

@@ -1,0 +1,81 @@
+#include "console/actions/kinds/offsets_csv.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/model/text_format.h"
+
+enum { LINE_BYTES = 512 };
+
+static bool read_line(const char *line, char topic[ACTION_TOPIC_BYTES], int32_t *partition,
+                      int64_t *offset)
+{
+    char end = '\0';
+    int quoted = line[0] == '"';
+    int fields = quoted ? sscanf(line, "\"%249[^\"]\",%" SCNd32 ",%" SCNd64 " %c", topic, partition,
+                                 offset, &end)
+                        : sscanf(line, "%249[^,],%" SCNd32 ",%" SCNd64 " %c", topic, partition,
+                                 offset, &end);
+    return fields == 3 && *partition >= 0 && *offset >= 0;
+}
+
+enum err offsets_csv_read(const char *path, struct journal_entry **out, struct err_text *text)
+{
+    char line[LINE_BYTES];
+    char topic[ACTION_TOPIC_BYTES];
+    struct action_row *rows = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    FILE *in = fopen(path, "re");
+    if (in == NULL) {
+        err_set(text, "read %.300s: %s", path, strerror(errno));
+        return ERR_INVALID;
+    }
+    struct journal_entry *r = journal_entry_new();
+    enum err e = ERR_NONE;
+    for (int number = 1; e == ERR_NONE && fgets(line, sizeof line, in) != NULL; number++) {
+        int32_t partition = 0;
+        int64_t offset = 0;
+        if (line[strspn(line, " \t\r\n")] == '\0') {
+            continue;
+        }
+        if (!read_line(line, topic, &partition, &offset)) {
+            err_set(text, "%.300s:%d: expected topic,partition,offset", path, number);
+            e = ERR_INVALID;
+            break;
+        }
+        *MEM_PUSH(rows, count, capacity) =
+            (struct action_row){.topic = arena_strdup(&r->arena, topic),
+                                .partition = partition,
+                                .before = offset,
+                                .after = MODEL_UNKNOWN};
+    }
+    fclose(in);
+    if (e == ERR_NONE && count == 0) {
+        err_set(text, "%.300s contains no offsets", path);
+        e = ERR_INVALID;
+    }
+    if (e != ERR_NONE) {
+        journal_entry_free(r);
+    } else {
+        r->rows = arena_dup(&r->arena, rows, count * sizeof *rows);
+        r->row_count = (int)count;
+        *out = r;
+    }
+    mem_free(rows);
+    return e;
+}
+
+void offsets_csv_write(const struct action_plan *plan, FILE *to)
+{
+    char safe[TEXT_MAX];
+    for (int i = 0; i < plan->row_count; i++) {
+        if (model_known(plan->rows[i].after)) {
+            fprintf(to, "%s,%d,%" PRId64 "\n", text_sanitize(plan->rows[i].topic, safe),
+                    (int)plan->rows[i].partition, plan->rows[i].after);
+        }
+    }
+}

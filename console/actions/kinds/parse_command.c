@@ -1,0 +1,134 @@
+/* Parses action commands from the console's prompt or the program's arguments. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "console/actions/engine/action_ops.h"
+
+static enum err read_broker(const char *word, int32_t *out, struct err_text *text)
+{
+    char *end = NULL;
+    long long id = strtoll(word, &end, 10);
+    if (word[0] < '0' || word[0] > '9' || *end != '\0' || id > INT32_MAX) {
+        err_set(text, "%.300s: expected a broker id", word);
+        return ERR_INVALID;
+    }
+    *out = (int32_t)id;
+    return ERR_NONE;
+}
+
+/* Parses a command that targets one partition. `more` is the next argument, or empty. */
+static enum err parse_partition_command(struct action_spec *spec, enum command_id id,
+                                        const char *name, const char *more, struct err_text *text)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition = 0;
+    int32_t broker = 0;
+    if (!text_parse_partition(name, topic, sizeof topic, &partition)) {
+        err_set(text, "%.300s: expected TOPIC-PARTITION, such as orders-0", name);
+        return ERR_INVALID;
+    }
+    switch ((int)id) {
+    case COMMAND_ELECT:
+        return action_spec_elect(spec, topic, partition, text);
+    case COMMAND_UNCLEAN:
+        return action_spec_unclean(spec, topic, partition, text);
+    case COMMAND_REASSIGN:
+        return action_spec_reassign(spec, topic, partition, more, text);
+    case COMMAND_LEAD:
+        return read_broker(more, &broker, text) != ERR_NONE
+                   ? ERR_INVALID
+                   : action_spec_set_leader(spec, topic, partition, broker, text);
+    default:
+        UNREACHABLE("unexpected command type while parsing a partition command");
+    }
+}
+
+/* Parses the arguments of a command that end with BROKER DIR. */
+static enum err parse_dir_command(struct action_spec *spec, enum command_id id,
+                                  const char *const words[], int count, struct err_text *text)
+{
+    const char *path = words[count - 1];
+    size_t length = strlen(path);
+    bool moves = id == COMMAND_MOVE_DIR || id == COMMAND_EMPTY_DIR;
+    *spec = (struct action_spec){.id = moves ? ACTION_MOVE_DIR : ACTION_CONFIG,
+                                 .partition = -1,
+                                 .cordon = id == COMMAND_CORDON};
+    if (id == COMMAND_MOVE_DIR &&
+        !text_parse_partition(words[1], spec->topic, sizeof spec->topic, &spec->partition)) {
+        err_set(text, "%.300s: expected TOPIC-PARTITION, such as orders-0", words[1]);
+        return ERR_INVALID;
+    }
+    if (length == 0 || length >= sizeof spec->directory) {
+        err_set(text, "the log directory's path must have 1 to %d bytes", ACTION_PATH_BYTES - 1);
+        return ERR_INVALID;
+    }
+    while (length > 1 && path[length - 1] == '/') {
+        length--;
+    }
+    memcpy(spec->directory, path, length);
+    return read_broker(words[count - 2], &spec->broker, text);
+}
+
+enum err action_spec_parse(struct action_spec *spec, const struct command *c,
+                           const char *const words[], int count, int64_t now_ms,
+                           struct err_text *text)
+{
+    const char *first = count > 1 ? words[1] : "";
+    const char *second = count > 2 ? words[2] : "";
+    char rest[640];
+    int32_t broker = 0;
+    if (count - 1 < c->min_args || count - 1 > c->max_args) {
+        commands_usage(words[0], first, text);
+        return ERR_INVALID;
+    }
+    switch ((int)c->id) {
+    case COMMAND_RESET:
+        snprintf(rest, sizeof rest, "%.300s %.300s", second, count > 3 ? words[3] : "");
+        return action_spec_reset(spec, first, rest, now_ms, text);
+    case COMMAND_EVACUATE:
+    case COMMAND_RESTORE:
+        if (read_broker(first, &broker, text) != ERR_NONE) {
+            return ERR_INVALID;
+        }
+        action_spec_evacuate(spec, broker);
+        return ERR_NONE;
+    case COMMAND_MOVE_DIR:
+    case COMMAND_EMPTY_DIR:
+    case COMMAND_CORDON:
+    case COMMAND_UNCORDON:
+        return parse_dir_command(spec, c->id, words, count, text);
+    case COMMAND_SECURITY:
+        return action_spec_security(spec, words, count, text);
+    case COMMAND_ABORT:
+        return action_spec_abort(spec, second, text);
+    case COMMAND_SKIP_DAMAGE:
+        return action_spec_skip_damage(spec, words + 2, count - 2, text);
+    case COMMAND_THROTTLE:
+        return action_spec_throttle(spec, first, text);
+    case COMMAND_REBALANCE:
+        return action_spec_rebalance(spec, words, count, text);
+    case COMMAND_RESOURCE:
+        return action_spec_resource(spec, words, count, text);
+    default:
+        return c->id == COMMAND_ELECT && strchr(first, ':') == NULL
+                   ? action_spec_elect_many(spec, first, MODEL_NO_BROKER, text)
+                   : parse_partition_command(spec, c->id, first, second, text);
+    }
+}
+
+void action_spec_resolve_partition(struct action_spec *spec, const struct model *m)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition = 0;
+    bool ambiguous =
+        spec->id == ACTION_ELECT_MANY || (spec->id == ACTION_RESET && spec->partition < 0);
+    if (ambiguous && model_find_topic(m, spec->topic) == NULL &&
+        text_parse_partition(spec->topic, topic, sizeof topic, &partition) &&
+        model_find_topic(m, topic) != NULL) {
+        snprintf(spec->topic, sizeof spec->topic, "%s", topic);
+        spec->partition = partition;
+        spec->id = spec->id == ACTION_ELECT_MANY ? ACTION_ELECT : spec->id;
+    }
+}

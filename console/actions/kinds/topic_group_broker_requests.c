@@ -1,0 +1,336 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "console/actions/engine/admin_request.h"
+
+enum { BY_NAME_MAX = 5 }; /* DeleteTopics identifies topics by id from version 6. */
+
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
+
+static void set_missing_result(struct admin_request *o)
+{
+    admin_request_set_error(
+        o, KAFKA_UNKNOWN_SERVER_ERROR,
+        wire_str("the broker's response has no result for the requested change"));
+}
+
+static void read_response(struct admin_request *o, const void *body)
+{
+    set_missing_result(o);
+    switch (o->id) {
+    case ACTION_TOPIC_CREATE: {
+        const struct create_topics_response *r = body;
+        if (r->topics.count == 1) {
+            admin_request_set_error(o, r->topics.items[0].error_code,
+                                    r->topics.items[0].error_message);
+        }
+        break;
+    }
+    case ACTION_TOPIC_GROW: {
+        const struct create_partitions_response *r = body;
+        if (r->results.count == 1) {
+            admin_request_set_error(o, r->results.items[0].error_code,
+                                    r->results.items[0].error_message);
+        }
+        break;
+    }
+    case ACTION_TOPIC_DELETE: {
+        const struct delete_topics_response *r = body;
+        if (r->responses.count == 1) {
+            admin_request_set_error(o, r->responses.items[0].error_code,
+                                    r->responses.items[0].error_message);
+        }
+        break;
+    }
+    case ACTION_CONFIG: {
+        const struct incremental_alter_configs_response *r = body;
+        if (r->responses.count == 1) {
+            admin_request_set_error(o, r->responses.items[0].error_code,
+                                    r->responses.items[0].error_message);
+        }
+        break;
+    }
+    case ACTION_GROUP_DELETE: {
+        const struct delete_groups_response *r = body;
+        if (r->results.count == 1) {
+            admin_request_set_error(o, action_map_coordinator_error(r->results.items[0].error_code),
+                                    wire_str(""));
+        }
+        break;
+    }
+    case ACTION_UNREGISTER: {
+        const struct unregister_broker_response *r = body;
+        admin_request_set_error(o, r->error_code, r->error_message);
+        break;
+    }
+    default:
+        UNREACHABLE("unexpected action type in an admin request");
+    }
+}
+
+static void send(struct admin_request *o, struct admin_client *a, struct cluster_target to,
+                 int16_t api_key, int16_t max_version, const void *body)
+{
+    struct client_request r = admin_request_prepare(o, api_key, body);
+    r.max_version = max_version;
+    admin_client_send(a, to, &r);
+}
+
+static void send_create(struct admin_request *o, struct admin_client *a,
+                        const struct action_spec *spec)
+{
+    struct create_topics_request *r = arena_alloc(&o->arena, sizeof *r);
+    wire_defaults(&wire_create_topics_request, r);
+    r->validate_only = spec->validate_only;
+    r->topics.items = arena_array(&o->arena, 1, sizeof *r->topics.items);
+    r->topics.count = 1;
+    r->topics.items[0].name = wire_str(arena_strdup(&o->arena, spec->topic));
+    r->topics.items[0].num_partitions = spec->count;
+    r->topics.items[0].replication_factor = (int16_t)spec->replication_factor;
+    struct create_topics_request_topic *topic = r->topics.items;
+    topic->configs.items =
+        arena_array(&o->arena, strlen(spec->configs) + 1, sizeof *topic->configs.items);
+    for (char *rest = arena_strdup(&o->arena, spec->configs); rest != NULL && *rest != '\0';) {
+        topic->configs.items[topic->configs.count].name = wire_str(strsep(&rest, "="));
+        topic->configs.items[topic->configs.count++].value = wire_str(strsep(&rest, "\n"));
+    }
+    r->timeout_ms = ADMIN_TIMEOUT_MS;
+    send(o, a, cluster_any(), WIRE_CREATE_TOPICS, INT16_MAX, r);
+}
+
+static void send_grow(struct admin_request *o, struct admin_client *a,
+                      const struct action_spec *spec)
+{
+    struct create_partitions_request *r = arena_alloc(&o->arena, sizeof *r);
+    wire_defaults(&wire_create_partitions_request, r);
+    r->validate_only = spec->validate_only;
+    r->topics.items = arena_array(&o->arena, 1, sizeof *r->topics.items);
+    r->topics.count = 1;
+    r->topics.items[0].name = wire_str(arena_strdup(&o->arena, spec->topic));
+    r->topics.items[0].count = spec->count;
+    /* A null assignment lets the controller place the replicas. */
+    r->topics.items[0].assignments.count = -1;
+    r->timeout_ms = ADMIN_TIMEOUT_MS;
+    send(o, a, cluster_any(), WIRE_CREATE_PARTITIONS, INT16_MAX, r);
+}
+
+static void send_delete(struct admin_request *o, struct admin_client *a,
+                        const struct action_spec *spec)
+{
+    struct delete_topics_request *r = arena_alloc(&o->arena, sizeof *r);
+    wire_defaults(&wire_delete_topics_request, r);
+    r->topic_names.items = arena_array(&o->arena, 1, sizeof *r->topic_names.items);
+    r->topic_names.count = 1;
+    r->topic_names.items[0] = wire_str(arena_strdup(&o->arena, spec->topic));
+    r->timeout_ms = ADMIN_TIMEOUT_MS;
+    send(o, a, cluster_any(), WIRE_DELETE_TOPICS, BY_NAME_MAX, r);
+}
+
+static void send_config(struct admin_request *o, struct admin_client *a,
+                        const struct action_spec *spec, const struct action_plan *plan)
+{
+    bool topic = spec->topic[0] != '\0';
+    bool one_broker = !topic && spec->broker != MODEL_NO_BROKER;
+    struct incremental_alter_configs_request *r = arena_alloc(&o->arena, sizeof *r);
+    wire_defaults(&wire_incremental_alter_configs_request, r);
+    r->validate_only = spec->validate_only;
+    r->resources.items = arena_array(&o->arena, 1, sizeof *r->resources.items);
+    r->resources.count = 1;
+    struct incremental_alter_configs_request_resource *to = r->resources.items;
+    to->resource_type = topic ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    /* An empty broker name selects the cluster-wide defaults. */
+    to->resource_name = wire_str(one_broker ? arena_printf(&o->arena, "%d", (int)spec->broker)
+                                            : arena_strdup(&o->arena, spec->topic));
+    to->configs.items = arena_array(&o->arena, (size_t)plan->row_count, sizeof *to->configs.items);
+    for (int i = 0; i < plan->row_count; i++) {
+        const struct action_row *row = &plan->rows[i];
+        if (row->skip_reason != NULL) {
+            continue;
+        }
+        struct incremental_alter_configs_request_config *c =
+            &to->configs.items[to->configs.count++];
+        c->name = wire_str(arena_strdup(&o->arena, row->topic));
+        c->config_operation = row->to_text == NULL ? DELETE : SET;
+        c->value =
+            row->to_text == NULL ? WIRE_STR_NULL : wire_str(arena_strdup(&o->arena, row->to_text));
+    }
+    /* A broker's configs must be sent to that broker. */
+    send(o, a, one_broker ? cluster_broker(spec->broker) : cluster_any(),
+         WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, r);
+}
+
+/* One of the IncrementalAlterConfigs requests that change the replication throttle. Each broker's
+ * rate needs its own request, and all topic configs share one. */
+struct part {
+    struct admin_request *request;
+    int count; /* The number of resources in the request. */
+};
+
+/* Reports the combined result once every request has completed. */
+static void complete_throttle(struct admin_request *o)
+{
+    struct action_response response = {.why = o->message.text, .message = o->message.text};
+    response.error = o->result.error;
+    response.not_sent = !o->any_sent;
+    response.code = o->result.code;
+    response.done =
+        o->result.code == KAFKA_NONE && o->result.error == ERR_NONE ? 0 : o->result.done;
+    /* A throttle change goes to several brokers. If only some were unreachable, convert the
+     * connection error to a Kafka error code. A connection error would make the caller ignore the
+     * other brokers' results. */
+    if (o->result.error != ERR_NONE &&
+        (o->result.done > 0 || (o->result.not_sent && o->any_sent))) {
+        response.error = ERR_NONE;
+        response.code = o->result.not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT;
+    }
+    o->result = response;
+    admin_request_complete(o);
+}
+
+static void on_part(void *ctx, const struct client_result *from)
+{
+    struct part *p = ctx;
+    struct admin_request *o = p->request;
+    const struct incremental_alter_configs_response *r = from->response;
+    bool no_error_yet = o->result.error == ERR_NONE && o->result.code == KAFKA_NONE;
+    int succeeded = 0;
+    o->any_sent = o->any_sent || !from->not_sent;
+    /* Keep the first error, unless this request was sent and got no response. That takes priority,
+     * because the operator must know that the change may have been applied. */
+    if (from->error != ERR_NONE && (no_error_yet || !from->not_sent)) {
+        o->result.error = from->error;
+        o->result.not_sent = from->not_sent;
+        o->result.code = KAFKA_NONE;
+        err_set(&o->message, "%s", from->error_message);
+    }
+    for (int32_t i = 0; from->error == ERR_NONE && i < r->responses.count; i++) {
+        const struct incremental_alter_configs_response_response *one = &r->responses.items[i];
+        succeeded += one->error_code == KAFKA_NONE;
+        if (one->error_code != KAFKA_NONE &&
+            (no_error_yet || action_error_is_ambiguous(one->error_code))) {
+            no_error_yet = false;
+            o->result.error = ERR_NONE;
+            admin_request_set_error(o, one->error_code, one->error_message);
+        }
+    }
+    if (from->error == ERR_NONE && r->responses.count < p->count) {
+        o->result.error = ERR_NONE;
+        set_missing_result(o);
+    }
+    o->result.done += succeeded;
+    if (--o->pending == 0) {
+        complete_throttle(o);
+    }
+}
+
+/* Adds the leader and follower throttle configs of one broker or topic (`row`) to request `r`. */
+static void add_throttle(struct admin_request *o, struct incremental_alter_configs_request *r,
+                         const struct action_row *row)
+{
+    static const char *const names[2][2] = {
+        {"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"},
+        {"leader.replication.throttled.rate", "follower.replication.throttled.rate"}};
+    struct incremental_alter_configs_request_resource *to =
+        &r->resources.items[r->resources.count++];
+    to->resource_type = row->end != 0 ? RESOURCE_BROKER : RESOURCE_TOPIC;
+    to->resource_name = wire_str(arena_strdup(&o->arena, row->topic));
+    to->configs.items = arena_array(&o->arena, 2, sizeof *to->configs.items);
+    to->configs.count = 2;
+    for (int k = 0; k < 2; k++) {
+        to->configs.items[k].name = wire_str(names[row->end != 0][k]);
+        const char *value = k == 1 && row->end == 0 ? row->to_followers : row->to_text;
+        to->configs.items[k].config_operation = value == NULL ? DELETE : SET;
+        to->configs.items[k].value =
+            value == NULL ? WIRE_STR_NULL : wire_str(arena_strdup(&o->arena, value));
+    }
+}
+
+static void send_part(struct admin_request *o, struct admin_client *a,
+                      const struct action_plan *plan, int from, int to)
+{
+    const struct action_row *first = &plan->rows[from];
+    struct part *p = arena_alloc(&o->arena, sizeof *p);
+    struct incremental_alter_configs_request *r = arena_alloc(&o->arena, sizeof *r);
+    wire_defaults(&wire_incremental_alter_configs_request, r);
+    r->resources.items = arena_array(&o->arena, (size_t)(to - from), sizeof *r->resources.items);
+    for (int i = from; i < to; i++) {
+        add_throttle(o, r, &plan->rows[i]);
+    }
+    *p = (struct part){o, to - from};
+    o->pending++;
+    struct client_request request =
+        client_request_of(WIRE_INCREMENTAL_ALTER_CONFIGS, r, ADMIN_CLIENT_TIMEOUT_MS, on_part, p);
+    admin_client_send(a,
+                      first->end != 0 ? cluster_broker((int32_t)strtol(first->topic, NULL, 10))
+                                      : cluster_any(),
+                      &request);
+}
+
+/* Sends one throttle request per broker, then a single request for all topics. This relies on
+ * plan->rows listing the brokers first. */
+static void send_throttle(struct admin_request *o, struct admin_client *a,
+                          const struct action_plan *plan)
+{
+    int i = 0;
+    while (i < plan->row_count && plan->rows[i].end != 0) {
+        send_part(o, a, plan, i, i + 1);
+        i++;
+    }
+    if (i < plan->row_count) {
+        send_part(o, a, plan, i, plan->row_count);
+    }
+}
+
+static void send_group(struct admin_request *o, struct admin_client *a,
+                       const struct action_spec *spec)
+{
+    struct delete_groups_request *r = arena_alloc(&o->arena, sizeof *r);
+    wire_defaults(&wire_delete_groups_request, r);
+    r->groups_names.items = arena_array(&o->arena, 1, sizeof *r->groups_names.items);
+    r->groups_names.count = 1;
+    r->groups_names.items[0] = wire_str(arena_strdup(&o->arena, spec->group));
+    send(o, a, cluster_coordinator(spec->group), WIRE_DELETE_GROUPS, INT16_MAX, r);
+}
+
+static void send_unregister(struct admin_request *o, struct admin_client *a,
+                            const struct action_spec *spec)
+{
+    struct unregister_broker_request *r = arena_alloc(&o->arena, sizeof *r);
+    wire_defaults(&wire_unregister_broker_request, r);
+    r->broker_id = spec->broker;
+    send(o, a, cluster_any(), WIRE_UNREGISTER_BROKER, INT16_MAX, r);
+}
+
+void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
+                                const struct action_spec *spec, const struct action_plan *plan,
+                                admin_request_done_fn *done, void *ctx)
+{
+    *o = (struct admin_request){
+        .id = spec->id, .read_response = read_response, .done = done, .ctx = ctx};
+    switch (spec->id) {
+    case ACTION_TOPIC_CREATE:
+        send_create(o, a, spec);
+        break;
+    case ACTION_TOPIC_GROW:
+        send_grow(o, a, spec);
+        break;
+    case ACTION_TOPIC_DELETE:
+        send_delete(o, a, spec);
+        break;
+    case ACTION_CONFIG:
+        send_config(o, a, spec, plan);
+        break;
+    case ACTION_THROTTLE:
+        send_throttle(o, a, plan);
+        break;
+    case ACTION_GROUP_DELETE:
+        send_group(o, a, spec);
+        break;
+    case ACTION_UNREGISTER:
+        send_unregister(o, a, spec);
+        break;
+    default:
+        UNREACHABLE("unexpected action type in an admin request");
+    }
+}

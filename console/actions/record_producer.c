@@ -1,0 +1,396 @@
+#include "console/actions/record_producer.h"
+
+#include <inttypes.h>
+#include <syslog.h>
+#include <uv.h>
+
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/journal/journal.h"
+#include "console/model/clock.h"
+#include "console/records/topic_client.h"
+
+enum {
+    MAX_BATCH_BYTES = 512 << 10,
+    MAX_PRODUCE_VERSION = 12, /* Later versions identify topics only by id. */
+    RETRY_MS = 200
+};
+
+struct record_producer {
+    uv_timer_t timer;
+    const struct target *target;
+    char *topic;
+    struct topic_client client;
+    bool has_fresh_leaders;
+    bool audited;
+    int64_t producer_id;
+    int16_t producer_epoch;
+    int32_t *sequences; /* The next sequence number of each of `partition_count` partitions. */
+    int32_t partition_count;
+    struct produce_result result;
+
+    struct message *messages; /* Starts at the first record that has not been acknowledged. */
+    size_t count;
+    bool partitioned;
+    uint64_t deadline_ms;
+    void (*done)(void *ctx);
+    void *ctx;
+
+    struct arena request;
+    struct bytes batch; /* Kept unchanged for retries; empty between batches. */
+    int32_t batch_records;
+    size_t max_batch_bytes;
+    bool maybe_written; /* An earlier attempt may have appended the batch. */
+};
+
+/* MurmurHash2 with the seed of Kafka's Java client (Utils.murmur2). */
+static uint32_t murmur2(struct wire_bytes key)
+{
+    const uint32_t multiplier = 0x5bd1e995;
+    uint32_t hash = 0x9747b28c ^ (uint32_t)key.size;
+    uint32_t word = 0;
+    for (int32_t i = 0; i < key.size; i++) {
+        word |= (uint32_t)key.data[i] << 8 * (i % 4);
+        if (i % 4 == 3) {
+            word *= multiplier;
+            hash = hash * multiplier ^ (word ^ word >> 24) * multiplier;
+            word = 0;
+        }
+    }
+    if (key.size % 4 != 0) {
+        hash = (hash ^ word) * multiplier;
+    }
+    hash = (hash ^ hash >> 13) * multiplier;
+    return hash ^ hash >> 15;
+}
+
+static void advance(uv_timer_t *timer);
+
+static void proceed(struct record_producer *p)
+{
+    uv_timer_start(&p->timer, advance, 0, 0);
+}
+
+static void fail(struct record_producer *p, bool retriable, const char *why)
+{
+    p->has_fresh_leaders = false;
+    if (retriable && uv_now(p->timer.loop) < p->deadline_ms) {
+        uv_timer_start(&p->timer, advance, RETRY_MS, 0);
+        return;
+    }
+    p->result.timed_out = retriable;
+    err_set(&p->result.error, "%s", why);
+    proceed(p);
+}
+
+static void fail_request(struct record_producer *p, const struct client_result *result,
+                         int16_t code, struct wire_str detail)
+{
+    char why[TEXT_MAX] = "";
+    if (result->error != ERR_NONE) {
+        fail(p, result->error != ERR_UNSUPPORTED && result->error != ERR_ACCESS,
+             result->error_message);
+        return;
+    }
+    text_add(why, "%s", kafka_error_name(code));
+    if (code == KAFKA_MESSAGE_TOO_LARGE) {
+        text_add(why, ": the record exceeds the topic's max.message.bytes");
+    } else if (detail.size > 0) {
+        text_add(why, ": %.*s", (int)detail.size, detail.data);
+    }
+    fail(p, kafka_error_retriable(code), why);
+}
+
+static void on_metadata(void *ctx, const struct client_result *result)
+{
+    struct record_producer *p = ctx;
+    struct err_text error;
+    enum err e = topic_client_update(&p->client, result, &error);
+    if (e != ERR_NONE) {
+        fail(p, e == ERR_BUSY, error.text);
+        return;
+    }
+    p->sequences =
+        mem_realloc(p->sequences, (size_t)p->client.partition_count * sizeof *p->sequences);
+    while (p->partition_count < p->client.partition_count) {
+        p->sequences[p->partition_count++] = 0;
+    }
+    p->has_fresh_leaders = true;
+    proceed(p);
+}
+
+static void on_producer_id(void *ctx, const struct client_result *result)
+{
+    struct record_producer *p = ctx;
+    const struct init_producer_id_response *response = result->response;
+    if (response == NULL || response->error_code != KAFKA_NONE || response->producer_id < 0) {
+        fail_request(p, result, response == NULL ? KAFKA_NONE : response->error_code,
+                     wire_str("no producer id was assigned"));
+        return;
+    }
+    p->producer_id = response->producer_id;
+    p->producer_epoch = response->producer_epoch;
+    proceed(p);
+}
+
+static void request_producer_id(struct record_producer *p)
+{
+    struct init_producer_id_request *body = arena_alloc(&p->request, sizeof *body);
+    wire_defaults(&wire_init_producer_id_request, body);
+    body->transactional_id = WIRE_STR_NULL;
+    struct client_request request =
+        client_request_of(WIRE_INIT_PRODUCER_ID, body, p->client.timeout_ms, on_producer_id, p);
+    admin_client_send(p->client.admin, cluster_any(), &request);
+}
+
+/* Records without a key share one available partition, which keeps them in order. */
+static void assign_partitions(struct record_producer *p)
+{
+    int32_t keyless = (int32_t)(p->producer_id % p->partition_count);
+    for (int32_t i = 0; i < p->partition_count && p->client.leaders[keyless] < 0; i++) {
+        keyless = (keyless + 1) % p->partition_count;
+    }
+    for (struct message *m = p->messages; m < p->messages + p->count; m++) {
+        if (m->partition == ANY_PARTITION) {
+            m->partition = m->key.raw.size < 0
+                               ? keyless
+                               : (int32_t)(murmur2(m->key.raw) & INT32_MAX) % p->partition_count;
+        } else if (m->partition >= p->partition_count) {
+            err_set(&p->result.error,
+                    "partition %d does not exist: the topic's last partition is %d",
+                    (int)m->partition, (int)p->partition_count - 1);
+        }
+    }
+    p->partitioned = true;
+}
+
+static void build_batch(struct record_producer *p)
+{
+    struct batch_builder builder;
+    int64_t now_ms = clock_ms();
+    batch_builder_init(&builder);
+    builder.producer_id = p->producer_id;
+    builder.producer_epoch = p->producer_epoch;
+    builder.base_sequence = p->sequences[p->messages->partition];
+    for (const struct message *m = p->messages; m < p->messages + p->count; m++) {
+        if (m->partition != p->messages->partition) {
+            continue;
+        }
+        if (builder.count > 0 &&
+            batch_builder_size(&builder) + message_bytes(m) > p->max_batch_bytes) {
+            break;
+        }
+        batch_builder_add(&builder, now_ms, m->key.raw, m->value.raw, m->headers, m->header_count);
+    }
+    p->batch_records = builder.count;
+    enum err e = batch_build(&builder, &p->batch, NULL);
+    ASSERT(e == ERR_NONE); /* Callers limit a record to far less than 2 GiB. */
+    batch_builder_free(&builder);
+}
+
+static void acknowledge_batch(struct record_producer *p, int64_t base_offset)
+{
+    int32_t partition = p->messages->partition;
+    int32_t index = 0;
+    for (struct message *m = p->messages; index < p->batch_records; m++) {
+        if (m->partition == partition) {
+            p->result.offset = m->offset = base_offset + index++;
+        }
+    }
+    for (; p->count > 0 && p->messages->offset >= 0; p->count--) {
+        p->messages++;
+    }
+    p->sequences[partition] = (int32_t)(((int64_t)p->sequences[partition] + index) & INT32_MAX);
+    p->result.partition = partition;
+    p->result.produced += index;
+    p->result.unknown = 0;
+    p->maybe_written = false;
+    p->batch.size = 0;
+    p->deadline_ms = uv_now(p->timer.loop) + (uint64_t)p->client.retry_ms;
+}
+
+static bool can_follow_append(int16_t code)
+{
+    return code == KAFKA_UNKNOWN_SERVER_ERROR || code == KAFKA_REQUEST_TIMED_OUT ||
+           code == KAFKA_NOT_LEADER_OR_FOLLOWER || code == KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND ||
+           code == KAFKA_KAFKA_STORAGE_ERROR || code == KAFKA_NONE;
+}
+
+static void on_produced(void *ctx, const struct client_result *result)
+{
+    struct record_producer *p = ctx;
+    const struct produce_response *response = result->response;
+    struct produce_response_partition_response entry = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR};
+    if (response != NULL && response->responses.count == 1 &&
+        response->responses.items->partition_responses.count == 1) {
+        entry = response->responses.items->partition_responses.items[0];
+    }
+    p->maybe_written =
+        p->maybe_written || (!result->not_sent && can_follow_append(entry.error_code));
+    p->result.unknown = p->maybe_written ? p->batch_records : 0;
+    if (entry.error_code == KAFKA_NONE && entry.base_offset >= 0) {
+        acknowledge_batch(p, entry.base_offset);
+        proceed(p);
+    } else if (entry.error_code == KAFKA_MESSAGE_TOO_LARGE && p->batch_records > 1) {
+        p->max_batch_bytes = p->batch.size / 2;
+        p->batch.size = 0;
+        proceed(p);
+    } else {
+        fail_request(p, result, entry.error_code, entry.error_message);
+    }
+}
+
+static void send_batch(struct record_producer *p)
+{
+    int32_t leader = p->client.leaders[p->messages->partition];
+    if (leader < 0) {
+        char why[TEXT_MAX] = "";
+        text_add(why, "partition %d has no leader", (int)p->messages->partition);
+        fail(p, true, why);
+        return;
+    }
+    if (p->batch.size == 0) {
+        build_batch(p);
+    }
+    struct produce_request_partition partition = {p->messages->partition,
+                                                  {p->batch.data, (int32_t)p->batch.size, NULL}};
+    struct produce_request_topic topic = {
+        .name = wire_str(p->topic),
+        .partition_data = {arena_dup(&p->request, &partition, sizeof partition), 1}};
+    struct produce_request body = {.transactional_id = WIRE_STR_NULL,
+                                   .acks = -1,
+                                   .timeout_ms = (int32_t)p->client.timeout_ms,
+                                   .topic_data = {arena_dup(&p->request, &topic, sizeof topic), 1}};
+    struct client_request request =
+        client_request_of(WIRE_PRODUCE, arena_dup(&p->request, &body, sizeof body),
+                          p->client.timeout_ms, on_produced, p);
+    request.max_version = MAX_PRODUCE_VERSION;
+    p->result.unknown = p->batch_records;
+    admin_client_send(p->client.admin, cluster_broker(leader), &request);
+}
+
+static void advance(uv_timer_t *timer)
+{
+    struct record_producer *p = timer->data;
+    arena_free(&p->request);
+    if (p->result.error.text[0] != '\0' || (p->count == 0 && p->has_fresh_leaders)) {
+        p->done(p->ctx);
+    } else if (!p->has_fresh_leaders) {
+        topic_client_refresh(&p->client, on_metadata, p);
+    } else if (p->producer_id < 0) {
+        request_producer_id(p);
+    } else if (!p->partitioned) {
+        assign_partitions(p);
+        proceed(p);
+    } else if (!p->audited) {
+        char what[TEXT_MAX] = "";
+        struct err_text error;
+        text_add(what, "Produce records to %s", p->topic);
+        p->audited = journal_audit_produce(p->client.cluster_id, p->target->bootstrap, what, NULL,
+                                           &error) == ERR_NONE;
+        err_set(&p->result.error, "%s", p->audited ? "" : error.text);
+        proceed(p);
+    } else {
+        send_batch(p);
+    }
+}
+
+struct record_producer *record_producer_new(struct uv_loop_s *loop, const struct target *target,
+                                            const char *topic, int64_t timeout_ms,
+                                            struct err_text *error)
+{
+    struct record_producer *p = mem_alloc(sizeof *p);
+    *p = (struct record_producer){.target = target,
+                                  .topic = mem_strdup(topic),
+                                  .producer_id = -1,
+                                  .max_batch_bytes = MAX_BATCH_BYTES};
+    if (topic_client_init(&p->client, loop, target, p->topic, timeout_ms, error) != ERR_NONE) {
+        mem_free(p->topic);
+        mem_free(p);
+        return NULL;
+    }
+    uv_timer_init(loop, &p->timer);
+    p->timer.data = p;
+    return p;
+}
+
+void record_producer_send(struct record_producer *p, struct message *messages, size_t count,
+                          void (*done)(void *ctx), void *ctx)
+{
+    for (size_t i = 0; i < count; i++) {
+        messages[i].offset = -1;
+    }
+    p->messages = messages;
+    p->count = count;
+    p->partitioned = p->has_fresh_leaders = false;
+    p->done = done;
+    p->ctx = ctx;
+    uv_update_time(p->timer.loop);
+    p->deadline_ms = uv_now(p->timer.loop) + (uint64_t)p->client.retry_ms;
+    proceed(p);
+}
+
+const char *record_producer_cluster_id(const struct record_producer *p)
+{
+    return p->client.cluster_id;
+}
+
+const struct produce_result *record_producer_result(const struct record_producer *p)
+{
+    return &p->result;
+}
+
+static void describe_counts(const struct record_producer *p, char out[TEXT_MAX])
+{
+    const struct produce_result *r = &p->result;
+    if (r->produced == 1) {
+        text_add(out, "Produced 1 record to %s-%d at offset %" PRId64, p->topic, (int)r->partition,
+                 r->offset);
+    } else {
+        text_add(out, "Produced %" PRId64 " records to %s", r->produced, p->topic);
+    }
+    if (r->unknown > 0) {
+        text_add(out, "; %" PRId64 " more may have been written", r->unknown);
+    }
+}
+
+char *record_producer_describe(const struct record_producer *p, char out[TEXT_MAX])
+{
+    char text[TEXT_MAX] = "";
+    describe_counts(p, text);
+    if (p->result.error.text[0] != '\0') {
+        text_add(text, "; failed: %s", p->result.error.text);
+    }
+    return text_sanitize(text, out);
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    mem_free(handle->data);
+}
+
+void record_producer_free(struct record_producer *p)
+{
+    if (p == NULL) {
+        return;
+    }
+    /* The broker's error message stays out of the audit log, because it may quote a record. */
+    char what[TEXT_MAX] = "";
+    struct err_text error;
+    const char *outcome = p->result.unknown > 0    ? "unknown"
+                          : p->count == 0          ? "done"
+                          : p->result.produced > 0 ? "partly"
+                                                   : "refused";
+    describe_counts(p, what);
+    if (p->audited && journal_audit_produce(p->client.cluster_id, p->target->bootstrap, what,
+                                            outcome, &error) != ERR_NONE) {
+        syslog(LOG_ERR, "%s: %s", what, error.text);
+    }
+    topic_client_free(&p->client);
+    arena_free(&p->request);
+    bytes_free(&p->batch);
+    mem_free(p->sequences);
+    mem_free(p->topic);
+    uv_close((uv_handle_t *)&p->timer, on_closed);
+}

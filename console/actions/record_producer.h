@@ -1,0 +1,46 @@
+/* Produces records to one topic with acks=all, one batch at a time.
+ *
+ * The producer is idempotent (KIP-98), so retrying after a leader change or a lost response writes
+ * no duplicates. Nothing is sent until the audit log has a line for it. That log receives counts
+ * and offsets, never contents. */
+#ifndef CONSOLE_ACTIONS_RECORD_PRODUCER_H
+#define CONSOLE_ACTIONS_RECORD_PRODUCER_H
+
+#include "console/model/text_format.h"
+#include "console/records/message.h"
+
+struct record_producer;
+struct target;
+struct uv_loop_s;
+
+/* Totals over the producer's lifetime. */
+struct produce_result {
+    int64_t produced;
+    int64_t unknown;   /* Records that were sent but neither acknowledged nor rejected. */
+    int32_t partition; /* The position of the last record produced. */
+    int64_t offset;
+    struct err_text error; /* Why producing stopped, or "". */
+    bool timed_out;
+};
+
+/* `target` must outlive the producer. Returns NULL and sets `error` if its addresses are invalid.
+ */
+struct record_producer *record_producer_new(struct uv_loop_s *loop, const struct target *target,
+                                            const char *topic, int64_t timeout_ms,
+                                            struct err_text *error);
+/* Writes the outcome to the audit log. The loop must run afterwards. Accepts NULL. */
+void record_producer_free(struct record_producer *p);
+/* Produces the keys, values and headers of `messages`, which must stay valid until `done` runs.
+ * ANY_PARTITION is replaced with the key's partition, and `offset` is left negative for each record
+ * that was not acknowledged. With `count` 0, only checks that the topic exists.
+ *
+ * `done` runs once, later, and may free the producer. Do not send again after an error. */
+void record_producer_send(struct record_producer *p, struct message *messages, size_t count,
+                          void (*done)(void *ctx), void *ctx);
+const struct produce_result *record_producer_result(const struct record_producer *p);
+/* Returns the cluster's id, or "" before the first record_producer_send() has succeeded. */
+const char *record_producer_cluster_id(const struct record_producer *p);
+/* Writes a sanitized statement of the result, and returns `out`. */
+char *record_producer_describe(const struct record_producer *p, char out[TEXT_MAX]);
+
+#endif
