@@ -7,7 +7,6 @@ pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
 # Each module depends only on those listed before it.
 module(console_model FOLDERS model USES acl sasl base)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
-module(console_mock FOLDERS mock USES console_model net wire LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
 module(console_config FOLDERS cluster/config USES sasl_client client net_layers net secrets
   LINKS PkgConfig::CURL PkgConfig::JANSSON)
@@ -20,7 +19,7 @@ module(console_actions FOLDERS actions actions/engine actions/journal actions/ki
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_views FOLDERS ui/views USES console_records console_term)
 module(console_ui FOLDERS ui USES console_actions console_views)
-module(console_app FOLDERS app USES console_ui console_recording console_mock console_migration
+module(console_app FOLDERS app USES console_ui console_recording console_migration
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "common/base/manpage_generator.h"
-#include "console/app/ui_script_runner.h"
 #include "console/cluster/config/client_config.h"
 #include "console/term/key_bindings.h"
 
@@ -254,19 +253,6 @@ static void man_commands(struct bytes *to, bool in_shell)
     }
 }
 
-static void man_scripts(struct bytes *to)
-{
-    char left[80];
-    man_heading(to, "SCRIPTS");
-    man_text(to, "Each line of a --script file is one step. A step runs after all responses to the "
-                 "previous step have been displayed, so scripts need no sleeps. With --mock, the "
-                 "clock is frozen between steps.");
-    for (const struct script_verb *v = script_verbs(); v->name != NULL; v++) {
-        snprintf(left, sizeof left, "%s %s", v->name, v->words);
-        man_term(to, left, v->help);
-    }
-}
-
 static void man_files(struct bytes *to)
 {
     man_heading(to, "FILES");
@@ -323,7 +309,6 @@ void help_append_manual(struct bytes *to)
                  "also filters it. These additional commands are available:");
     man_commands(to, false);
     man_screens(to);
-    man_scripts(to);
     man_settings(to);
     man_heading(to, "EXIT STATUS");
     for (size_t i = 0; i < sizeof statuses / sizeof *statuses; i++) {

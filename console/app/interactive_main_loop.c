@@ -15,7 +15,6 @@
 #include "common/base/mem.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/app/mute_group.h"
-#include "console/mock/mock.h"
 #include "console/model/clock.h"
 #include "console/actions/action_executor.h"
 #include "console/cluster/admin_client.h"
@@ -24,16 +23,11 @@
 #include "console/app/journal_lookup.h"
 #include "console/app/recording_playback.h"
 #include "console/term/screen.h"
-#include "console/app/ui_script_runner.h"
 #include "console/app/export_table.h"
 #include "console/ui/ui.h"
 #include "console/app/poll_priorities.h"
 
 enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250, SIGNAL_COUNT = 6 };
-
-/* Scripts use long timeouts, so that their output does not depend on machine load. */
-enum { SCRIPT_ROWS = 24, SCRIPT_COLUMNS = 80, SCRIPT_STAGE_MS = 30000, SCRIPT_TIMEOUT_MS = 120000 };
-static const int64_t script_begins_ms = 1767225600000; /* Mock clock start: 2026-01-01 00:00 UTC. */
 
 struct app {
     uv_loop_t loop;
@@ -57,11 +51,7 @@ struct app {
     /* Saves poll results to disk for later playback; NULL if that is disabled. */
     struct recorder *recorder;
     struct playback playback;
-    struct mock *mock;
-    struct script *script;        /* The --script input, or NULL for keyboard input. */
-    uv_timer_t script_timer;      /* Limits the duration of a script step. */
-    struct err_text script_error; /* The script's error message, or "". */
-    char mock_bootstrap[MOCK_BOOTSTRAP_BYTES];
+    const struct app_driver *driver;
     const char *bootstrap; /* The bootstrap servers. */
     struct target target;
     struct journal *journal;
@@ -256,7 +246,7 @@ static void on_signal(uv_signal_t *handle, int number);
 /* Handles Ctrl+Z: restores the terminal and raises SIGTSTP with its default action. */
 static void suspend(struct app *app, uv_signal_t *handle)
 {
-    if (app->script != NULL) {
+    if (app->driver->next_input != NULL) {
         return;
     }
     screen_suspend(app->screen);
@@ -345,32 +335,16 @@ static bool is_idle(const struct app *app)
                                  (state < ACTION_CHECKING || state == ACTION_OUTCOME));
 }
 
-static void on_script_timeout(uv_timer_t *timer)
+static void read_driver_input(struct app *app)
 {
-    struct app *app = timer->data;
-    script_format_error(app->script, "timed out waiting for a response from the cluster",
-                        &app->script_error);
-    begin_shutdown(app, 1);
-}
-
-static void run_script_steps(struct app *app)
-{
-    while (!app->shutting_down && is_idle(app)) {
-        uv_timer_start(&app->script_timer, on_script_timeout, SCRIPT_TIMEOUT_MS, 0);
-        switch (script_step(app->script, &app->ui, app->screen, &app->script_error)) {
-        case SCRIPT_RUNNING:
+    enum app_input input = APP_INPUT_GIVEN;
+    while (input == APP_INPUT_GIVEN && !app->shutting_down && is_idle(app)) {
+        input = app->driver->next_input(&app->ui, app->screen);
+        if (input == APP_INPUT_GIVEN) {
             process_ui_output(app);
             ui_draw(&app->ui, app->screen, clock_ms());
-            break;
-        case SCRIPT_WAITING:
-            return;
-        case SCRIPT_ENDED:
+        } else if (input == APP_INPUT_ENDED) {
             begin_shutdown(app, 0);
-            break;
-        case SCRIPT_FAILED:
-            screen_dump(app->screen, stderr);
-            begin_shutdown(app, 1);
-            break;
         }
     }
 }
@@ -391,8 +365,8 @@ static void on_prepare(uv_prepare_t *handle)
     if (screen_has_pending_output(app->screen)) {
         uv_timer_start(&app->retry, on_clock, REDRAW_RETRY_MS, 0);
     }
-    if (app->script != NULL) {
-        run_script_steps(app);
+    if (app->driver->next_input != NULL) {
+        read_driver_input(app);
     }
 }
 
@@ -414,9 +388,7 @@ static void start_handles(struct app *app)
     app->prepare.data = app;
     uv_timer_start(&app->clock, on_clock, CLOCK_MS, CLOCK_MS);
     uv_prepare_start(&app->prepare, on_prepare);
-    if (app->script != NULL) {
-        uv_timer_init(&app->loop, &app->script_timer);
-        app->script_timer.data = app;
+    if (app->driver->next_input != NULL) {
         return;
     }
     uv_poll_init(&app->loop, &app->keys, screen_fd(app->screen));
@@ -430,33 +402,21 @@ static enum theme_palette palette(void)
     return no_color != NULL && no_color[0] != '\0' ? THEME_MONO : THEME_COLOR;
 }
 
-/* Creates the poller and the admin client, and starts the mock cluster if --mock was given. Does
- * nothing with --replay, which needs no cluster. */
+/* Creates the poller and the admin client, unless --replay makes them unnecessary. */
 static enum err open_cluster(struct app *app, const struct options *o, struct err_text *text)
 {
     static const struct poll_events events = {on_snapshot, on_poll_ended};
-    struct connection_options *connection = o->mock == NULL ? o->target.connection : NULL;
+    struct connection_options *connection = o->target.connection;
     app->bootstrap = o->target.bootstrap;
     if (o->replay != NULL) {
         return ERR_NONE;
     }
-    if (o->mock != NULL) {
-        if (o->script != NULL) {
-            clock_freeze(script_begins_ms);
-        }
-        enum err mock_error =
-            mock_start(&app->loop, o->mock, 0, &app->mock, app->mock_bootstrap, text);
-        if (mock_error != ERR_NONE) {
-            return mock_error;
-        }
-        app->bootstrap = app->mock_bootstrap;
-    }
-    bool scripted = o->script != NULL;
-    enum err e =
-        poll_new(&app->loop, app->bootstrap, connection, scripted ? SCRIPT_STAGE_MS : POLL_STAGE_MS,
-                 scripted ? SCRIPT_STAGE_MS : POLL_REQUEST_MS, &events, app, &app->poll, text);
+    int64_t timeout_ms = app->driver->timeout_ms;
+    enum err e = poll_new(
+        &app->loop, app->bootstrap, connection, timeout_ms > 0 ? timeout_ms : POLL_STAGE_MS,
+        timeout_ms > 0 ? timeout_ms : POLL_REQUEST_MS, &events, app, &app->poll, text);
     if (e == ERR_NONE) {
-        if (clock_is_frozen()) {
+        if (app->driver->polls_on_demand) {
             poll_on_demand(app->poll);
         }
         e = admin_client_new(&app->loop, app->bootstrap, connection, &app->admin, text);
@@ -468,13 +428,11 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         app->records =
             (struct record_session){.ui = &app->ui,
                                     .target = o->target,
-                                    .timeout_ms = scripted ? SCRIPT_STAGE_MS : o->timeout_ms,
+                                    .timeout_ms = timeout_ms > 0 ? timeout_ms : o->timeout_ms,
                                     .changed = on_read,
                                     .ctx = app};
-        app->records.target.bootstrap = app->bootstrap;
-        app->records.target.connection = connection;
         record_session_start(&app->records, &app->loop);
-        if (app->playback.folder != NULL && !o->no_history && o->mock == NULL) {
+        if (app->playback.folder != NULL && !o->no_history) {
             app->recorder = recorder_new(app->playback.folder, o->redact);
         }
     }
@@ -484,7 +442,6 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
 static void close_cluster(struct app *app)
 {
     recorder_free(app->recorder);
-    mock_free(app->mock);
     if (app->poll != NULL) {
         poll_free(app->poll);
         admin_client_free(app->admin);
@@ -522,7 +479,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
         start_handles(app);
         process_ui_output(app);
         uv_run(&app->loop, UV_RUN_DEFAULT);
-        if (app->script == NULL) {
+        if (app->driver->next_input == NULL) {
             uv_close((uv_handle_t *)&app->keys, NULL);
         }
         uv_run(&app->loop, UV_RUN_NOWAIT);
@@ -539,42 +496,44 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
     }
 }
 
-/* Opens the terminal, or loads the script and opens a headless screen. */
-static enum err open_screen(struct app *app, const struct options *o, struct err_text *notice,
-                            struct err_text *text)
+static enum err open_screen(struct app *app, struct err_text *notice, struct err_text *text)
 {
     err_set(notice, "%s", "");
-    if (o->script == NULL) {
+    if (app->driver->next_input == NULL) {
         return screen_open(palette(), &app->screen, notice, text);
     }
-    enum err e = script_open(o->script, &app->script, text);
-    if (e == ERR_NONE) {
-        app->screen = screen_open_headless(palette(), SCRIPT_ROWS, SCRIPT_COLUMNS);
-    }
-    return e;
+    app->screen = screen_open_headless(palette(), app->driver->rows, app->driver->columns);
+    return ERR_NONE;
 }
 
 int app_run(struct options *o, char next[APP_NEXT_BYTES])
+{
+    return app_run_with_driver(o, &(struct app_driver){0}, next);
+}
+
+int app_run_with_driver(struct options *o, const struct app_driver *driver,
+                        char next[APP_NEXT_BYTES])
 {
     struct app app;
     struct err_text notice;
     struct err_text text;
     memset(&app, 0, sizeof app);
+    app.driver = driver;
     uv_loop_init(&app.loop);
     char *folder = playback_folder();
     playback_init(&app.playback, folder);
     mem_free(folder);
-    if (options_load_display(o, &text) != ERR_NONE || open_cluster(&app, o, &text) != ERR_NONE ||
-        open_screen(&app, o, &notice, &text) != ERR_NONE) {
+    if (options_load_display(o, &text) != ERR_NONE ||
+        (driver->start != NULL && driver->start(&app.loop, o, &text) != ERR_NONE) ||
+        open_cluster(&app, o, &text) != ERR_NONE || open_screen(&app, &notice, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         app.status = 2;
     } else {
         run(&app, o, notice.text, next);
     }
-    if (app.script_error.text[0] != '\0') {
-        fprintf(stderr, "barnabas: %s\n", app.script_error.text);
+    if (driver->stop != NULL) {
+        driver->stop();
     }
-    script_free(app.script);
     close_cluster(&app);
     context_monitor_stop(app.contexts);
     playback_free(&app.playback);

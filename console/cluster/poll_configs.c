@@ -53,8 +53,7 @@ static bool is_due(struct poll *p, uint64_t *read_ms, uint64_t every_ms)
 /* Returns the interval for a category whose cost grows with the cluster, up to `limit_ms`. */
 static uint64_t scaled_interval_ms(const struct poll *p, enum model_part_id part, uint64_t limit_ms)
 {
-    /* A scripted run must not depend on real time. */
-    if (clock_is_frozen() || (p->is_refresh && p->scope.restart_safety)) {
+    if (p->on_demand || (p->is_refresh && p->scope.restart_safety)) {
         return 0;
     }
     if (poll_is_unchanged(p, part)) {

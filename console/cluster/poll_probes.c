@@ -138,8 +138,7 @@ void poll_send_probes(struct poll *p)
             probe_free(probe);
         }
     }
-    /* The output of a script must not depend on real time. */
-    for (int i = 0; !clock_is_frozen() && i < p->draft->broker_count; i++) {
+    for (int i = 0; !p->on_demand && i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];
         struct probe *probe = find_probe(p, b->id);
         if (probe == NULL) {

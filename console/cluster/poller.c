@@ -463,11 +463,11 @@ static void start_round(struct poll *p)
     p->listed_count = 0;
     group_listing_free(&p->listing);
     uint64_t now = uv_now(p->loop);
-    if (p->round > 0 && now > p->round_began_ms && !clock_is_frozen()) {
+    if (p->round > 0 && now > p->round_began_ms && !p->on_demand) {
         p->draft->request_rate_milli = p->sent * 1000000 / (int64_t)(now - p->round_began_ms);
     }
     p->period_ms =
-        p->round > 0 && !clock_is_frozen() ? (int64_t)(now - p->round_began_ms) : p->interval_ms;
+        p->round > 0 && !p->on_demand ? (int64_t)(now - p->round_began_ms) : p->interval_ms;
     p->sent = 0;
     p->sent_to_count = 0;
     p->round++;

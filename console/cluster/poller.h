@@ -141,7 +141,8 @@ void poll_set_paused(struct poll *p, bool paused);
  * it arrives. */
 void poll_now(struct poll *p);
 /* Disables periodic polling. The cluster is then polled only on poll_now(), or when
- * poll_set_scope() requests data that has never been fetched. */
+ * poll_set_scope() requests data that has never been fetched. Snapshots then do not depend on
+ * elapsed time: every poll reads every category, and no round trips are measured. */
 void poll_on_demand(struct poll *p);
 /* Returns true if the first poll has ended and no poll is running or requested. */
 bool poll_is_idle(const struct poll *p);

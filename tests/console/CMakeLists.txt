@@ -1,17 +1,23 @@
+file(GLOB mock_sources CONFIGURE_DEPENDS mock/*.c)
+add_library(console_mock STATIC ${mock_sources})
+target_link_libraries(console_mock PUBLIC console_model net wire PRIVATE PkgConfig::LIBUV PkgConfig::JANSSON)
+program(console_driver SOURCES driver/main.c driver/script.c driver/simulated_clock.c ${PROJECT_SOURCE_DIR}/console/main.c
+  USES console_app console_mock build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON -Wl,--wrap=main,--wrap=app_run)
+
 # Set BARNABAS_CLUSTER=HOST:PORT to also test the screens against that cluster.
 add_test(NAME console_terminal
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_terminal_handling.sh $<TARGET_FILE:barnabas>)
 set_tests_properties(console_terminal PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
 
 add_test(NAME console_mouse_and_themes COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mouse_and_themes.py)
-set_tests_properties(console_mouse_and_themes PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 ENVIRONMENT "BARNABAS=$<TARGET_FILE:barnabas>")
+set_tests_properties(console_mouse_and_themes PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 ENVIRONMENT "CONSOLE_DRIVER=$<TARGET_FILE:console_driver>")
 
 add_test(NAME console_command_line COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_command_line.py -v)
 set_tests_properties(console_command_line PROPERTIES TIMEOUT 300
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
 add_test(NAME console_screens COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_golden_screens.py)
-set_tests_properties(console_screens PROPERTIES TIMEOUT 300 ENVIRONMENT "BARNABAS=$<TARGET_FILE:barnabas>")
+set_tests_properties(console_screens PROPERTIES TIMEOUT 300 ENVIRONMENT "CONSOLE_DRIVER=$<TARGET_FILE:console_driver>")
 
 add_test(NAME console_drain_and_spread COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_drain_and_spread.py -v)
 set_tests_properties(console_drain_and_spread PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow
@@ -31,11 +37,11 @@ foreach(shard RANGE 1 4)
   add_test(NAME console_mock_${shard}
     COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_ui_with_faulty_cluster.py)
   set_tests_properties(console_mock_${shard} PROPERTIES TIMEOUT 300 COST 100
-    ENVIRONMENT "SHARD=${shard}/4;MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>")
+    ENVIRONMENT "SHARD=${shard}/4;MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;CONSOLE_DRIVER=$<TARGET_FILE:console_driver>;BARNABAS=$<TARGET_FILE:barnabas>")
 endforeach()
 add_test(NAME console_resource_use COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_resource_use.py)
 set_tests_properties(console_resource_use PROPERTIES TIMEOUT 300
-  ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
+  ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;CONSOLE_DRIVER=$<TARGET_FILE:console_driver>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
 
 foreach(case Users Acls Quotas Logins)
   string(TOLOWER ${case} name)

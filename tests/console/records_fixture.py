@@ -44,9 +44,10 @@ class RecordsTest(unittest.TestCase):
             file.write('[prod]\nbootstrap.servers = %s\n%s\n' % (self.servers.bootstrap, text))
         self.command[1:3] = ['-c', 'prod']
 
-    def barnabas(self, *args, status=0, data=b''):
+    def barnabas(self, *args, status=0, data=b'', program=None):
         """Returns standard output, and stores standard error in self.stderr."""
-        done = subprocess.run(self.command + list(args), input=data, capture_output=True, env=self.env, cwd=self.home, timeout=120)
+        done = subprocess.run(self.command + list(args), executable=program, input=data, capture_output=True, env=self.env, cwd=self.home,
+                              timeout=120)
         self.stderr = done.stderr.decode()
         self.assertEqual(done.returncode, status, self.stderr)
         self.assertNotIn('Sanitizer', self.stderr)
@@ -73,5 +74,5 @@ class RecordsTest(unittest.TestCase):
         with open(self.home + '/script', 'w') as file:
             for i, step in enumerate(steps):
                 file.write(('type %s\nkeys Enter\n' if step[0] in ':/' else 'keys %s\n') % step + 'save-screen %d\n' % i)
-        self.barnabas('--no-history', '--script', 'script')
+        self.barnabas('--no-history', '--script', 'script', program=cluster_fixture.CONSOLE_DRIVER)
         return [cluster_fixture.read('%s/%d' % (self.home, i)) for i in range(len(steps))]

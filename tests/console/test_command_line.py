@@ -27,8 +27,8 @@ class CommandLine(unittest.TestCase):
         self.home = self.enterContext(tempfile.TemporaryDirectory())
         self.env = dict(os.environ, XDG_CONFIG_HOME=self.home, XDG_STATE_HOME=self.home)
 
-    def barnabas(self, line, status=0):
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', 'PLAINTEXT://' + self.cluster.bootstrap, '--timeout', '1m',
+    def barnabas(self, line, status=0, program=cluster_fixture.BARNABAS):
+        done = subprocess.run([program, '-b', 'PLAINTEXT://' + self.cluster.bootstrap, '--timeout', '1m',
                                *line.split()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=self.env)
         self.assertEqual(done.returncode, status, line + '\n' + done.stdout)
         return done.stdout
@@ -135,7 +135,7 @@ class CommandLine(unittest.TestCase):
                 for command in 'topic create never 1', 'topic produce orders never':
                     self.assertIn(expected, self.barnabas(command, 1))
         configure(*other_address, 'read.only = true')
-        self.barnabas('--script %s/script' % self.home)
+        self.barnabas('--script %s/script' % self.home, program=cluster_fixture.CONSOLE_DRIVER)
         self.assertIn('this console is read-only', cluster_fixture.read(self.home + '/screen'))
         self.assertNotIn('never', self.barnabas('topic list') + self.barnabas('topic consume orders'))
         configure(unreachable, 'cluster.id = another', 'read.only = true')

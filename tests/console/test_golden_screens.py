@@ -10,7 +10,7 @@ import subprocess
 import tempfile
 import unittest
 
-BARNABAS = os.environ['BARNABAS']
+CONSOLE_DRIVER = os.environ['CONSOLE_DRIVER']
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'screens')
 RUNS = [
     ('tour', '80x24', 'C.UTF-8', ''),
@@ -37,7 +37,7 @@ def run(text, folder, locale='C.UTF-8', no_color='', cluster='cluster', more=())
     with open(path, 'w') as file:
         file.write(text)
     home = {'XDG_STATE_HOME': folder + '/state', 'XDG_CONFIG_HOME': folder + '/config', 'TZ': 'UTC', 'LC_ALL': locale, 'NO_COLOR': no_color}
-    arguments = [BARNABAS, '--mock', os.path.join(HERE, cluster + '.json'), '--script', path, *more]
+    arguments = [CONSOLE_DRIVER, '--mock', os.path.join(HERE, cluster + '.json'), '--script', path, *more]
     return subprocess.run(arguments, cwd=folder, env={**os.environ, **home}, capture_output=True, text=True, timeout=280)
 
 
@@ -91,7 +91,7 @@ class Scripts(unittest.TestCase):
             self.assertIn('script:2: ' + expected, errors)
 
     def test_a_cluster_that_cannot_be_read_is_named(self):
-        done = subprocess.run([BARNABAS, '--mock', 'no-such-cluster'], capture_output=True, text=True, timeout=60)
+        done = subprocess.run([CONSOLE_DRIVER, '--mock', 'no-such-cluster'], capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 2)
         self.assertEqual(done.stderr, 'barnabas: unable to open no-such-cluster: No such file or directory\n')
 

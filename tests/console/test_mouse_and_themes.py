@@ -18,7 +18,7 @@ import unittest
 
 from tmux_driver import STATE, Terminal
 
-CONSOLE = '%s --mock %s' % (os.environ['BARNABAS'], os.path.join(os.path.dirname(os.path.abspath(__file__)), 'screens', 'cluster.json'))
+CONSOLE = '%s --mock %s' % (os.environ['CONSOLE_DRIVER'], os.path.join(os.path.dirname(os.path.abspath(__file__)), 'screens', 'cluster.json'))
 INI = os.path.join(STATE.name, 'config', 'barnabas', 'console.ini')
 COLUMNS, ROWS = 100, 30
 WHEEL_UP, WHEEL_DOWN = 64, 65

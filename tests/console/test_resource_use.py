@@ -14,7 +14,7 @@ import termios
 import time
 import unittest
 
-from test_ui_with_faulty_cluster import BARNABAS, Mock
+from test_ui_with_faulty_cluster import BARNABAS, CONSOLE_DRIVER, Mock
 
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
 ENFORCE_LIMITS = not os.environ.get('SANITIZED')
@@ -221,7 +221,7 @@ class ResourceUse(unittest.TestCase):
                 with open(path, 'w') as file:
                     file.write('\n'.join(lines if more else ['keys 4 g', 'type :reassign 2,1,3', 'keys Enter y']))
                 home = {**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder}
-                done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--interval', '0.5', '--script', path, *more], env=home, timeout=250,
+                done = subprocess.run([CONSOLE_DRIVER, '-b', mock.bootstrap, '--interval', '0.5', '--script', path, *more], env=home, timeout=250,
                                       capture_output=True, text=True)
                 self.assertEqual((done.returncode, done.stderr), (0, ''))
                 mutations = {name: count for name, count in mock.counts().items() if name in MUTATING_APIS}

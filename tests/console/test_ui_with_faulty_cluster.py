@@ -14,6 +14,7 @@ import unittest
 from tmux_driver import Terminal
 
 BARNABAS = os.environ['BARNABAS']
+CONSOLE_DRIVER = os.environ['CONSOLE_DRIVER']
 MOCK = os.environ['MOCK_CLUSTER']
 SMALL = {
     'brokers': [{'id': 1, 'rack': 'a'}, {'id': 2}, {'id': 3}],
@@ -387,7 +388,7 @@ class ConsoleOnAMock(unittest.TestCase):
         with tempfile.NamedTemporaryFile('w', suffix='.json') as file:
             json.dump({**SMALL, **more}, file)
             file.flush()
-            terminal = Terminal('%s --mock %s --interval 0.5' % (BARNABAS, file.name))
+            terminal = Terminal('%s --mock %s --interval 0.5' % (CONSOLE_DRIVER, file.name))
             terminal.keys('4', 'g')
             terminal.expect('^orders +0 +1 ')
             terminal.keys('m')

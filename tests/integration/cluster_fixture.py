@@ -13,6 +13,8 @@ import time
 
 BARNABASD = os.environ.get('BARNABASD', 'build/release/broker/barnabasd')
 BARNABAS = os.environ.get('BARNABAS', 'build/release/console/barnabas')
+# The console with --mock and --script, from the same build directory.
+CONSOLE_DRIVER = os.path.abspath(os.path.join(os.path.dirname(BARNABAS), '../tests/console/console_driver'))
 # Forces num.network.threads, whose default depends on the number of cores.
 NETWORK_THREADS = os.environ.get('NETWORK_THREADS')
 LIVE = []

@@ -10,7 +10,7 @@ import struct
 import subprocess
 import unittest
 
-from cluster_fixture import BARNABAS, Cluster, need, read, wait_for
+from cluster_fixture import BARNABAS, CONSOLE_DRIVER, Cluster, need, read, wait_for
 from damage_fixture import batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
 from kafka_client import Conn, text
 from metrics_fixture import Endpoint
@@ -75,8 +75,8 @@ class DamageTest(unittest.TestCase):
         path = [path for path in files_of(broker, PARTITION) if int(os.path.basename(path)[:20]) <= offset][-1]
         flip(path, next(batch for batch in batches_of(read_file(path)) if batch.offset == offset).position + 100)
 
-    def barnabas(self, *args, status=0):
-        done = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, *args], capture_output=True, text=True, timeout=120,
+    def barnabas(self, *args, status=0, program=BARNABAS):
+        done = subprocess.run([program, '-b', self.cluster.bootstrap, *args], capture_output=True, text=True, timeout=120,
                               env=dict(os.environ, XDG_STATE_HOME=self.cluster.root))
         self.assertEqual(done.returncode, status, done.stdout + done.stderr + self.cluster.logs())
         return done.stdout + done.stderr
@@ -118,7 +118,7 @@ class OneReplica(DamageTest):
         script = os.path.join(self.cluster.root, 'script')
         with open(script, 'w') as file:
             file.write('keys 0\nsave-screen {0}.dirs\nkeys X\nsave-screen {0}.list\nkeys j X\nsave-screen {0}.preview\n'.format(script))
-        self.barnabas('--no-history', '--script', script)
+        self.barnabas('--no-history', '--script', script, program=CONSOLE_DRIVER)
         self.assertRegex(read(script + '.dirs'), r'(?m)^ +1 .* damaged *$')
         self.assertRegex(read(script + '.list'), r' 100 .*no intact copy.*\n.* 300 .*no intact copy')
         self.assertIn('offsets 300-309: at most 10 records', read(script + '.preview'))

@@ -283,7 +283,7 @@ compare_dumps() {
 packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
 if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
-    cmake --build --preset "$PRESET" --target barnabasd barnabas sequence_producer write_log_for_kafka read_log_from_kafka generate_tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
+    cmake --build --preset "$PRESET" --target barnabasd barnabas console_driver sequence_producer write_log_for_kafka read_log_from_kafka generate_tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
 fi
 export TLS_FILES=$BUILD/tests/support/generate_tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas SEQUENCE_PRODUCER=$BUILD/tests/integration/sequence_producer LOG_IMPORT=$BUILD/tests/unit/log/read_log_from_kafka
 export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "console/mock/mock.h"
+#include "tests/console/mock/mock.h"
 
 static void on_signal(uv_signal_t *handle, int number)
 {

@@ -100,7 +100,7 @@ unit_test(test_console_evacuate_leaders
   USES console_actions console_ui console_model client wire base)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 unit_test(test_console_journal
-  SOURCES test_console_journal.c action_fixture.c bulk_action_fixture.c
+  SOURCES test_console_journal.c action_fixture.c bulk_action_fixture.c ../../console/driver/simulated_clock.c
   USES console_app console_actions console_ui console_model client wire base
   LINKS PkgConfig::JANSSON)
 unit_test(test_console_resume_undo

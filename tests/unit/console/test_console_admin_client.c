@@ -10,7 +10,7 @@
 #include <uv.h>
 
 #include "common/wire/messages.h"
-#include "console/mock/mock.h"
+#include "tests/console/mock/mock.h"
 #include "console/cluster/admin_client.h"
 
 static uv_loop_t loop;

@@ -15,7 +15,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/actions/journal/journal.h"
-#include "console/model/clock.h"
+#include "tests/console/driver/simulated_clock.h"
 #include "console/app/journal_lookup.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"

@@ -55,7 +55,7 @@ static void test_errors_name_the_option(void **state)
         {"group lst", "usage: group list|describe|delete|mute|unmute ..."},
         {"help nonsense", "unknown command nonsense; see --help"},
         {"-c", "--context needs a value: NAME"},
-        {"--mock", "--mock needs a value: FILE"},
+        {"--password-file", "--password-file needs a value: FILE"},
         {"--timeout -1", "--timeout -1: expected a number of seconds from 0.1 to 3600"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

@@ -1,5 +1,5 @@
 /* The mock's dispatch table and its handlers for metadata, offsets, log directories and configs. */
-#include "console/mock/handlers.h"
+#include "tests/console/mock/handlers.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The mock cluster's state, loaded from a JSON file (see mock.h) and changed by admin requests. */
-#ifndef CONSOLE_MOCK_CLUSTER_STATE_H
-#define CONSOLE_MOCK_CLUSTER_STATE_H
+#ifndef TESTS_CONSOLE_MOCK_CLUSTER_STATE_H
+#define TESTS_CONSOLE_MOCK_CLUSTER_STATE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,7 +3,7 @@
 
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
-#include "console/mock/handlers.h"
+#include "tests/console/mock/handlers.h"
 
 enum {
     BATCH_RECORDS = 100,

@@ -1,5 +1,5 @@
 /* Mock handlers for the consumer group APIs. */
-#include "console/mock/handlers.h"
+#include "tests/console/mock/handlers.h"
 
 #include <string.h>
 

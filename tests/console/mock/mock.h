@@ -1,6 +1,6 @@
 /* A mock cluster that serves the Kafka protocol on the loopback interface.
  *
- * It is used for demos, and for tests that need a very large or misbehaving cluster. Elections,
+ * It is used by tests that need a very large or misbehaving cluster. Elections,
  * reassignments and offset commits take effect immediately, in memory.
  *
  * The cluster is described by a JSON object:
@@ -18,8 +18,8 @@
  *   and `broker` select requests and default to all. `error` returns that Kafka error code, `mute`
  *   drops the response, `cut` closes the connection, `garbage` corrupts the response, and `absent`
  *   omits the API from ApiVersions. */
-#ifndef CONSOLE_MOCK_MOCK_H
-#define CONSOLE_MOCK_MOCK_H
+#ifndef TESTS_CONSOLE_MOCK_MOCK_H
+#define TESTS_CONSOLE_MOCK_MOCK_H
 
 #include <stdint.h>
 #include <stdio.h>

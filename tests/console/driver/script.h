@@ -1,23 +1,23 @@
 /* Drives the console from a script file (--script) and saves its screens to files.
  *
  * Each line is a step; blank lines and lines starting with # are ignored. A step runs only after
- * all pending responses have been received and drawn, so scripts need no sleeps. With --mock the
- * clock is frozen between steps, which makes the output deterministic. */
-#ifndef CONSOLE_APP_UI_SCRIPT_RUNNER_H
-#define CONSOLE_APP_UI_SCRIPT_RUNNER_H
+ * all pending responses have been received and drawn, so scripts need no sleeps.
+ *
+ *   size COLUMNSxROWS               Resizes the screen (initially 80x24).
+ *   keys KEY...                     Presses keys, named as on the help screen.
+ *   type TEXT                       Types the text, one key at a time.
+ *   wait for SCREEN FIELD=VALUE...  Waits until the JSON output of SCREEN has such a row.
+ *   pass SECONDS                    Advances the clock, refreshing as usual. Requires --mock.
+ *   save-screen FILE                Saves the screen's text.
+ *   save-looks FILE                 The same, with a line of style codes below each line.
+ *   save-model FILE                 Saves all polled cluster state as JSON. */
+#ifndef TESTS_CONSOLE_DRIVER_SCRIPT_H
+#define TESTS_CONSOLE_DRIVER_SCRIPT_H
 
 #include "common/base/err.h"
 #include "console/ui/ui.h"
 
 struct script;
-
-struct script_verb {
-    const char *name;
-    const char *words;
-    const char *help;
-};
-/* Returns the script commands, terminated by an entry whose name is NULL. */
-const struct script_verb *script_verbs(void);
 
 /* Reads and validates a script. Returns ERR_NOT_FOUND if it cannot be opened, or ERR_INVALID with
  * the line number of a syntax error. Free the result with script_free. */

@@ -1,9 +1,9 @@
 /* The mock cluster's request handlers. */
-#ifndef CONSOLE_MOCK_HANDLERS_H
-#define CONSOLE_MOCK_HANDLERS_H
+#ifndef TESTS_CONSOLE_MOCK_HANDLERS_H
+#define TESTS_CONSOLE_MOCK_HANDLERS_H
 
 #include "common/wire/messages.h"
-#include "console/mock/cluster_state.h"
+#include "tests/console/mock/cluster_state.h"
 
 #define MOCK_HOST "127.0.0.1"
 

@@ -4,7 +4,7 @@
  * drawn after each key.
  * Failure modes: a syntax error (no step runs); an output file cannot be written; a wait times
  * out. */
-#include "console/app/ui_script_runner.h"
+#include "tests/console/driver/script.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -13,9 +13,9 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "console/model/clock.h"
 #include "console/term/screen.h"
 #include "console/app/json_output.h"
+#include "tests/console/driver/simulated_clock.h"
 
 enum { WAIT_TIMEOUT_MS = 60000, MAX_SIDE = 500, MAX_PASS_SECONDS = 3600 };
 
@@ -57,7 +57,6 @@ static enum script_state fail(const struct script *s, const char *why)
 }
 
 /* Parses a screen size such as "80x24". Returns false if it is malformed or out of range. */
-
 static bool parse_size(const char *args, int *columns, int *rows)
 {
     char after = 0;
@@ -317,36 +316,21 @@ static enum script_state save_model(struct script *s, const char *args)
                : save(s, args, print_model, s->ui);
 }
 
-static const struct script_verb verbs[] = {
-    {"size", "COLUMNSxROWS", "resize the screen (initially 80x24)"},
-    {"keys", "KEY...", "press keys, named as on the help screen"},
-    {"type", "TEXT", "type the text, one key at a time"},
-    {"wait", "for SCREEN FIELD=VALUE...",
-     "wait until SCREEN has a row in which each FIELD (named as in the JSON output) equals VALUE"},
-    {"pass", "SECONDS",
-     "advance the simulated clock by SECONDS, refreshing as usual; requires --mock"},
-    {"save-screen", "FILE", "save the screen's text"},
-    {"save-looks", "FILE",
-     "save the screen's text, with a line of colour and style codes below each line"},
-    {"save-model", "FILE", "save all polled cluster state as JSON"},
-    {NULL, NULL, NULL},
-};
-
 static const struct {
+    const char *name;
     const char *(*check)(const char *args);
     enum script_state (*run)(struct script *s, const char *args);
-} handlers[] = {
-    {check_size, do_size},     {check_keys, do_keys},    {check_type, do_type},
-    {check_wait, do_wait},     {check_pass, do_pass},    {check_file, save_screen},
-    {check_file, save_styles}, {check_file, save_model},
+} verbs[] = {
+    {"size", check_size, do_size},
+    {"keys", check_keys, do_keys},
+    {"type", check_type, do_type},
+    {"wait", check_wait, do_wait},
+    {"pass", check_pass, do_pass},
+    {"save-screen", check_file, save_screen},
+    {"save-looks", check_file, save_styles},
+    {"save-model", check_file, save_model},
+    {NULL, NULL, NULL},
 };
-_Static_assert(sizeof handlers / sizeof *handlers == sizeof verbs / sizeof *verbs - 1,
-               "every script command needs a handler");
-
-const struct script_verb *script_verbs(void)
-{
-    return verbs;
-}
 
 static enum err add_step(struct script *s, int line, const char *text_of_line,
                          struct err_text *text)
@@ -355,7 +339,7 @@ static enum err add_step(struct script *s, int line, const char *text_of_line,
     const char *args = text_of_line + size + strspn(text_of_line + size, " ");
     for (size_t i = 0; verbs[i].name != NULL; i++) {
         if (strlen(verbs[i].name) == size && strncmp(verbs[i].name, text_of_line, size) == 0) {
-            const char *expected = handlers[i].check(args);
+            const char *expected = verbs[i].check(args);
             if (expected != NULL) {
                 err_set(text, "%.200s:%d: %s expects %s", s->path, line, verbs[i].name, expected);
                 return ERR_INVALID;
@@ -364,7 +348,7 @@ static enum err add_step(struct script *s, int line, const char *text_of_line,
             return ERR_NONE;
         }
     }
-    err_set(text, "%.200s:%d: unknown script command %.80s; see --help=man", s->path, line,
+    err_set(text, "%.200s:%d: unknown script command %.80s; see script.h", s->path, line,
             text_of_line);
     return ERR_INVALID;
 }
@@ -430,5 +414,5 @@ enum script_state script_step(struct script *s, struct ui *ui, struct screen *sc
     s->ui = ui;
     s->screen = screen;
     s->error = text;
-    return handlers[step->verb].run(s, step->args);
+    return verbs[step->verb].run(s, step->args);
 }

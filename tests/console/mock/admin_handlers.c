@@ -1,6 +1,6 @@
 /* Mock handlers for elections, reassignments and offset commits. Changes take effect
  * immediately. */
-#include "console/mock/handlers.h"
+#include "tests/console/mock/handlers.h"
 
 #include <string.h>
 

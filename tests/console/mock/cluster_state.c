@@ -1,4 +1,4 @@
-#include "console/mock/cluster_state.h"
+#include "tests/console/mock/cluster_state.h"
 
 #include <jansson.h>
 #include <stdio.h>

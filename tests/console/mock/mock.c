@@ -3,7 +3,7 @@
  * Happy path: a request is decoded and served from the in-memory cluster.
  * Failure modes: the faults in the JSON file are injected here. A malformed request closes the
  * connection. Delayed responses keep their order, and are dropped if the connection closes. */
-#include "console/mock/mock.h"
+#include "tests/console/mock/mock.h"
 
 #include <string.h>
 #include <uv.h>
@@ -11,7 +11,7 @@
 #include "common/base/list.h"
 #include "common/base/mem.h"
 #include "common/net/net.h"
-#include "console/mock/handlers.h"
+#include "tests/console/mock/handlers.h"
 #include "console/model/clock.h"
 
 enum { MAX_FRAME_BYTES = 16 << 20, MAX_API = 128 };

@@ -1,0 +1,14 @@
+/* Replaces the console's clock_ms() at link time with a clock that a test can freeze. */
+#ifndef TESTS_CONSOLE_DRIVER_SIMULATED_CLOCK_H
+#define TESTS_CONSOLE_DRIVER_SIMULATED_CLOCK_H
+
+#include <stdbool.h>
+
+#include "console/model/clock.h"
+
+/* Freezes the clock at Unix time `ms`. Afterwards only clock_advance() advances it. */
+void clock_freeze(int64_t ms);
+void clock_advance(int64_t ms);
+bool clock_is_frozen(void);
+
+#endif
