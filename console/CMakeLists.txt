@@ -1,7 +1,6 @@
 pkg_check_modules(NCURSESW REQUIRED IMPORTED_TARGET GLOBAL ncursesw)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(AVRO REQUIRED IMPORTED_TARGET GLOBAL avro-c)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
 
 # Each module depends only on those listed before it.
@@ -14,7 +13,7 @@ module(console_responses FOLDERS cluster/responses USES console_model wire)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
 module(console_records FOLDERS records USES console_cluster
-  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::AVRO PkgConfig::CURL)
+  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::CURL)
 module(console_actions FOLDERS actions actions/engine actions/journal actions/kinds USES console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_views FOLDERS ui/views USES console_records console_term)

@@ -1,6 +1,5 @@
 #include "console/records/schema_registry.h"
 
-#include <avro.h>
 #include <curl/curl.h>
 #include <jansson.h>
 #include <string.h>
@@ -23,7 +22,7 @@ enum {
 
 struct schema {
     int32_t id;
-    avro_schema_t avro; /* NULL for JSON Schema, whose data is already JSON, and after an error. */
+    struct avro_schema *avro; /* NULL for JSON Schema, whose data is JSON, and after an error. */
     enum err error;
     const char *error_text;
 };
@@ -91,9 +90,7 @@ void schema_registry_free(struct schema_registry *r)
     curl_easy_cleanup(r->request);
     curl_multi_cleanup(r->multi);
     for (int i = 0; i < r->schema_count; i++) {
-        if (r->schemas[i].avro != NULL) {
-            avro_schema_decref(r->schemas[i].avro);
-        }
+        avro_schema_free(r->schemas[i].avro);
     }
     bytes_free(&r->response);
     arena_free(&r->arena);
@@ -114,31 +111,6 @@ static void start_request(struct schema_registry *r, int32_t id)
     curl_multi_add_handle(r->multi, r->request);
 }
 
-static void remove_defaults(json_t *node)
-{
-    json_object_del(node, "default");
-    for (void *at = json_object_iter(node); at != NULL; at = json_object_iter_next(node, at)) {
-        remove_defaults(json_object_iter_value(at));
-    }
-    for (size_t i = 0; i < json_array_size(node); i++) {
-        remove_defaults(json_array_get(node, i));
-    }
-}
-
-/* libavro 1.11.1 rejects a default that contains a zero byte, such as a decimal 0. Decoding with
- * the writer's schema needs no defaults. */
-static bool parse_avro_schema(const char *text, avro_schema_t *out)
-{
-    json_t *tree = json_loads(text, JSON_ALLOW_NUL, NULL);
-    remove_defaults(tree);
-    char *simplified = json_dumps(tree, JSON_COMPACT);
-    text = simplified != NULL ? simplified : text;
-    bool parsed = avro_schema_from_json_length(text, strlen(text), out) == 0;
-    free(simplified);
-    json_decref(tree);
-    return parsed;
-}
-
 /* Caches the schema, or the fact that there is none. Returns false for any other response. */
 static bool cache_response(struct schema_registry *r, int32_t id, long status)
 {
@@ -152,10 +124,12 @@ static bool cache_response(struct schema_registry *r, int32_t id, long status)
         json_decref(body);
         return false;
     } else if (type == NULL || strcmp(type, "AVRO") == 0) {
-        if (!parse_avro_schema(text, &schema.avro)) {
-            schema = (struct schema){
-                id, NULL, ERR_UNSUPPORTED,
-                arena_printf(&r->arena, "cannot be parsed: %.200s", avro_strerror())};
+        struct err_text error;
+        schema.avro = avro_schema_parse(&text, 1, &error);
+        if (schema.avro == NULL) {
+            schema =
+                (struct schema){id, NULL, ERR_UNSUPPORTED,
+                                arena_printf(&r->arena, "cannot be parsed: %.200s", error.text)};
         }
     } else if (strcmp(type, "JSON") != 0) {
         schema.error = ERR_UNSUPPORTED;
@@ -215,10 +189,9 @@ static enum err decode_with(const struct schema *schema, struct message_field *f
         return schema->error;
     }
     if (schema->avro != NULL) {
-        enum err e = avro_json_decode(schema->avro, data, storage);
+        enum err e = avro_json_decode(schema->avro, data, storage, error);
         if (e != ERR_NONE) {
-            err_set(error, "the data cannot be read with schema %d: %s", (int)schema->id,
-                    err_name(e));
+            err_wrap(error, "the data cannot be read with schema %d", (int)schema->id);
             return e;
         }
         data = (struct wire_bytes){storage->data, (int32_t)storage->size};

@@ -1,33 +1,47 @@
-/* Fuzzes the console's Avro decoder. The input is one datum of a recursive schema that has every
- * type. The schema is fixed because libavro, not the console, parses schemas. */
-#include <avro.h>
+/* Fuzzes the console's Avro support. The input is one datum of a recursive schema that has every
+ * type. If it is also a schema followed by a zero byte, the rest is a datum of that schema. */
+#include <string.h>
 
 #include "common/base/assert.h"
 #include "console/records/avro_json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static const char schema_json[] =
+static const char every_type[] =
     "{\"type\":\"record\",\"name\":\"Node\",\"fields\":[{\"name\":\"value\",\"type\":["
     "\"null\",\"boolean\",\"int\",\"long\",\"float\",\"double\",\"string\",\"bytes\","
     "{\"type\":\"fixed\",\"name\":\"Id\",\"size\":4},"
     "{\"type\":\"enum\",\"name\":\"State\",\"symbols\":[\"NEW\",\"PAID\"]},"
-    "{\"type\":\"array\",\"items\":\"null\"},{\"type\":\"map\",\"values\":\"Node\"},\"Node\"]}]}";
+    "{\"type\":\"array\",\"items\":\"null\"},{\"type\":\"map\",\"values\":\"Node\"},\"Node\","
+    "{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":9,\"scale\":2},"
+    "{\"type\":\"bytes\",\"logicalType\":\"big-decimal\"},"
+    "{\"type\":\"fixed\",\"name\":\"U\",\"size\":16,\"logicalType\":\"uuid\"},"
+    "{\"type\":\"fixed\",\"name\":\"D\",\"size\":12,\"logicalType\":\"duration\"},"
+    "{\"type\":\"int\",\"logicalType\":\"date\"},"
+    "{\"type\":\"long\",\"logicalType\":\"time-micros\"},"
+    "{\"type\":\"long\",\"logicalType\":\"timestamp-millis\"}]}]}";
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void decode(const char *schema_text, const uint8_t *data, size_t size)
 {
-    static avro_schema_t schema;
-    if (schema == NULL) {
-        int error = avro_schema_from_json_length(schema_json, sizeof schema_json - 1, &schema);
-        ASSERT(error == 0);
-    }
+    struct avro_schema *schema = avro_schema_parse(&schema_text, 1, NULL);
     struct bytes json = {0};
-    if (avro_json_decode(schema, (struct wire_bytes){data, (int32_t)size}, &json) == ERR_NONE) {
-        ASSERT(json.data[0] == '{' && json.data[json.size - 1] == '}');
+    ASSERT(schema != NULL || schema_text != every_type);
+    if (schema != NULL && avro_json_decode(schema, (struct wire_bytes){data, (int32_t)size}, &json,
+                                           NULL) == ERR_NONE) {
         for (size_t i = 0; i < json.size; i++) {
             ASSERT(json.data[i] >= ' ' && json.data[i] != 0x7f);
         }
     }
     bytes_free(&json);
+    avro_schema_free(schema);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const uint8_t *end = size == 0 ? NULL : memchr(data, 0, size);
+    decode(every_type, data, size);
+    if (end != NULL) {
+        decode((const char *)data, end + 1, size - (size_t)(end + 1 - data));
+    }
     return 0;
 }

@@ -36,10 +36,11 @@ foreach(test test_console_column_layout test_console_table)
     USES console_term console_model base)
 endforeach()
 
-unit_test(test_console_records
-  SOURCES test_console_records.c
-  USES console_records console_model wire base
-  LINKS PkgConfig::AVRO)
+foreach(test test_console_records test_console_avro)
+  unit_test(${test}
+    SOURCES ${test}.c
+    USES console_records console_model wire base)
+endforeach()
 
 unit_test(test_console_key_bindings
   SOURCES test_console_key_bindings.c cluster_snapshot_fixture.c

@@ -1,16 +1,14 @@
-/* Tests reading record batches, decoding Avro, formatting records and parsing queries. */
+/* Tests reading record batches, formatting records and parsing queries. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <avro.h>
 #include <cmocka.h>
 
 #include "common/wire/batch.h"
 #include "console/model/model.h"
-#include "console/records/avro_json.h"
 #include "console/records/batch_reader.h"
 #include "console/records/format.h"
 #include "console/records/record_list.h"
@@ -127,31 +125,6 @@ static void test_transaction_outcomes(void **state)
     assert_read(response, &data, 2, 5, "2a 3m 4c next 5");
     assert_read((struct fetch_response_partition){0}, &data, 2, 5, "2a 3m 4u next 5");
     bytes_free(&data);
-}
-
-static void test_avro_limits(void **state)
-{
-    (void)state;
-    static const char linked_list[] = "{\"type\":\"record\",\"name\":\"L\",\"fields\":[{\"name\":"
-                                      "\"n\",\"type\":[\"null\",\"L\"]}]}";
-    uint8_t nodes[150] = {0};
-    avro_schema_t schema;
-    struct bytes out = {0};
-    memset(nodes, 2, sizeof nodes - 1);
-    assert_int_equal(avro_schema_from_json_literal(linked_list, &schema), 0);
-    assert_int_equal(avro_json_decode(schema, (struct wire_bytes){nodes + 140, 10}, &out),
-                     ERR_NONE);
-    assert_int_equal(avro_json_decode(schema, (struct wire_bytes){nodes, 150}, &out),
-                     ERR_TOO_LARGE);
-    assert_int_equal(avro_json_decode(schema, message_text_bytes("\x04"), &out), ERR_CORRUPT);
-    avro_schema_decref(schema);
-    schema = avro_schema_array(avro_schema_null());
-    /* An array of 16,384 nulls is valid, but its JSON is out of proportion to its four bytes. */
-    assert_int_equal(
-        avro_json_decode(schema, (struct wire_bytes){(uint8_t[]){0x80, 0x80, 2, 0}, 4}, &out),
-        ERR_TOO_LARGE);
-    avro_schema_decref(schema);
-    bytes_free(&out);
 }
 
 static void test_search_syntax(void **state)
@@ -296,7 +269,6 @@ int main(void)
         cmocka_unit_test(test_corrupt_batch_is_reported_and_skipped),
         cmocka_unit_test(test_compacted_log),
         cmocka_unit_test(test_transaction_outcomes),
-        cmocka_unit_test(test_avro_limits),
         cmocka_unit_test(test_search_syntax),
         cmocka_unit_test(test_format_detection),
         cmocka_unit_test(test_only_json_is_pretty_printed),

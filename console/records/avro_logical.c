@@ -1,0 +1,141 @@
+#include "console/records/avro_logical.h"
+
+#include <inttypes.h>
+#include <openssl/bn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/base/assert.h"
+
+enum {
+    SECONDS_PER_DAY = 86400,
+    MAX_DECIMAL_BYTES = 1024, /* The conversion to digits takes quadratic time. */
+    MAX_LEADING_ZEROS = 100   /* A decimal that would need more is written with an exponent. */
+};
+
+/* ISO 8601 requires a sign for a year that does not have four digits. */
+static void add_date(const struct tm *tm, struct bytes *out)
+{
+    int year = tm->tm_year + 1900;
+    const char *sign = year < 0 ? "-" : year > 9999 ? "+" : "";
+    bytes_printf(out, "%s%04d-%02d-%02d", sign, abs(year), tm->tm_mon + 1, tm->tm_mday);
+}
+
+bool avro_logical_add_integer(const struct avro_type *type, int64_t value, struct bytes *out)
+{
+    int64_t per_second = 1;
+    for (int32_t i = 0; i < type->scale; i++) {
+        per_second *= 10;
+    }
+    if (type->logical == AVRO_PLAIN || (type->kind == AVRO_INT && value != (int32_t)value) ||
+        (type->logical == AVRO_TIME && (value < 0 || value / per_second >= SECONDS_PER_DAY))) {
+        return false;
+    }
+    int64_t fraction = value % per_second;
+    time_t seconds =
+        type->logical == AVRO_DATE ? value * SECONDS_PER_DAY : value / per_second - (fraction < 0);
+    struct tm tm;
+    if (gmtime_r(&seconds, &tm) == NULL) {
+        return false;
+    }
+    bytes_printf(out, "\"");
+    if (type->logical != AVRO_TIME) {
+        add_date(&tm, out);
+    }
+    if (type->logical != AVRO_DATE) {
+        bytes_printf(out, "%s%02d:%02d:%02d.%0*" PRId64, type->logical == AVRO_TIME ? "" : "T",
+                     tm.tm_hour, tm.tm_min, tm.tm_sec, (int)type->scale,
+                     fraction < 0 ? fraction + per_second : fraction);
+    }
+    bytes_printf(out, "%s\"", type->logical == AVRO_TIMESTAMP ? "Z" : "");
+    return true;
+}
+
+/* Returns the digits of the magnitude of a two's-complement number. Use OPENSSL_free(). */
+static char *magnitude_digits(struct wire_bytes number, bool is_negative)
+{
+    uint8_t bits[MAX_DECIMAL_BYTES];
+    for (int32_t i = 0; i < number.size; i++) {
+        bits[i] = is_negative ? (uint8_t)~number.data[i] : number.data[i];
+    }
+    BIGNUM *magnitude = BN_bin2bn(bits, number.size, NULL);
+    char *digits =
+        magnitude != NULL && BN_add_word(magnitude, is_negative) ? BN_bn2dec(magnitude) : NULL;
+    ASSERT(digits != NULL);
+    BN_free(magnitude);
+    return digits;
+}
+
+static bool add_decimal(struct wire_bytes unscaled, int64_t scale, struct bytes *out)
+{
+    if (unscaled.size == 0 || unscaled.size > MAX_DECIMAL_BYTES) {
+        return false;
+    }
+    bool is_negative = unscaled.data[0] >= 0x80;
+    char *digits = magnitude_digits(unscaled, is_negative);
+    int64_t whole = (int64_t)strlen(digits) - scale;
+    bytes_printf(out, "%s", is_negative ? "-" : "");
+    if (scale < 0 || whole < -MAX_LEADING_ZEROS) {
+        bytes_printf(out, "%se%" PRId64, digits, -scale);
+    } else if (whole > 0) {
+        bytes_printf(out, "%.*s%s%s", (int)whole, digits, scale > 0 ? "." : "", digits + whole);
+    } else {
+        bytes_printf(out, "0.%.*d%s", (int)-whole, 0, digits);
+    }
+    OPENSSL_free(digits);
+    return true;
+}
+
+/* The bytes hold the unscaled value and then the scale, both in Avro's own encoding. */
+static bool add_big_decimal(struct wire_bytes value, struct bytes *out)
+{
+    struct wire_in in = wire_in_of(value.data, (size_t)value.size);
+    int64_t size = wire_get_varint(&in);
+    if (size < 0 || size > value.size) {
+        return false;
+    }
+    struct wire_bytes unscaled = {wire_get_raw(&in, (size_t)size), (int32_t)size};
+    int64_t scale = wire_get_varint(&in);
+    return in.error == ERR_NONE && wire_in_left(&in) == 0 && scale == (int32_t)scale &&
+           add_decimal(unscaled, scale, out);
+}
+
+static void add_uuid(struct wire_bytes value, struct bytes *out)
+{
+    for (int32_t i = 0; i < value.size; i++) {
+        bool starts_group = i == 4 || i == 6 || i == 8 || i == 10;
+        bytes_printf(out, "%s%02x", i == 0 ? "\"" : starts_group ? "-" : "", value.data[i]);
+    }
+    bytes_printf(out, "\"");
+}
+
+static void add_duration(struct wire_bytes value, struct bytes *out)
+{
+    static const char *const units[] = {"months", "days", "milliseconds"};
+    struct wire_in in = wire_in_of(value.data, (size_t)value.size);
+    for (int i = 0; i < 3; i++) {
+        bytes_printf(out, "%c\"%s\":%" PRIu32, i == 0 ? '{' : ',', units[i],
+                     __builtin_bswap32(wire_get_u32(&in)));
+    }
+    bytes_printf(out, "}");
+}
+
+bool avro_logical_add_bytes(const struct avro_type *type, struct wire_bytes value,
+                            struct bytes *out)
+{
+    switch (type->logical) {
+    case AVRO_DECIMAL:
+        return add_decimal(value, type->scale, out);
+    case AVRO_BIG_DECIMAL:
+        return add_big_decimal(value, out);
+    case AVRO_UUID:
+        add_uuid(value, out);
+        return true;
+    case AVRO_DURATION:
+        add_duration(value, out);
+        return true;
+    default:
+        return false;
+    }
+}

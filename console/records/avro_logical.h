@@ -1,0 +1,21 @@
+/* Writes the values of Avro's logical types as JSON. Source: the Apache Avro 1.12 specification.
+ *
+ *   decimal, big-decimal   19.90, a number with all its digits
+ *   uuid                   "550e8400-e29b-41d4-a716-446655440000"
+ *   date, time-*           "2024-02-29", "13:45:00.250"
+ *   timestamp-*            "2024-02-29T13:45:00.250Z"; local-timestamp-* has no Z
+ *   duration               {"months":1,"days":2,"milliseconds":3}
+ *
+ * Both functions append to `out`. They append nothing and return false if the type is plain or the
+ * value is not valid for it; the caller then shows the underlying value. */
+#ifndef CONSOLE_RECORDS_AVRO_LOGICAL_H
+#define CONSOLE_RECORDS_AVRO_LOGICAL_H
+
+#include "common/wire/wire.h"
+#include "console/records/avro_schema.h"
+
+bool avro_logical_add_integer(const struct avro_type *type, int64_t value, struct bytes *out);
+bool avro_logical_add_bytes(const struct avro_type *type, struct wire_bytes value,
+                            struct bytes *out);
+
+#endif

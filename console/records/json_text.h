@@ -1,0 +1,15 @@
+/* Appends JSON values to a text, for decoders that write JSON without building a tree. */
+#ifndef CONSOLE_RECORDS_JSON_TEXT_H
+#define CONSOLE_RECORDS_JSON_TEXT_H
+
+#include "common/wire/wire.h"
+
+/* Returns false if `text` is not UTF-8; the malformed bytes are then left out. */
+bool json_text_add_string(struct bytes *out, struct wire_bytes text);
+/* Writes bytes as a string such as "0x1f00". */
+void json_text_add_hex(struct bytes *out, struct wire_bytes data);
+/* Writes no more digits than identify the number, so that a search for 0.1 finds it. `single` means
+ * that it was a float. The values that JSON lacks become "NaN", "Infinity" and "-Infinity". */
+void json_text_add_real(struct bytes *out, double value, bool single);
+
+#endif
