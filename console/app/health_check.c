@@ -8,6 +8,7 @@
 #include "console/app/print_view_once.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/outage.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
  * is still there after this long. */
@@ -22,12 +23,12 @@ static enum model_health check_broker(const struct model *m, int32_t id, char su
         text_add(summary, "broker %d: not found", (int)id);
         return MODEL_HEALTH_UNKNOWN;
     }
-    struct model_restart r = model_restart_of(m, b);
-    if (r.safety == MODEL_RESTART_UNSAFE) {
+    struct outage_verdict r = outage_judge_broker(m, b);
+    if (r.safety == OUTAGE_UNSAFE) {
         text_add(summary, "broker %d is not safe to restart: %s", (int)id, r.why);
         return MODEL_HEALTH_CRITICAL;
     }
-    bool safe = r.safety == MODEL_RESTART_SAFE;
+    bool safe = r.safety == OUTAGE_SAFE;
     text_add(summary, "broker %d %s safe to restart: %s", (int)id, safe ? "is" : "may not be",
              r.why);
     return safe ? MODEL_HEALTH_OK : MODEL_HEALTH_UNKNOWN;

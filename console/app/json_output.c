@@ -12,6 +12,7 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/outage.h"
 #include "console/model/throughput.h"
 #include "console/model/group_rebalance.h"
 #include "console/model/transactions.h"
@@ -170,19 +171,18 @@ static json_t *brokers(const struct model *m, const struct view_target *target)
         set(o, "leaders", number_of(b->leaders));
         set(o, "replicas", number_of(b->replicas));
         set(o, "out_of_sync", number_of(b->out_of_sync));
-        struct model_restart restart = model_restart_of(m, b);
+        struct outage_verdict restart = outage_judge_broker(m, b);
         set(o, "idle", json_boolean(b->idle));
         set(o, "safe_to_restart",
-            restart.safety == MODEL_RESTART_UNKNOWN
-                ? json_null()
-                : json_boolean(restart.safety == MODEL_RESTART_SAFE));
+            restart.safety == OUTAGE_UNKNOWN ? json_null()
+                                             : json_boolean(restart.safety == OUTAGE_SAFE));
         set(o, "restart_reason", json_text_encode(restart.why));
-        set(o, "stop_offline", json_integer(b->stop_offline));
+        set(o, "stop_offline", json_integer(b->stop.offline));
         set(o, "stop_under_min_isr",
-            b->stop_known ? json_integer(b->stop_under_min_isr) : json_null());
+            b->stop.unknown == 0 ? json_integer(b->stop.unwritable) : json_null());
         set(o, "stop_no_quorum",
             m->parts[MODEL_QUORUM].state != MODEL_READ ? json_null()
-                                                       : json_boolean(b->stop_no_quorum));
+                                                       : json_boolean(b->stop.loses_quorum));
         set(o, "size_bytes", number_of(b->size_bytes));
         set(o, "disk_total_bytes", number_of(b->total_bytes));
         set(o, "disk_usable_bytes", number_of(b->usable_bytes));

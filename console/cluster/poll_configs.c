@@ -24,10 +24,12 @@ static void send_configs(struct poll *p, int first, int count)
 {
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_CONFIGS, on_configs);
     struct describe_configs_request *r = c->request;
-    struct wire_str *keys = arena_array(&c->arena, 3, sizeof *keys);
+    enum { KEY_COUNT = 4 };
+    struct wire_str *keys = arena_array(&c->arena, KEY_COUNT, sizeof *keys);
     keys[0] = wire_str("min.insync.replicas");
     keys[1] = wire_str("leader.replication.throttled.replicas");
     keys[2] = wire_str("follower.replication.throttled.replicas");
+    keys[3] = wire_str("unclean.leader.election.enable");
     r->resources.items = arena_array(&c->arena, (size_t)count, sizeof *r->resources.items);
     r->resources.count = count;
     for (int i = 0; i < count; i++) {
@@ -35,7 +37,7 @@ static void send_configs(struct poll *p, int first, int count)
         r->resources.items[i].resource_type = RESOURCE_TOPIC;
         r->resources.items[i].resource_name = wire_str(name);
         r->resources.items[i].configuration_keys.items = keys;
-        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : 3;
+        r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : KEY_COUNT;
     }
     poll_call_send(c, 1);
 }

@@ -84,7 +84,8 @@ static void begin_leaders(struct poll *p)
     poll_request_security(p);
     poll_select_partitions(p);
     poll_request_log_ends(p, true);
-    if (poll_part_in_scope(p, MODEL_OFFSETS) && p->metadata_round == p->round) {
+    if ((poll_part_in_scope(p, MODEL_OFFSETS) || p->scope.restart_safety) &&
+        p->metadata_round == p->round) {
         poll_request_eligible(p);
     }
     if (poll_part_in_scope(p, MODEL_CONFIGS)) {

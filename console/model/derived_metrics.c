@@ -7,6 +7,7 @@
 #include "console/model/model.h"
 #include "console/model/freshness.h"
 #include "console/model/group_progress.h"
+#include "console/model/outage.h"
 
 static int64_t lag_behind(int64_t end, int64_t own)
 {
@@ -17,55 +18,15 @@ static int64_t lag_behind(int64_t end, int64_t own)
     return own >= end ? 0 : own < 0 ? MODEL_UNKNOWN : end - own;
 }
 
-/* Checks whether stopping broker `b` would take partition `p` offline or below min ISR, and
- * increments the broker's matching counter. `silent` is the number of ISR members that are already
- * unresponsive. */
-static void count_shutdown_impact(const struct model_partition *p, int silent,
-                                  struct model_broker *b)
-{
-    int64_t left = model_in_sync_count(p) - silent - (b->unresponsive_since_ms == 0);
-    int64_t min_isr = p->topic->min_insync;
-    if (left == 0) {
-        b->stop_offline++;
-        return;
-    }
-    b->stop_known = b->stop_known && model_known(min_isr);
-    min_isr = min_isr > p->replica_count ? p->replica_count : min_isr;
-    b->stop_under_min_isr += model_known(min_isr) && left < min_isr;
-}
-
 static bool is_silent(const struct model *m, int32_t broker)
 {
     const struct model_broker *b = model_find_broker(m, broker);
     return b != NULL && b->unresponsive_since_ms != 0;
 }
 
-/* Flags each voter whose shutdown would leave the quorum without a dependable majority. */
-static void flag_critical_voters(struct model *m)
+/* Adds partition `p` to the leader, replica and out-of-sync counts of its brokers. */
+static void derive_partition(struct model *m, const struct model_partition *p)
 {
-    int all = model_count_voters(m).all;
-    int dependable = 0;
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        dependable += model_voter_is_dependable(m, &m->quorum.nodes[i]);
-    }
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
-        struct model_broker *b = v->voter ? model_find_broker(m, v->node) : NULL;
-        if (b != NULL) {
-            b->stop_no_quorum = model_voter_is_active(m, v) && b->unresponsive_since_ms == 0 &&
-                                (dependable - model_voter_is_dependable(m, v)) * 2 <= all;
-        }
-    }
-}
-
-/* Adds partition `p` to the leader, replica and out-of-sync counts of its brokers. `any_silent` is
- * false if all brokers respond, which skips the search for unresponsive ISR members. */
-static void derive_partition(struct model *m, const struct model_partition *p, bool any_silent)
-{
-    int silent = 0;
-    for (int i = 0; any_silent && i < p->replica_count; i++) {
-        silent += p->replicas[i].in_sync && is_silent(m, p->replicas[i].broker);
-    }
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *r = &p->replicas[i];
         struct model_broker *b = model_find_broker(m, r->broker);
@@ -74,9 +35,6 @@ static void derive_partition(struct model *m, const struct model_partition *p, b
             b->out_of_sync += model_replica_is_missing(r);
             b->leader_roles += p->replica_count > 1 && (i == 0 || r->broker == p->leader);
             b->leaders += r->broker == p->leader;
-            if (r->in_sync && p->leader != MODEL_NO_BROKER) {
-                count_shutdown_impact(p, silent, b);
-            }
         }
     }
 }
@@ -172,16 +130,12 @@ void model_derive(struct model *draft)
         draft->brokers[i].leader_roles = 0;
         draft->brokers[i].replicas = 0;
         draft->brokers[i].out_of_sync = 0;
-        draft->brokers[i].stop_offline = 0;
-        draft->brokers[i].stop_under_min_isr = 0;
-        draft->brokers[i].stop_known = true;
-        draft->brokers[i].stop_no_quorum = false;
     }
-    flag_critical_voters(draft);
+    outage_derive(draft);
     for (int i = 0; i < draft->topic_count; i++) {
         for (int j = 0; j < draft->topics[i].partition_count; j++) {
             struct model_partition *p = &draft->topics[i].partitions[j];
-            derive_partition(draft, p, any_silent);
+            derive_partition(draft, p);
             if (draft->unreachable_ms != 0 || p->leader == MODEL_NO_BROKER ||
                 (any_silent && is_silent(draft, p->leader))) {
                 /* The last measured rates predate the failure. */

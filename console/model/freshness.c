@@ -1,10 +1,5 @@
 #include "console/model/freshness.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "console/model/text_format.h"
-
 int64_t model_age_ms(const struct model *m, int64_t read_ms)
 {
     int64_t now_ms = model_now_ms(m);
@@ -123,20 +118,6 @@ bool model_group_lag_is_complete(const struct model_group *g)
     return g->offsets_state == MODEL_READ;
 }
 
-static void explain(struct model_restart *r, const char *brief, const char *why)
-{
-    snprintf(r->brief, sizeof r->brief, "%s", brief);
-    snprintf(r->why, sizeof r->why, "%s", why);
-}
-
-static void explain_count(struct model_restart *r, int64_t count, const char *brief,
-                          const char *effect)
-{
-    snprintf(r->brief, sizeof r->brief, "no: %lld %s", (long long)count, brief);
-    snprintf(r->why, sizeof r->why, "%lld partition%s would %s", (long long)count,
-             count == 1 ? "" : "s", effect);
-}
-
 bool model_has_hidden_replicas(const struct model *m, const struct model_broker *b)
 {
     int64_t stored = 0;
@@ -144,43 +125,4 @@ bool model_has_hidden_replicas(const struct model *m, const struct model_broker 
         stored = model_sum(stored, b->dirs[i].replicas);
     }
     return m->security.restricted && stored > b->replicas;
-}
-
-struct model_restart model_restart_of(const struct model *m, const struct model_broker *b)
-{
-    struct model_freshness f =
-        model_freshness_of(m, 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM);
-    struct model_restart r = {.safety = MODEL_RESTART_UNSAFE, .read_ms = f.read_ms};
-    char age[TEXT_MAX];
-    if (model_quorum_is_lost(m)) {
-        explain(&r, "no: no controller", "there is no controller to elect new leaders");
-        return r;
-    }
-    if (b->stop_no_quorum) {
-        explain(&r, "no: quorum loss", "the metadata quorum would lose its majority");
-    } else if (b->stop_offline > 0) {
-        explain_count(&r, b->stop_offline, "would go offline", "go offline");
-    } else if (b->stop_under_min_isr > 0) {
-        explain_count(&r, b->stop_under_min_isr, "at min ISR", "fall below min.insync.replicas");
-    } else if (model_has_hidden_replicas(m, b)) {
-        r.safety = MODEL_RESTART_UNKNOWN;
-        explain(&r, "unknown", "ACLs hide some of its partitions from this user");
-        return r;
-    } else if (!f.complete || !b->stop_known || m->quorum.unanswered_ms != 0) {
-        r.safety = MODEL_RESTART_UNKNOWN;
-        explain(&r, "unknown",
-                !f.complete     ? f.why
-                : b->stop_known ? "the controller has not responded"
-                                : "min.insync.replicas is not known for every topic");
-        return r;
-    } else {
-        r.safety = MODEL_RESTART_SAFE;
-        explain(&r, "yes", "its partitions and the metadata quorum have enough other replicas");
-    }
-    if (model_is_stale(m, r.read_ms)) {
-        size_t at = strlen(r.brief);
-        snprintf(r.brief + at, sizeof r.brief - at, " (%.8s ago)",
-                 text_age(model_age_ms(m, r.read_ms), age));
-    }
-    return r;
 }

@@ -35,15 +35,6 @@ enum model_progress model_current_progress(const struct model *m, const struct m
 /* Returns false if model_group_lag() omits a partition and is therefore only a lower bound. */
 bool model_group_lag_is_complete(const struct model_group *g);
 
-/* Whether a broker can be stopped now without making partitions or the quorum unavailable. */
-struct model_restart {
-    enum { MODEL_RESTART_SAFE, MODEL_RESTART_UNKNOWN, MODEL_RESTART_UNSAFE } safety;
-    int64_t read_ms; /* When the oldest input to the conclusion was read, or 0. */
-    char brief[48];  /* For a table cell: "yes" or "no: 3 at min ISR", with the age if stale. */
-    char why[200];   /* The reason in full. It may contain unsanitized text from the cluster. */
-};
-struct model_restart model_restart_of(const struct model *m, const struct model_broker *b);
-
 /* Returns true if the broker's log directories count replicas that ACLs hide from Metadata. */
 bool model_has_hidden_replicas(const struct model *m, const struct model_broker *b);
 

@@ -163,6 +163,15 @@ struct model_dir {
     struct dir_integrity *integrity; /* See damage.h. NULL if the broker does not report it. */
 };
 
+/* What the loss of some nodes would do, as outage.h predicts it. The numbers count partitions. */
+struct model_impact {
+    int64_t offline;
+    int64_t unclean;    /* An out-of-sync replica would become the leader. */
+    int64_t unwritable; /* They would stay online, but acks=all writes would fail. */
+    int64_t unknown;    /* The effect depends on a min.insync.replicas that is unknown. */
+    bool loses_quorum;
+};
+
 struct model_broker {
     int32_t id;
     const char *host; /* NULL if the broker appears only in replica lists. */
@@ -183,22 +192,11 @@ struct model_broker {
     /* True if the broker is up but evacuated (it only follows) or empty (it has no replicas),
      * although the cluster has enough partitions for every broker. */
     bool idle;
-    /* The stop_* fields predict the impact of shutting this broker down now. They treat
-     * unresponsive ISR members as already down. */
-    /* The number of partitions that would go offline if this broker stopped. */
-    int64_t stop_offline;
-    /* The number of partitions that would stay online but fall below min ISR if this broker
-     * stopped. */
-    int64_t stop_under_min_isr;
-    /* True if stop_under_min_isr is reliable, because every affected topic's min.insync.replicas is
-     * known. */
-    bool stop_known;
-    /* True if stopping this node would cost the metadata quorum its majority. */
-    bool stop_no_quorum;
-    int64_t size_bytes;     /* Total size of the broker's logs. */
-    int64_t total_bytes;    /* Disk capacity (DescribeLogDirs v4). */
-    int64_t usable_bytes;   /* Free disk space. */
-    struct model_dir *dirs; /* Log directories, in response order. */
+    struct model_impact stop; /* The impact of losing this broker now. */
+    int64_t size_bytes;       /* Total size of the broker's logs. */
+    int64_t total_bytes;      /* Disk capacity (DescribeLogDirs v4). */
+    int64_t usable_bytes;     /* Free disk space. */
+    struct model_dir *dirs;   /* Log directories, in response order. */
     int dir_count;
     int64_t dirs_read_ms;         /* When the directories and all sizes were read, or 0. */
     struct broker_status *status; /* May be NULL. Read it with broker_status_of(). */
@@ -282,8 +280,9 @@ struct model_topic {
     bool internal;
     const char *error; /* The topic's error in the Metadata response, or NULL. */
     bool denied;
-    int64_t min_insync; /* The topic's min.insync.replicas. */
-    bool throttled;     /* The topic has throttled replicas configured. */
+    int64_t min_insync;    /* The topic's min.insync.replicas. */
+    bool unclean_election; /* Its unclean.leader.election.enable; false if unknown. */
+    bool throttled;        /* The topic has throttled replicas configured. */
     /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
     const char *throttled_replicas[2];
     /* The configs that are set on the topic. NULL unless poll_scope.topic_settings has asked for

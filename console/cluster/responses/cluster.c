@@ -225,6 +225,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     /* A different topic id means that the topic was recreated, so the old data does not apply. */
     previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
     t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
+    t->unclean_election = previous != NULL && previous->unclean_election;
     t->overrides = previous == NULL ? NULL : previous->overrides;
     t->throttled = previous != NULL && previous->throttled;
     for (int i = 0; i < 2 && t->throttled; i++) {

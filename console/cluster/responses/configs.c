@@ -44,6 +44,8 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
             bool is_follower = wire_str_is(c->name, "follower.replication.throttled.replicas");
             if (wire_str_is(c->name, "min.insync.replicas")) {
                 t->min_insync = parse_number(c->value);
+            } else if (wire_str_is(c->name, "unclean.leader.election.enable")) {
+                t->unclean_election = wire_str_is(c->value, "true");
             } else if (wire_str_is(c->name, "leader.replication.throttled.replicas") ||
                        is_follower) {
                 t->throttled_replicas[is_follower] =

@@ -3,6 +3,7 @@
 #include "console/model/broker_status.h"
 #include "console/ui/views/view.h"
 #include "console/model/freshness.h"
+#include "console/model/outage.h"
 
 static void id_value(const struct row *row, struct cell *c)
 {
@@ -120,7 +121,9 @@ static void restart_value(const struct row *row, struct cell *c)
     const struct model_broker *b = row->item;
     const struct model *m = row->owner;
     char age[TEXT_MAX];
-    c->number = b->stop_no_quorum ? INT64_MAX : b->stop_offline * 1000000 + b->stop_under_min_isr;
+    c->number = b->stop.loses_quorum
+                    ? INT64_MAX
+                    : (b->stop.offline + b->stop.unclean) * 1000000 + b->stop.unwritable;
     c->numeric = true;
     c->style = STYLE_WARNING;
     /* The broker is not registered, so there is nothing to restart. */
@@ -133,10 +136,10 @@ static void restart_value(const struct row *row, struct cell *c)
         text_add(c->text, "no reply for %s",
                  text_age(model_now_ms(m) - b->unresponsive_since_ms, age));
     } else {
-        struct model_restart restart = model_restart_of(m, b);
+        struct outage_verdict restart = outage_judge_broker(m, b);
         cell_text(c, restart.brief);
-        c->style = restart.safety == MODEL_RESTART_UNSAFE ? STYLE_CRITICAL
-                   : restart.safety == MODEL_RESTART_SAFE && !model_is_stale(m, restart.read_ms)
+        c->style = restart.safety == OUTAGE_UNSAFE ? STYLE_CRITICAL
+                   : restart.safety == OUTAGE_SAFE && !model_is_stale(m, restart.read_ms)
                        ? STYLE_NORMAL
                        : STYLE_WARNING;
     }

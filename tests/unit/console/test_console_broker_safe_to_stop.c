@@ -9,6 +9,7 @@
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "console/model/freshness.h"
+#include "console/model/outage.h"
 
 static void test_impact_of_stopping_a_broker(void **state)
 {
@@ -17,25 +18,25 @@ static void test_impact_of_stopping_a_broker(void **state)
     struct model *draft = model_copy(m);
     model_unref(m);
     model_freeze(draft);
-    assert_int_equal(model_find_broker(draft, 1)->stop_under_min_isr, 0);
-    assert_int_equal(model_find_broker(draft, 2)->stop_under_min_isr, 1);
-    assert_int_equal(model_find_broker(draft, 3)->stop_under_min_isr, 1);
-    assert_int_equal(model_find_broker(draft, 2)->stop_offline, 0);
-    assert_true(model_find_broker(draft, 2)->stop_known);
+    assert_int_equal(model_find_broker(draft, 1)->stop.unwritable, 0);
+    assert_int_equal(model_find_broker(draft, 2)->stop.unwritable, 1);
+    assert_int_equal(model_find_broker(draft, 3)->stop.unwritable, 1);
+    assert_int_equal(model_find_broker(draft, 2)->stop.offline, 0);
+    assert_true(model_find_broker(draft, 2)->stop.unknown == 0);
 
     struct model *worse = model_copy(draft);
     model_unref(draft);
     /* Remove broker 2 from the ISR. */
     model_find_topic(worse, "orders")->partitions[1].replicas[0].in_sync = false;
     model_freeze(worse);
-    assert_int_equal(model_find_broker(worse, 3)->stop_offline, 1);
-    assert_int_equal(model_find_broker(worse, 3)->stop_under_min_isr, 0);
+    assert_int_equal(model_find_broker(worse, 3)->stop.offline, 1);
+    assert_int_equal(model_find_broker(worse, 3)->stop.unwritable, 0);
 
     struct model *unknown = model_copy(worse);
     model_unref(worse);
     model_find_topic(unknown, "orders")->min_insync = MODEL_UNKNOWN;
     model_freeze(unknown);
-    assert_false(model_find_broker(unknown, 1)->stop_known);
+    assert_false(model_find_broker(unknown, 1)->stop.unknown == 0);
     model_unref(unknown);
 }
 
@@ -49,9 +50,9 @@ static void test_hidden_partitions_make_a_restart_uncertain(void **state)
     b->dirs = &dir;
     b->dir_count = 1;
     draft->security.restricted = true;
-    assert_int_equal(model_restart_of(draft, b).safety, MODEL_RESTART_SAFE);
+    assert_int_equal(outage_judge_broker(draft, b).safety, OUTAGE_SAFE);
     dir.replicas++;
-    assert_int_equal(model_restart_of(draft, b).safety, MODEL_RESTART_UNKNOWN);
+    assert_int_equal(outage_judge_broker(draft, b).safety, OUTAGE_UNKNOWN);
     model_unref(draft);
     model_unref(m);
 }
@@ -63,16 +64,16 @@ static void test_impact_of_stopping_a_voter(void **state)
     const struct model *three = fixture_model();
     assert_int_equal(model_count_voters(three).all, 3);
     for (int id = 1; id <= 3; id++) {
-        assert_false(model_find_broker(three, id)->stop_no_quorum);
+        assert_false(model_find_broker(three, id)->stop.loses_quorum);
     }
     struct model *two = model_copy(three);
     model_unref(three);
     two->quorum.nodes[2].last_fetch_ms = FIXTURE_NOW_MS - 10001;
     model_freeze(two);
-    assert_true(model_find_broker(two, 1)->stop_no_quorum);
-    assert_true(model_find_broker(two, 2)->stop_no_quorum);
+    assert_true(model_find_broker(two, 1)->stop.loses_quorum);
+    assert_true(model_find_broker(two, 2)->stop.loses_quorum);
     /* Voter 3 is already unresponsive, so stopping it changes nothing. */
-    assert_false(model_find_broker(two, 3)->stop_no_quorum);
+    assert_false(model_find_broker(two, 3)->stop.loses_quorum);
     /* With dedicated controllers (ids above 100), stopping a broker does not affect the quorum. */
     struct model *dedicated = model_copy(two);
     model_unref(two);
@@ -81,7 +82,7 @@ static void test_impact_of_stopping_a_voter(void **state)
     }
     dedicated->quorum.leader += 100;
     model_freeze(dedicated);
-    assert_false(model_find_broker(dedicated, 2)->stop_no_quorum);
+    assert_false(model_find_broker(dedicated, 2)->stop.loses_quorum);
     model_unref(dedicated);
 }
 
@@ -92,13 +93,13 @@ static void test_unresponsive_brokers_do_not_count(void **state)
     const struct model *m = fixture_model();
     struct model *draft = model_copy(m);
     model_unref(m);
-    assert_int_equal(model_find_broker(draft, 1)->stop_offline, 0);
+    assert_int_equal(model_find_broker(draft, 1)->stop.offline, 0);
     model_find_broker(draft, 2)->unresponsive_since_ms = FIXTURE_NOW_MS - 1000;
     model_find_broker(draft, 3)->unresponsive_since_ms = FIXTURE_NOW_MS - 1000;
     model_freeze(draft);
-    assert_true(model_find_broker(draft, 1)->stop_offline > 0);
-    assert_true(model_find_broker(draft, 1)->stop_no_quorum);
-    assert_false(model_find_broker(draft, 2)->stop_no_quorum);
+    assert_true(model_find_broker(draft, 1)->stop.offline > 0);
+    assert_true(model_find_broker(draft, 1)->stop.loses_quorum);
+    assert_false(model_find_broker(draft, 2)->stop.loses_quorum);
     model_unref(draft);
 }
 

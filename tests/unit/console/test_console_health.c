@@ -9,6 +9,7 @@
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/outage.h"
 #include "console/model/throughput.h"
 
 static void test_model_order_and_search(void **state)
@@ -390,13 +391,13 @@ static void test_restart_safety_has_the_age_of_its_oldest_input(void **state)
 {
     (void)state;
     struct model *m = fixture_draft();
-    assert_string_equal(model_restart_of(m, &m->brokers[0]).brief, "yes");
+    assert_string_equal(outage_judge_broker(m, &m->brokers[0]).brief, "yes");
     m->parts[MODEL_CONFIGS].read_ms -= 38000;
-    assert_string_equal(model_restart_of(m, &m->brokers[0]).brief, "yes (38s ago)");
+    assert_string_equal(outage_judge_broker(m, &m->brokers[0]).brief, "yes (38s ago)");
     m->parts[MODEL_CONFIGS].state = MODEL_FAILED;
-    assert_int_equal(model_restart_of(m, &m->brokers[0]).safety, MODEL_RESTART_UNKNOWN);
+    assert_int_equal(outage_judge_broker(m, &m->brokers[0]).safety, OUTAGE_UNKNOWN);
     m->quorum.lost = true;
-    assert_int_equal(model_restart_of(m, &m->brokers[0]).safety, MODEL_RESTART_UNSAFE);
+    assert_int_equal(outage_judge_broker(m, &m->brokers[0]).safety, OUTAGE_UNSAFE);
     assert_false(model_freshness_of(m, 1u << MODEL_CLUSTER).complete);
     model_unref(m);
 }

@@ -1,0 +1,223 @@
+#include "console/model/outage.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "common/base/mem.h"
+#include "console/model/freshness.h"
+#include "console/model/text_format.h"
+
+bool outage_includes(const struct outage *o, int32_t node)
+{
+    for (int i = 0; i < o->node_count; i++) {
+        if (o->nodes[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool outage_spares(const struct outage *o, int32_t broker)
+{
+    return !outage_includes(o, broker) && model_broker_responds(o->model, broker);
+}
+
+static bool is_unresponsive(const struct outage *o, int32_t node)
+{
+    const struct model_broker *b =
+        o->has_unresponsive_brokers ? model_find_broker(o->model, node) : NULL;
+    return b != NULL && b->unresponsive_since_ms != 0;
+}
+
+struct outage outage_of(const struct model *m, const int32_t *nodes, int count)
+{
+    struct outage o = {.model = m, .nodes = nodes, .node_count = count};
+    bool loses_voter = false;
+    for (int i = 0; i < m->broker_count; i++) {
+        o.has_unresponsive_brokers |= m->brokers[i].unresponsive_since_ms != 0;
+    }
+    for (int i = 0; i < m->quorum.node_count; i++) {
+        const struct model_voter *v = &m->quorum.nodes[i];
+        if (outage_includes(&o, v->node)) {
+            loses_voter |= v->voter && model_voter_is_active(m, v) && !is_unresponsive(&o, v->node);
+        } else {
+            o.voters_left += model_voter_is_dependable(m, v);
+        }
+    }
+    o.loses_quorum = loses_voter && o.voters_left * 2 <= model_count_voters(m).all;
+    return o;
+}
+
+/* Returns the effect on a partition that loses its whole ISR. */
+static enum outage_effect predict_election(const struct outage *o, const struct model_partition *p)
+{
+    enum outage_effect effect = OUTAGE_OFFLINE;
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        if (r->offline || !outage_spares(o, r->broker)) {
+            continue;
+        }
+        /* A partition has eligible leader replicas only while it is under min ISR. */
+        if (r->eligible) {
+            return OUTAGE_UNDER_MIN_ISR;
+        }
+        effect = p->topic->unclean_election ? OUTAGE_UNCLEAN_ELECTION : effect;
+    }
+    return effect;
+}
+
+struct outage_partition outage_predict(const struct outage *o, const struct model_partition *p)
+{
+    /* The replica count includes those that a reassignment is adding, as it does in the leader. */
+    struct outage_partition result = {.min_isr = MIN(p->topic->min_insync, p->replica_count),
+                                      .is_known = true};
+    bool loses_member = false;
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        bool is_lost = outage_includes(o, r->broker);
+        loses_member |= r->in_sync && is_lost;
+        result.in_sync_left += r->in_sync && !is_lost && !is_unresponsive(o, r->broker);
+    }
+    if (!loses_member || p->leader == MODEL_NO_BROKER) {
+        return result;
+    }
+    if (o->loses_quorum) {
+        bool has_leader = !outage_includes(o, p->leader) && !is_unresponsive(o, p->leader);
+        result.effect = has_leader ? OUTAGE_WRITES_TIME_OUT : OUTAGE_OFFLINE;
+    } else if (result.in_sync_left == 0) {
+        result.effect = predict_election(o, p);
+        result.in_sync_left = result.effect != OUTAGE_OFFLINE;
+    } else if (!model_known(result.min_isr)) {
+        result.is_known = false;
+    } else if (result.in_sync_left < result.min_isr) {
+        result.effect = OUTAGE_UNDER_MIN_ISR;
+    }
+    return result;
+}
+
+void outage_count(struct model_impact *impact, struct outage_partition predicted)
+{
+    impact->offline += predicted.effect == OUTAGE_OFFLINE;
+    impact->unclean += predicted.effect == OUTAGE_UNCLEAN_ELECTION;
+    impact->unwritable +=
+        predicted.effect == OUTAGE_UNDER_MIN_ISR || predicted.effect == OUTAGE_WRITES_TIME_OUT;
+    impact->unknown += !predicted.is_known;
+}
+
+struct model_impact outage_impact(const struct outage *o)
+{
+    struct model_impact impact = {.loses_quorum = o->loses_quorum};
+    for (int i = 0; i < o->model->topic_count; i++) {
+        const struct model_topic *t = &o->model->topics[i];
+        for (int j = 0; j < t->partition_count; j++) {
+            outage_count(&impact, outage_predict(o, &t->partitions[j]));
+        }
+    }
+    return impact;
+}
+
+void outage_derive(struct model *draft)
+{
+    struct outage *outages = mem_array((size_t)draft->broker_count + 1, sizeof *outages);
+    for (int i = 0; i < draft->broker_count; i++) {
+        outages[i] = outage_of(draft, &draft->brokers[i].id, 1);
+        draft->brokers[i].stop = (struct model_impact){.loses_quorum = outages[i].loses_quorum};
+    }
+    /* Calling outage_impact() for each broker would visit every partition once per broker. */
+    for (int i = 0; i < draft->topic_count; i++) {
+        for (int j = 0; j < draft->topics[i].partition_count; j++) {
+            const struct model_partition *p = &draft->topics[i].partitions[j];
+            for (int k = 0; k < p->replica_count; k++) {
+                struct model_broker *b = model_find_broker(draft, p->replicas[k].broker);
+                if (b != NULL) {
+                    outage_count(&b->stop, outage_predict(&outages[b - draft->brokers], p));
+                }
+            }
+        }
+    }
+    mem_free(outages);
+}
+
+static void explain(struct outage_verdict *v, const char *brief, const char *why)
+{
+    snprintf(v->brief, sizeof v->brief, "%s", brief);
+    snprintf(v->why, sizeof v->why, "%s", why);
+}
+
+static void explain_count(struct outage_verdict *v, int64_t count, const char *brief,
+                          const char *effect)
+{
+    snprintf(v->brief, sizeof v->brief, "no: %lld %s", (long long)count, brief);
+    snprintf(v->why, sizeof v->why, "%lld partition%s would %s", (long long)count,
+             count == 1 ? "" : "s", effect);
+}
+
+/* Returns why an outage without a visible effect may still have one, or NULL. */
+static const char *find_doubt(const struct outage *o, const struct model_impact *impact,
+                              struct model_freshness freshness)
+{
+    for (int i = 0; i < o->node_count; i++) {
+        const struct model_broker *b = model_find_broker(o->model, o->nodes[i]);
+        if (b != NULL && model_has_hidden_replicas(o->model, b)) {
+            return "ACLs hide some of its partitions from this user";
+        }
+    }
+    return !freshness.complete   ? freshness.why
+           : impact->unknown > 0 ? "min.insync.replicas is not known for every topic"
+           : o->model->quorum.unanswered_ms != 0 ? "the controller has not responded"
+                                                 : NULL;
+}
+
+struct outage_verdict outage_judge(const struct outage *o, const struct model_impact *impact)
+{
+    const struct model *m = o->model;
+    struct model_freshness freshness = model_freshness_of(m, OUTAGE_PARTS);
+    struct outage_verdict v = {.safety = OUTAGE_UNSAFE, .read_ms = freshness.read_ms};
+    const char *doubt = find_doubt(o, impact, freshness);
+    char age[TEXT_MAX];
+    if (model_quorum_is_lost(m)) {
+        explain(&v, "no: no controller", "there is no controller to elect new leaders");
+        return v;
+    }
+    if (impact->loses_quorum) {
+        explain(&v, "no: quorum loss", "the metadata quorum would lose its majority");
+    } else if (impact->offline > 0) {
+        explain_count(&v, impact->offline, "would go offline", "go offline");
+    } else if (impact->unclean > 0) {
+        explain_count(&v, impact->unclean, "may lose records", "have an unclean leader election");
+    } else if (impact->unwritable > 0) {
+        explain_count(&v, impact->unwritable, "at min ISR", "fall below min.insync.replicas");
+    } else if (doubt != NULL) {
+        v.safety = OUTAGE_UNKNOWN;
+        explain(&v, "unknown", doubt);
+        return v;
+    } else {
+        v.safety = OUTAGE_SAFE;
+        explain(&v, "yes", "its partitions and the metadata quorum have enough other replicas");
+    }
+    if (model_is_stale(m, v.read_ms)) {
+        size_t at = strlen(v.brief);
+        snprintf(v.brief + at, sizeof v.brief - at, " (%.8s ago)",
+                 text_age(model_age_ms(m, v.read_ms), age));
+    }
+    return v;
+}
+
+struct outage_verdict outage_judge_broker(const struct model *m, const struct model_broker *b)
+{
+    struct outage o = outage_of(m, &b->id, 1);
+    return outage_judge(&o, &b->stop);
+}
+
+const char *outage_effect_name(enum outage_effect effect)
+{
+    static const char *const names[OUTAGE_EFFECT_COUNT] = {
+        [OUTAGE_NONE] = "none",
+        [OUTAGE_UNDER_MIN_ISR] = "under-min-isr",
+        [OUTAGE_WRITES_TIME_OUT] = "writes-time-out",
+        [OUTAGE_UNCLEAN_ELECTION] = "unclean-election",
+        [OUTAGE_OFFLINE] = "offline",
+    };
+    return names[effect];
+}
