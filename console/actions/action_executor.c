@@ -11,7 +11,8 @@
 
 #include "common/base/assert.h"
 #include "common/wire/wire.h"
-#include "console/cluster/admin_client.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/model/clock.h"
 
 enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
 
@@ -41,6 +42,10 @@ static void send(struct executor *executor)
         admin_send_resource_change(&executor->request, executor->client,
                                    &(struct action_spec){.id = ACTION_THROTTLE},
                                    &a->throttle.update, on_response, executor);
+        return;
+    }
+    if (a->spec.id == ACTION_CONVERTED || action_ops_of(a)->send != NULL) {
+        admin_request_start(&executor->request, executor->client, a, false, on_response, executor);
         return;
     }
     if (a->spec.id == ACTION_SECURITY) {
@@ -132,12 +137,18 @@ void executor_advance(struct executor *executor)
             action_abort(executor->action, text.text);
         }
     }
+    action_query_advance(&executor->query, executor->action, executor->client, clock_ms());
     journal_write_outcome(executor->journal, executor->action);
 }
 
 bool executor_validate(struct executor *executor, admin_request_done_fn *done)
 {
     struct action_spec spec = executor->action->spec;
+    if (action_ops_of(executor->action)->can_validate) {
+        admin_request_start(&executor->request, executor->client, executor->action, true, done,
+                            executor->ctx);
+        return true;
+    }
     if (spec.id == ACTION_SECURITY && spec.security_kind == SECURITY_QUOTA) {
         admin_send_security(&executor->request, executor->client, executor->action, true, done,
                             executor->ctx);
@@ -161,4 +172,5 @@ void executor_stop(struct executor *executor)
 void executor_free(struct executor *executor)
 {
     admin_request_free(&executor->request);
+    action_query_free(executor->query);
 }

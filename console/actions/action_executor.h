@@ -15,6 +15,7 @@ struct executor {
     struct metadata_request metadata;
     bool ended;
     struct admin_request request;
+    struct action_query *query; /* The query in flight, or NULL. */
 };
 
 /* Initializes the executor. The callback receives each admin response, and must call

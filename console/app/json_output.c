@@ -10,6 +10,7 @@
 #include "console/model/json_strings.h"
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/outage.h"
@@ -757,7 +758,7 @@ static json_t *changes_of(const struct action *a)
         json_t *o = json_object();
         set(o, "topic", json_text_encode(plan->rows[i].topic));
         set(o, "partition", json_integer(plan->rows[i].partition));
-        if (a->spec.id == ACTION_MOVE_DIR) {
+        if (action_copies_locally(a)) {
             set(o, "before", json_text_encode(plan->rows[i].from_text));
             set(o, "after", json_text_encode(plan->rows[i].to_text));
         } else {
@@ -802,10 +803,7 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     bool planned = a->state != ACTION_CLOSED;
     json_t *o = json_object();
     json_t *plan = json_object();
-    char kafka[TEXT_MAX];
-    if (planned) {
-        action_format_kafka_cli(a, kafka);
-    }
+    char *kafka = planned ? action_kafka_command(a) : NULL;
     for (int i = 0; i < a->plan.detail_count; i++) {
         set(plan, a->plan.details[i].label, json_text_encode(a->plan.details[i].text));
     }
@@ -816,7 +814,8 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     set(o, "eta_ms", copy_progress_applies(a) ? json_integer(a->copy.eta_ms) : json_null());
     set(o, "possible", json_boolean(a->plan.possible));
     set(o, "verdict", json_text_encode(a->plan.notice));
-    set(o, "kafka", json_text_encode(planned ? kafka : NULL));
+    set(o, "kafka", json_text_encode(kafka));
+    mem_free(kafka);
     set(o, "result", json_text_encode(results[status]));
     set(o, "said", json_text_encode(ended ? a->headline : ending));
     set(o, "advice", json_text_encode(ended ? a->advice : ""));

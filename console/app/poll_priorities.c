@@ -51,8 +51,9 @@ static void add_action(const struct action *a, struct poll_scope *scope)
     if (a->state == ACTION_CLOSED) {
         return;
     }
+    action_poll_scope(a, scope);
     poll_scope_add_log_dirs(&a->spec, scope);
-    if (a->spec.id == ACTION_THROTTLE || throttle_wants_rates(a)) {
+    if (a->spec.id == ACTION_THROTTLE) {
         scope->parts |= 1u << MODEL_SETTINGS;
         scope->broker_settings = true;
     }
@@ -66,7 +67,7 @@ static void add_action(const struct action *a, struct poll_scope *scope)
         scope->parts |= 1u << MODEL_SETTINGS;
         poll_scope_add_settings(scope, a->spec.topic, a->spec.broker);
     }
-    if (a->spec.group[0] != '\0') {
+    if (a->spec.group[0] != '\0' && a->spec.ops == NULL) {
         poll_scope_add_group(scope, a->spec.group);
         poll_scope_add_entry(a->spec.selection, scope);
         poll_scope_add_entry(a->spec.entry, scope);

@@ -5,7 +5,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "common/base/mem.h"
 #include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/copy_progress.h"
 
 enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
@@ -50,8 +52,9 @@ void print_plan(const struct action *a, FILE *to)
         fprintf(to, "%s\n", a->plan.notice);
     }
     if (a->plan.possible) {
-        action_format_kafka_cli(a, text);
-        fprintf(to, "%-11s%s\n", "Kafka CLI", text);
+        char *command = action_kafka_command(a);
+        fprintf(to, "%-11s%s\n", "Kafka CLI", command);
+        mem_free(command);
     }
 }
 

@@ -14,7 +14,7 @@
 
 #include "common/base/assert.h"
 #include "common/secrets/secrets.h"
-#include "console/actions/engine/action.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/offsets_csv.h"
 #include "console/model/clock.h"
 #include "console/actions/action_executor.h"
@@ -81,6 +81,10 @@ static void build_poll_scope(const struct action_run *p, struct poll_scope *want
     /* A change needs few objects, and the first pass of DescribeStatistics lists all. */
     *want = (struct poll_scope){.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS,
                                 .standard_apis = true};
+    if (spec->ops != NULL) {
+        action_poll_scope(p->opened ? &p->action : &(struct action){.spec = *spec}, want);
+        return;
+    }
     poll_scope_add_log_dirs(spec, want);
     if (o->command == COMMAND_RESET) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
@@ -202,8 +206,7 @@ static void close_pending(struct action_run *p)
     snprintf(p->why, sizeof p->why, "%s", p->action.plan.notice);
     p->pending = true;
     p->spec = p->action.spec;
-    p->action.spec.entry = NULL;
-    p->action.spec.selection = NULL;
+    p->action.spec = (struct action_spec){0};
     action_free(&p->action);
     p->opened = false;
 }
@@ -234,8 +237,7 @@ static void open_action(struct action_run *p)
                 "this console is read-only, because read.only is set for cluster %.60s in "
                 "console.ini; use --dry-run to preview the action",
                 p->model->cluster_id);
-        journal_entry_free(p->spec.entry);
-        journal_entry_free(p->spec.selection);
+        action_spec_free(&p->spec);
         finish(p);
         return;
     }
@@ -245,8 +247,6 @@ static void open_action(struct action_run *p)
     }
     if (action_open(&p->action, p->model, p->options->target.bootstrap, &p->spec,
                     &p->start_error) != ERR_NONE) {
-        journal_entry_free(p->spec.entry);
-        journal_entry_free(p->spec.selection);
         finish(p);
         return;
     }
@@ -560,8 +560,7 @@ static int run(struct action_run *p)
     uv_loop_init(&p->loop);
     if (poll_new(&p->loop, o->target.bootstrap, o->target.connection, POLL_STAGE_MS, o->timeout_ms,
                  &events, p, &p->poll, &text) != ERR_NONE) {
-        journal_entry_free(p->spec.entry);
-        journal_entry_free(p->spec.selection);
+        action_spec_free(&p->spec);
         uv_loop_close(&p->loop);
         return report_failure(o, RUN_ACTION_USAGE, text.text);
     }
@@ -576,8 +575,7 @@ static int run(struct action_run *p)
     print_progress_end(&p->progress);
     int status = report(p);
     if (!p->opened) {
-        journal_entry_free(p->spec.entry);
-        journal_entry_free(p->spec.selection);
+        action_spec_free(&p->spec);
     }
     action_free(&p->action);
     model_unref(p->model);

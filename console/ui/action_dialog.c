@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/action_ops.h"
 #include "console/model/config_value.h"
 #include "console/ui/ui_internal.h"
 #include "console/actions/engine/copy_progress.h"
@@ -41,24 +41,25 @@ static void apply_options(struct ui *ui)
     ui->refresh = ui->refresh || ui->action.plan.pending || ui->action.plan.copies_data;
 }
 
-/* Opens the confirmation preview for the action `spec`. On failure, shows the error and returns
- * false; the caller must then free spec->selection. */
-static bool open_action(struct ui *ui, const struct action_spec *spec)
+/* Opens the confirmation preview for the action `spec`. Takes ownership of its contents. */
+static void open_action(struct ui *ui, struct action_spec *spec)
 {
     struct err_text why;
     if (is_forbidden(ui)) {
-        return false;
+        action_spec_free(spec);
+        return;
     }
-    if (spec->id == ACTION_THROTTLE && throttle_request_rate(&ui->action, spec->offset)) {
+    if ((spec->id == ACTION_THROTTLE && throttle_request_rate(&ui->action, spec->offset)) ||
+        (spec->ops != NULL && spec->ops->amend != NULL && spec->ops->amend(&ui->action, spec))) {
         ui->action.hidden = false;
-        return true;
+        action_spec_free(spec);
+        return;
     }
     if (action_open(&ui->action, ui->model, ui->bootstrap, spec, &why) != ERR_NONE) {
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
-        return false;
+        return;
     }
     apply_options(ui);
-    return true;
 }
 
 static size_t marked_count(const struct ui *ui)
@@ -96,22 +97,27 @@ static bool reject_multiple_marks(struct ui *ui, const char *what)
     return count > 1;
 }
 
-/* Returns the topics, partitions or brokers that the user marked in the table, in the format of
- * action_spec.selection. The caller frees the result. */
-static struct journal_entry *marked_rows(const struct ui *ui)
+/* Copies the topics, partitions or brokers that the user marked in the table to `spec`. */
+static void add_marks(const struct ui *ui, struct action_spec *spec)
 {
     const struct view *v = ui_view(ui);
-    struct journal_entry *selection = journal_entry_new();
-    selection->rows = arena_array(&selection->arena, marked_count(ui), sizeof *selection->rows);
+    spec->marks = arena_array(&spec->arena, marked_count(ui), sizeof *spec->marks);
     for (size_t i = 0; i < v->table.row_count; i++) {
-        const struct row *from = &v->table.rows[i];
-        if (is_marked(ui, from)) {
-            struct action_row *row = &selection->rows[selection->row_count++];
-            row->topic = arena_strdup(&selection->arena, from->id.name);
-            row->partition = v->ops->elects == VIEW_ELECTS_TOPIC ? -1 : (int32_t)from->id.number;
+        const struct row *row = &v->table.rows[i];
+        if (is_marked(ui, row)) {
+            spec->marks[spec->mark_count++] = (struct action_mark){
+                arena_strdup(&spec->arena, row->id.name),
+                v->ops->elects == VIEW_ELECTS_TOPIC ? -1 : (int32_t)row->id.number};
         }
     }
-    return selection;
+    if (spec->ops == NULL) {
+        struct journal_entry *s = spec->selection = journal_entry_new();
+        s->rows = arena_array(&s->arena, marked_count(ui), sizeof *s->rows);
+        for (; s->row_count < spec->mark_count; s->row_count++) {
+            s->rows[s->row_count].topic = spec->marks[s->row_count].topic;
+            s->rows[s->row_count].partition = spec->marks[s->row_count].number;
+        }
+    }
 }
 
 static void elect_marked(struct ui *ui)
@@ -119,10 +125,8 @@ static void elect_marked(struct ui *ui)
     struct action_spec spec;
     struct err_text why;
     action_spec_elect_many(&spec, "", MODEL_NO_BROKER, &why);
-    spec.selection = marked_rows(ui);
-    if (!open_action(ui, &spec)) {
-        journal_entry_free(spec.selection);
-    }
+    add_marks(ui, &spec);
+    open_action(ui, &spec);
 }
 
 static void elect(struct ui *ui)
@@ -248,12 +252,11 @@ void ui_resume_or_undo(struct ui *ui, struct journal_entry *entry, bool undo)
     } else if (ui->model == NULL) {
         ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
         journal_entry_free(entry);
-    } else if (action_spec_replay(&spec, entry, undo, &why) != ERR_NONE ||
-               action_open(&ui->action, ui->model, ui->bootstrap, &spec, &why) != ERR_NONE) {
+    } else if (action_spec_replay(&spec, entry, undo, &why) != ERR_NONE) {
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
         journal_entry_free(entry);
     } else {
-        apply_options(ui);
+        open_action(ui, &spec);
     }
 }
 
@@ -473,11 +476,9 @@ static void start_command(struct ui *ui, const struct command *c, const char *wo
         return;
     }
     if (of_rows && spec.topic[0] == '\0' && spec.selection == NULL) {
-        spec.selection = marked_rows(ui);
+        add_marks(ui, &spec);
     }
-    if (!open_action(ui, &spec)) {
-        journal_entry_free(spec.selection);
-    }
+    open_action(ui, &spec);
 }
 
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *words[],

@@ -5,6 +5,7 @@
 #include <wchar.h>
 
 #include "common/base/assert.h"
+#include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/term/key_bindings.h"
@@ -63,7 +64,10 @@ static void add_preview(struct lines *l, const struct action *a)
                                   : " Close it and try again.");
     }
     if (a->plan.possible) {
-        action_format_kafka_cli(a, add_line(l, "Kafka CLI", STYLE_DIM));
+        char *command = action_kafka_command(a);
+        text_add(add_line(l, "Kafka CLI", STYLE_DIM), "%s",
+                 strlen(command) < TEXT_MAX ? command : "(the command is too long to display)");
+        mem_free(command);
         l->at[l->count - 1].optional = true;
     }
     char *last = add_line(l, "", STYLE_KEY);
@@ -80,7 +84,8 @@ static void add_preview(struct lines *l, const struct action *a)
     } else if (needs_name(a)) {
         text_add(last, "Press y, then type the name to confirm. Esc cancels.");
     } else {
-        text_add(last, "%s   Any other key: cancel", action_ops_of(a)->confirm_hint);
+        const char *hint = action_ops_of(a)->confirm_hint;
+        text_add(last, "%s   Any other key: cancel", hint != NULL ? hint : "y: apply");
     }
 }
 

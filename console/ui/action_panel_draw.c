@@ -197,8 +197,8 @@ static void panel_copies(struct panel *p, const struct action *a)
     for (int i = a->batch.from; i < a->batch.to && left > 0; i++) {
         const struct action_row *row = &a->plan.rows[i];
         /* A batch of directory moves can be long, so finished ones make way for the others. */
-        bool hidden = a->spec.id == ACTION_MOVE_DIR && row->state == ACTION_ROW_DONE &&
-                      a->batch.to - i > left;
+        bool hidden =
+            action_copies_locally(a) && row->state == ACTION_ROW_DONE && a->batch.to - i > left;
         if (!hidden && action_row_changes(&a->plan, row)) {
             char fitted[TEXT_MAX];
             meter_with_percent(model_sum(row->copied_bytes, row->state == ACTION_ROW_DONE),

@@ -33,7 +33,6 @@ const struct action_ops *action_ops_of(const struct action *a)
         [ACTION_SET_LEADER] = &action_set_leader,
         [ACTION_TOPIC_CREATE] = &action_topic_create,
         [ACTION_TOPIC_GROW] = &action_topic_grow,
-        [ACTION_TOPIC_DELETE] = &action_topic_delete,
         [ACTION_CONFIG] = &action_config,
         [ACTION_SECURITY] = &action_security,
         [ACTION_GROUP_DELETE] = &action_group_delete,
@@ -49,6 +48,9 @@ const struct action_ops *action_ops_of(const struct action *a)
         [ACTION_THROTTLE] = &action_throttle,
         [ACTION_SKIP_DAMAGE] = &action_skip_damage,
     };
+    if (a->spec.ops != NULL) {
+        return a->spec.ops;
+    }
     ASSERT(a->spec.id < sizeof table / sizeof *table && table[a->spec.id] != NULL);
     return table[a->spec.id];
 }
@@ -68,7 +70,7 @@ static bool same_rows(const struct action_plan *a, const struct action_plan *b)
                x->before == y->before && x->after == y->after &&
                uuid_equal(&x->topic_id, &y->topic_id) &&
                action_same_text(x->from_text, y->from_text) &&
-               action_same_text(x->to_text, y->to_text) &&
+               action_same_text(x->to_text, y->to_text) && action_same_text(x->detail, y->detail) &&
                action_same_text(x->from_inherited, y->from_inherited) &&
                action_same_text(x->to_inherited, y->to_inherited) &&
                action_brokers_equal(x->replicas, y->replicas) &&
@@ -100,7 +102,8 @@ bool action_reversible(const struct action *a)
 {
     /* Cancelling a reassignment discards its target, so the cancellation cannot be undone. */
     bool cancels = a->spec.id == ACTION_REASSIGN && a->spec.replica_count == 0;
-    return action_ops_of(a)->reversible && !cancels && !a->plan.irreversible;
+    return (action_ops_of(a)->reversible || action_ops_of(a)->undo != NULL) && !cancels &&
+           !a->plan.irreversible;
 }
 
 /* Returns true if the cluster appears to have an active controller; without one, brokers serve
@@ -162,7 +165,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         return false;
     }
     if (entry != NULL && a->spec.id != ACTION_REPLAY && a->spec.id != ACTION_MOVE_DIR &&
-        journal_entry_has_recreated_topic(entry, m)) {
+        !action_ops_of(a)->checks_topic_ids && journal_entry_has_recreated_topic(entry, m)) {
         err_set(text, "action %s changed a topic that has since been deleted and recreated",
                 entry->id);
         return false;
@@ -173,6 +176,16 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
 
     if (entry != NULL) {
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
+    }
+    if (action_ops_of(a)->query != NULL && a->query == NULL) {
+        plan->pending = true;
+        text_add(plan->title, "Preparing the change");
+        text_add(plan->notice, "Waiting for the cluster's current state.");
+        return true;
+    }
+    if (a->query != NULL && a->query->error.text[0] != '\0') {
+        *text = a->query->error;
+        return false;
     }
     bool exists = action_ops_of(a)->plan(plan, &a->spec, m, previewed, text);
     if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
@@ -195,8 +208,17 @@ static void update_estimate(struct action *a, const struct model *m)
     if (a->plan.copies_data && a->state != ACTION_CLOSED) {
         throttle_observe(a, m);
         copy_progress_update(a, m);
-    } else if (a->spec.id == ACTION_MOVE_DIR && a->state != ACTION_CLOSED) {
+    } else if (a->state != ACTION_CLOSED && a->state != ACTION_RESUME_PROMPT &&
+               action_copies_locally(a)) {
         copy_progress_update(a, m);
+    }
+}
+
+static void keep_for_query(struct action *a, const struct model *m)
+{
+    if (a->spec.ops != NULL && a->spec.ops->query != NULL) {
+        model_unref(a->snapshot);
+        a->snapshot = model_ref(m);
     }
 }
 
@@ -220,11 +242,19 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     struct action_plan plan;
     if (a->state != ACTION_CLOSED) {
         err_set(text, "still running: %s", a->plan.title);
+        action_free(&next);
         return ERR_BUSY;
     }
     action_spec_resolve_partition(&next.spec, m);
+    const struct action_ops *ops = action_ops_of(&next);
+    enum err e = ops->resolve == NULL ? ERR_NONE : ops->resolve(&next.spec, m, text);
+    if (e != ERR_NONE) {
+        action_free(&next);
+        return e;
+    }
     if (!build_plan(&next, &plan, m, NULL, text)) {
         arena_free(&plan.arena);
+        action_free(&next);
         return ERR_NOT_FOUND;
     }
     snprintf(next.cluster_id, sizeof next.cluster_id, "%s", cluster_id_of(m));
@@ -232,6 +262,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     *a = next;
     open_preview(a, &plan);
     update_estimate(a, m);
+    keep_for_query(a, m);
     return ERR_NONE;
 }
 
@@ -253,12 +284,33 @@ void action_offer_resume(struct action *a, struct journal_entry *entry)
 
 void action_free(struct action *a)
 {
-    journal_entry_free(a->spec.entry);
-    journal_entry_free(a->spec.selection);
+    if (a->running_query != NULL) {
+        a->running_query->action = NULL;
+    }
+    action_query_free(a->query);
+    model_unref(a->snapshot);
+    action_spec_free(&a->spec);
     arena_free(&a->plan.arena);
     arena_free(&a->throttle.update.arena);
     model_unref(a->throttle.snapshot);
     memset(a, 0, sizeof *a);
+}
+
+void action_poll_scope(const struct action *a, struct poll_scope *scope)
+{
+    if (a->spec.ops != NULL && a->spec.ops->poll_scope != NULL) {
+        a->spec.ops->poll_scope(&a->spec, scope);
+    }
+    if (throttle_wants_rates(a)) {
+        scope->parts |= 1u << MODEL_SETTINGS;
+        scope->broker_settings = true;
+    }
+}
+
+bool action_copies_locally(const struct action *a)
+{
+    return a->spec.id == ACTION_MOVE_DIR ||
+           (a->spec.ops != NULL && a->spec.ops->local_copy_rate != NULL);
 }
 
 bool action_is_open(const struct action *a)
@@ -289,7 +341,8 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
                (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
                 a->result == ACTION_UNKNOWN);
     }
-    return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING;
+    return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING ||
+           (a->state == ACTION_PREVIEW && a->plan.pending && action_ops_of(a)->query != NULL);
 }
 
 static void set_outcome(struct action *a, enum action_result result)
@@ -307,6 +360,13 @@ static void set_outcome(struct action *a, enum action_result result)
 static bool is_first_request(const struct action *a)
 {
     return a->sent_count <= 1;
+}
+
+static void finish_done(struct action *a)
+{
+    const struct action_ops *ops = action_ops_of(a);
+    set_outcome(a, ACTION_DONE);
+    (ops->done != NULL ? ops->done : action_resource_done)(a, a->headline);
 }
 
 static void finish_not_sent(struct action *a, const char *why, const char *advice)
@@ -362,7 +422,8 @@ static void finish_unknown(struct action *a, const char *why, int done)
     if (t.done > 0) {
         text_add(a->headline, "; %d earlier change%s succeeded", t.done, action_plural(t.done));
     }
-    text_add(a->advice, "%s", action_ops_of(a)->unknown);
+    const char *advice = action_ops_of(a)->unknown;
+    text_add(a->advice, "%s", advice != NULL ? advice : action_resource_unknown);
 }
 
 static void handle_error_code(struct action *a, const struct action_response *response)
@@ -383,8 +444,7 @@ static void handle_error_code(struct action *a, const struct action_response *re
         a->state = ACTION_VERIFYING;
     } else if (response->code == KAFKA_NONE) {
         batch_mark_rows(a, ACTION_ROW_DONE);
-        set_outcome(a, ACTION_DONE);
-        action_ops_of(a)->done(a, a->headline);
+        finish_done(a);
     } else if (!action_error_is_ambiguous(response->code) &&
                (!is_first_request(a) || (response->done > 0 && !batch_is_last_request(a)))) {
         batch_abort(a, response->done > 0);
@@ -399,7 +459,9 @@ static void handle_error_code(struct action *a, const struct action_response *re
     } else {
         set_outcome(a, ACTION_REJECTED);
         text_add(a->headline, "%s: %s", action_ops_of(a)->failed, why);
-        text_add(a->advice, "%s", action_ops_of(a)->advice(response->code));
+        const struct action_ops *ops = action_ops_of(a);
+        text_add(a->advice, "%s",
+                 (ops->advice != NULL ? ops->advice : action_resource_advice)(response->code));
     }
 }
 
@@ -498,7 +560,7 @@ bool action_on_response(struct action *a, const struct action_response *response
  * replicas whose moves are resumed or undone. */
 static bool has_volatile_rows(const struct action *a)
 {
-    return a->spec.id == ACTION_THROTTLE ||
+    return a->plan.volatile_rows || a->spec.id == ACTION_THROTTLE ||
            (a->spec.id == ACTION_MOVE_DIR && a->spec.entry != NULL);
 }
 
@@ -536,10 +598,26 @@ static void check_progress_timeout(struct action *a, const char *why, int64_t no
     }
 }
 
+/* Returns true if the snapshot and the query were both read at or after `since_ms`. */
+static bool is_fresh(const struct action *a, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX])
+{
+    const struct action_ops *ops = action_ops_of(a);
+    if (ops->query != NULL && (a->query == NULL || a->query->started_ms < since_ms)) {
+        return false;
+    }
+    if (a->query != NULL && a->query->error.text[0] != '\0') {
+        text_add(why, "%s", a->query->error.text);
+        return false;
+    }
+    return (ops->is_fresh != NULL ? ops->is_fresh : action_cluster_fresh)(&a->spec, m, since_ms,
+                                                                          why);
+}
+
 static void verify_batch(struct action *a, const struct model *m)
 {
     char why[TEXT_MAX] = "";
-    if (!action_ops_of(a)->is_fresh(&a->spec, m, a->response_ms, why)) {
+    if (!is_fresh(a, m, a->response_ms, why)) {
         check_progress_timeout(a, why, m->taken_ms);
         return;
     }
@@ -556,8 +634,7 @@ static void verify_batch(struct action *a, const struct model *m)
         finish_stopped(a, why);
         break;
     case BATCH_STEP_END:
-        set_outcome(a, ACTION_DONE);
-        action_ops_of(a)->done(a, a->headline);
+        finish_done(a);
         a->verified = action_ops_of(a)->verify(a, m, a->observed);
         break;
     }
@@ -584,7 +661,7 @@ static void refresh_plan(struct action *a, const struct model *m)
     struct err_text error;
     char why[TEXT_MAX] = "";
     if (a->state == ACTION_OUTCOME) {
-        if (action_ops_of(a)->is_fresh(&a->spec, m, a->response_ms, why)) {
+        if (is_fresh(a, m, a->response_ms, why)) {
             a->observed[0] = '\0';
             a->verified = action_ops_of(a)->verify(a, m, a->observed);
         }
@@ -597,8 +674,7 @@ static void refresh_plan(struct action *a, const struct model *m)
     if (a->state != ACTION_CHECKING) {
         a->outdated =
             !exists || (!a->plan.pending && !has_volatile_rows(a) && is_outdated(&a->plan, &now));
-        if (!exists && a->plan.pending &&
-            (a->spec.id == ACTION_ABORT_TRANSACTION || a->spec.directory[0] != '\0')) {
+        if (!exists && a->plan.pending) {
             finish_not_sent(a, error.text, "Nothing was changed.");
         }
         /* The cluster data that the plan was waiting for has arrived, so show the full preview. */
@@ -610,7 +686,7 @@ static void refresh_plan(struct action *a, const struct model *m)
                 open_preview(a, &complete);
             }
         }
-    } else if (!action_ops_of(a)->is_fresh(&a->spec, m, a->confirmed_ms, why)) {
+    } else if (!is_fresh(a, m, a->confirmed_ms, why)) {
         a->late = m->parts[MODEL_CLUSTER].read_ms - a->confirmed_ms >= ACTION_LATE_MS;
         if (why[0] != '\0') {
             finish_unchecked(a, why);
@@ -633,6 +709,7 @@ bool action_on_snapshot(struct action *a, const struct model *m)
         refresh_plan(a, m);
     }
     update_estimate(a, m);
+    keep_for_query(a, m);
     if (verifying || (checking && a->state == ACTION_READY)) {
         throttle_reconcile(a, a->unreadable_since_ms == 0 ? m : NULL);
     }
@@ -723,10 +800,11 @@ void action_submit_password(struct action *a, int64_t now_ms)
 const char *action_awaited_node(const struct action *a)
 {
     const struct action_ops *kind = action_ops_of(a);
-    return kind->is_fresh == action_reassignments_fresh ? "the active controller"
-           : kind->is_fresh == action_group_fresh       ? "the group coordinator"
-           : kind == &action_move_dir                   ? "the broker"
-                                                        : "all brokers";
+    return kind->awaited_node != NULL                     ? kind->awaited_node
+           : kind->is_fresh == action_reassignments_fresh ? "the active controller"
+           : kind->is_fresh == action_group_fresh         ? "the group coordinator"
+           : kind == &action_move_dir                     ? "the broker"
+                                                          : "all brokers";
 }
 
 bool action_has_rows(const struct action *a)

@@ -54,11 +54,16 @@ enum {
     ACTION_ENTRY_ID_BYTES = 32
 };
 
+struct action_ops;
+struct action_query;
 struct broker_load;
+struct journal;
+struct poll_scope;
 struct damaged_range;
 struct journal_entry;
 
 enum action_id {
+    ACTION_CONVERTED, /* spec->ops identifies the kind. */
     ACTION_ELECT,
     ACTION_ELECT_MANY,
     ACTION_REASSIGN,
@@ -97,16 +102,37 @@ enum action_reset_target {
     ACTION_TO_JOURNAL
 };
 
-/* The parameters of a requested action. Which fields apply depends on `id`. */
+/* A table row that the operator marked: a partition; a whole topic (`number` is -1); or a broker
+ * (`topic` is empty and `number` is its id). */
+struct action_mark {
+    const char *topic;
+    int32_t number;
+};
+
+/* The parameters of a requested action. Release it with action_spec_free(), or pass it to
+ * action_open(). */
 struct action_spec {
-    enum action_id id;
-    /* The target topic. For an offset reset, an empty name means all of the group's topics. */
+    const struct action_ops *ops;
+    struct arena arena; /* Owns `data`, `marks` and whatever they point to. */
+    void *data;         /* The kind's own parameters. */
+    /* The target. Unused names are empty, `partition` is -1 and `broker` is MODEL_NO_BROKER. */
     char topic[ACTION_TOPIC_BYTES];
-    int32_t partition; /* For an offset reset, -1 means all partitions of the topic. */
-    /* The broker that the action applies to. For a bulk leader election, only partitions with this
-     * preferred leader are included; MODEL_NO_BROKER includes all partitions. */
+    int32_t partition;
     int32_t broker;
-    char group[ACTION_GROUP_BYTES];       /* The consumer group to reset or delete. */
+    char group[ACTION_GROUP_BYTES];
+    /* The rows that the operator marked in a view; NULL if the command names its target. */
+    struct action_mark *marks;
+    int mark_count;
+    struct journal_entry *entry; /* The earlier action to resume or undo, or NULL; owned. */
+    bool undo;                   /* True to undo `entry`, false to resume it. */
+    bool needs_password;         /* The operator must supply action.password. */
+    int64_t now_ms;              /* When the command was given; the base of relative times. */
+    struct journal *journal;     /* For kinds that look up earlier actions; borrowed. */
+    /* The `data` of the latest query, if the kind has one. Set before plan() and verify() run. */
+    const void *queried;
+
+    /* Obsolete: these move into the `data` of their kinds. */
+    enum action_id id;
     char transaction[ACTION_GROUP_BYTES]; /* The name of the transaction to abort. */
     enum action_reset_target reset_target;
     /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
@@ -116,9 +142,6 @@ struct action_spec {
     int32_t replicas[ACTION_MAX_REPLICAS]; /* The new assignment, preferred leader first. */
     /* The length of `replicas`. A length of 0 cancels the ongoing reassignment. */
     int replica_count;
-    /* The saved record of the earlier action to resume or undo. action_open() takes ownership of it
-     * on success. */
-    struct journal_entry *entry;
     /* The items that the operator selected for a bulk election or an offset reset, or NULL if there
      * is no selection. Each element of selection->rows is one of:
      * - a partition;
@@ -126,7 +149,6 @@ struct action_spec {
      * - a broker (`topic` is empty and `partition` holds the broker id).
      * The action owns the selection after action_open() succeeds. */
     struct journal_entry *selection;
-    bool undo; /* True to undo the journal entry, false to resume it. */
     /* The requested partition count, or the new replication factor for ACTION_TOPIC_REPLICAS. */
     int32_t count;
     /* The replication factor of a new topic, or -1 for the cluster's default. */
@@ -140,9 +162,17 @@ struct action_spec {
     char directory[ACTION_PATH_BYTES];
     bool cordon;
     enum security_kind security_kind;
-    bool needs_password;
     bool validate_only; /* The broker checks the request without applying it. */
 };
+
+/* Makes a spec of kind `ops` without a target. */
+void action_spec_init(struct action_spec *spec, const struct action_ops *ops);
+/* Makes a spec from the arguments after NOUN VERB. `journal` may be NULL if the kind does not use
+ * it. On failure, sets `text` and leaves nothing to free; ERR_INVALID is a usage error. */
+enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
+                      const char *const args[], int count, int64_t now_ms, struct journal *journal,
+                      struct err_text *text);
+void action_spec_free(struct action_spec *spec);
 
 /* Parses any action command except undo and resume. words[0] is the command name. Like the
  * constructors below, returns ERR_INVALID and sets `text` if the arguments are invalid. */
@@ -256,40 +286,37 @@ struct abort_step {
     int32_t coordinator_epoch;
 };
 
-/* One planned change. `before` and `after` are committed offsets in an offset reset, and leader ids
- * otherwise. In a config or resource change, `topic` is the config or resource name. */
+/* One planned change of a partition or, if `partition` is -1, of the object that `topic` names.
+ * Pointers refer to the plan's arena, or to memory that outlives it. */
 struct action_row {
-    /* The memory is owned by the action's plan, or outlives it. */
+    /* These fields are journaled, and compared when the plan is checked again. */
     const char *topic;
     int32_t partition;
-    int64_t before;
+    struct uuid topic_id;
+    int64_t before; /* The old number, such as an offset; the leader in the partition phases. */
     int64_t after;
-    /* An extra value whose meaning depends on the type of action:
-     * - offset reset: the partition's high watermark;
-     * - bulk election: the id of the preferred leader;
-     * - throttle: 1 if the resource is a broker, 0 if it is a topic;
-     * - resume or undo: 1 if this change has already been applied. */
-    int64_t end;
-    int64_t size_bytes;      /* For a reassignment, the partition's size; may be MODEL_UNKNOWN. */
-    int64_t copied_bytes;    /* The bytes that its new replicas have copied so far. */
-    const char *skip_reason; /* Why this change will be skipped, or NULL if it will be applied. */
-    const char *from_text;   /* The old value of a config or resource; NULL if it has none. */
+    const char *from_text; /* The old value of an object; NULL if it has none. */
     const char *to_text;
-    /* For a topic's throttle, the list of followers; to_text is then the list of leaders. */
+    struct action_brokers replicas;    /* The partition's current replica assignment. */
+    struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
+    const char *detail;      /* Anything else that the kind compares or needs for undo, or NULL. */
+    const char *skip_reason; /* Why this change will be skipped, or NULL if it will be applied. */
+
+    const void *data;     /* The kind's own values; neither journaled nor compared. */
+    bool cancel_first;    /* An ongoing reassignment must be cancelled first. */
+    bool copies_to_dir;   /* The replica is copied from log directory from_text to to_text. */
+    int64_t size_bytes;   /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
+    int64_t copied_bytes; /* The bytes that its new replicas have copied so far. */
+    enum action_row_state state;
+
+    /* Obsolete: these move into the `data` of their kinds. */
+    int64_t end;
     const char *to_followers;
-    /* The value that the config inherits when it has no override, as display text such as
-     * "604800000 (default)". May be NULL. */
     const char *from_inherited;
     const char *to_inherited;
-    struct uuid topic_id;
-    const struct security_entry *security; /* The entry that `topic` names, or NULL. */
-    struct action_brokers replicas;        /* The partition's current replica assignment. */
-    struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
-    bool cancel_first;                 /* An ongoing reassignment must be cancelled first. */
-    bool copies_to_dir; /* The replica is copied from log directory from_text to to_text. */
-    const struct abort_step *abort;     /* NULL in other actions. */
-    const struct damaged_range *damage; /* The range to skip; NULL in other actions. */
-    enum action_row_state state;
+    const struct security_entry *security;
+    const struct abort_step *abort;
+    const struct damaged_range *damage;
 };
 
 /* The list of changes that an action will make, which the operator previews and confirms. Before
@@ -302,6 +329,10 @@ struct action_plan {
     bool obsolete;
     bool irreversible; /* This plan cannot be resumed or undone, whatever its type allows. */
     bool pending;      /* The plan needs cluster data that is still being fetched. */
+    /* The operator confirms a rule instead of a list of rows, because the rows change from one poll
+     * to the next. The latest plan runs without another preview. */
+    bool volatile_rows;
+    const void *data; /* The kind's own values, in `arena`; neither journaled nor compared. */
     char title[TEXT_MAX];
     struct action_detail details[ACTION_MAX_DETAILS];
     int detail_count;
@@ -442,6 +473,9 @@ struct action {
     struct action_plan plan;
     /* The partitions currently being changed. Set once the state reaches ACTION_READY. */
     struct action_batch batch;
+    struct action_query *query;         /* The latest finished query, or NULL; owned. */
+    struct action_query *running_query; /* Owned by the executor until it finishes. */
+    const struct model *snapshot;       /* For a kind with a query: the latest snapshot. */
     struct action_copy copy;
     struct action_throttle throttle;
     /* The counts of offline and under-min-ISR partitions when the action started. */
@@ -510,8 +544,9 @@ bool action_submit_name(struct action *a, const char *name, int64_t now_ms);
 void action_submit_password(struct action *a, int64_t now_ms);
 void action_erase_password(struct action *a);
 /* Plans the action `spec` against cluster state `m` and opens its preview. `a` must be zeroed
- * before its first use. Returns ERR_BUSY if another action is open, or ERR_NOT_FOUND if the target
- * does not exist, with an error message in `text`. */
+ * before its first use. Always takes ownership of the contents of `spec`. Returns ERR_BUSY if
+ * another action is open, or ERR_NOT_FOUND if the target does not exist, with an error message in
+ * `text`. */
 enum err action_open(struct action *a, const struct model *m, const char *where,
                      const struct action_spec *spec, struct err_text *text);
 /* Asks the operator whether to resume the interrupted action recorded in `entry`, unless another
@@ -528,6 +563,8 @@ bool action_resumable(const struct action *a);
 /* Returns true if the caller should poll the cluster now, because the action needs fresh metadata
  * to recheck its plan or to verify its result. */
 bool action_wants_snapshot(const struct action *a, int64_t now_ms);
+/* Adds the data that the open action needs to `scope`. */
+void action_poll_scope(const struct action *a, struct poll_scope *scope);
 /* Passes the latest poll result `m` to the action. Returns false if the action has just finished in
  * the background, in which case the caller must display a->headline. */
 bool action_on_snapshot(struct action *a, const struct model *m);
@@ -541,6 +578,8 @@ void action_sent(struct action *a);
 void action_abort(struct action *a, const char *why);
 /* Returns the action's type as written to the journal, such as "elect" or "evacuate". */
 const char *action_name(const struct action *a);
+/* Returns true if a broker copies the rows between its own log directories. */
+bool action_copies_locally(const struct action *a);
 /* Returns true if the action can be undone. */
 bool action_reversible(const struct action *a);
 struct action_progress {
@@ -557,10 +596,6 @@ bool action_has_more(const struct action *a);
  * (a->headline). */
 bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
 
-/* Appends one shell word, quoted if necessary. */
-void action_add_shell_word(char out[TEXT_MAX], const char *word);
-/* Writes the equivalent Apache Kafka command line to `out`. */
-void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX]);
 /* Returns true if the preview of this type of action lists each changed partition or config. */
 bool action_has_rows(const struct action *a);
 /* Returns the plural suffix for `count`: "s", or "" for 1. */

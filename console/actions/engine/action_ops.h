@@ -1,47 +1,142 @@
-/* The interface that each type of action implements, and the helpers that the types share. */
+/* The interface that each kind of action implements, and the helpers that the kinds share. A kind
+ * is one file in console/actions/kinds; topic_delete.c is the smallest example. */
 #ifndef CONSOLE_ACTIONS_ENGINE_ACTION_OPS_H
 #define CONSOLE_ACTIONS_ENGINE_ACTION_OPS_H
 
+#include <stdio.h>
+
 #include "console/actions/engine/action.h"
+#include "console/actions/engine/action_query.h"
+#include "console/actions/engine/admin_request.h"
+#include "console/actions/engine/journal_entry.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/cluster/poller.h"
 
 enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_END };
 
 #define DIR_MOVE_THROTTLE_CONFIG "replica.alter.log.dirs.io.max.bytes.per.second"
 
+/* All the behaviour of one kind of action, in the order in which the engine uses it. A member whose
+ * comment names a default may be NULL. A command that is only another way to specify an existing
+ * kind has a table with nothing but `parse`, which calls action_spec_set_kind(). */
 struct action_ops {
-    const char *name; /* The name of this action type in the action journal, such as "elect". */
-    bool reversible;
+    const char *name; /* The kind's name in the journal, such as "elect". It must never change. */
+    size_t data_size; /* The size of spec->data, which starts zeroed. */
+
+    /* Reads the arguments after NOUN VERB into `spec`. The command table has checked their number.
+     * Strings must be copied to spec->arena. On failure, sets `text` and returns ERR_INVALID for a
+     * usage error, or another error. Default: there are no arguments. */
+    enum err (*parse)(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text);
+    /* Completes a spec whose meaning depends on the cluster; may change its kind. Runs once, before
+     * the first plan, when only the metadata is sure to have been read. Default: nothing. */
+    enum err (*resolve)(struct action_spec *spec, const struct model *m, struct err_text *text);
+    /* Adds the data that the plan needs to `scope`. Default: only the metadata, the reassignments
+     * and the topics' main configs, which are always polled. */
+    void (*poll_scope)(const struct action_spec *spec, struct poll_scope *scope);
+    /* Reads data that snapshots lack; see action_query.h. Default: none. */
+    void (*query)(struct action_query *q, const struct action_spec *spec, const struct model *m);
+    /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`
+     * if the data cannot be read. Default: action_cluster_fresh(). */
+    bool (*is_fresh)(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX]);
+    /* The node that is_fresh() waits for, as in "the broker". Default: derived from is_fresh. */
+    const char *awaited_node;
+    int64_t extra_timeout_ms; /* How long planning takes even on a cluster without delays. */
+
     /* Computes the action's changes from cluster state `m` and stores them in `plan`. Returns
-     * false, with an error in `text`, if the topic, group or broker does not exist.
+     * false, with an error in `text`, if the topic, group or broker does not exist. Sets
+     * plan->pending if data from poll_scope() has not arrived.
      *
      * The plan is computed again after confirmation to detect cluster changes. `previewed` is then
      * the plan that the operator saw; otherwise it is NULL. Fast-changing values such as log end
      * offsets must be copied from it, or the two plans would never match. */
     bool (*plan)(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                  const struct action_plan *previewed, struct err_text *text);
-    /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`
-     * if the data cannot be read. */
-    bool (*is_fresh)(const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                     char why[TEXT_MAX]);
-    /* Tells the operator which key confirms the action, such as "y: elect". */
-    const char *confirm_hint;
-    const char *failed; /* The prefix of an error, such as "Election failed". */
-    const char *api;    /* The Kafka API that the broker must support. */
-    /* The UI label for the state that is displayed after the action, such as "leader". */
-    const char *state_label;
-    /* Appends a description of one planned change to `out`. NULL for action types whose preview
-     * does not list individual changes. */
+    /* Applies `spec` to an action that is already running, instead of starting a second one.
+     * Returns false if it does not apply to that action. Default: it never does. */
+    bool (*amend)(struct action *running, const struct action_spec *spec);
+    /* Appends a description of one planned change to `out`. Default: the preview lists no rows. */
     void (*row)(const struct action_row *row, char out[TEXT_MAX]);
-    void (*done)(const struct action *a, char headline[TEXT_MAX]);
-    /* The advice to display when it is unknown whether the cluster applied the request. */
-    const char *unknown;
-    const char *(*advice)(int16_t code);
+    /* Appends the equivalent command of Kafka's tools; see kafka_command.h. Default: the plan's
+     * reassignments and elections, or "(none)". */
+    void (*kafka_command)(const struct action *a, struct bytes *out);
+    /* Prints the plan for --output csv. Default: the format is refused. */
+    void (*print_csv)(const struct action_plan *plan, FILE *to);
+    const char *confirm_hint; /* Such as "y: elect". Default: "y: apply". */
+
+    /* Sends the rows of r->batch in one or more requests; see admin_request.h. Default:
+     * AlterPartitionReassignments or ElectLeaders, according to the batch's phase. */
+    void (*send)(struct admin_request *r, const struct action *a);
+    /* Records the results in one decoded response. Unused if send() handles its own responses. */
+    void (*read_response)(struct admin_request *r, const void *body);
+    bool can_validate; /* send() honours r->validate_only, which --dry-run sets. */
+    /* Replaces batch_advance() for a change that is not visible in the metadata. */
+    enum batch_step (*advance)(struct action *a, const struct model *m, char why[TEXT_MAX]);
+    /* Set only if a broker copies the rows by itself, between its log directories. Returns its
+     * limit in bytes per second, MODEL_NONE or MODEL_UNKNOWN. */
+    int64_t (*local_copy_rate)(const struct action_spec *spec, const struct model *m);
     /* Returns true if cluster state `m`, polled after the request, shows that the action took
      * effect. Also describes the target's current state in `now`, if `m` contains the target. */
     bool (*verify)(const struct action *a, const struct model *m, char now[TEXT_MAX]);
-    /* Replaces batch_advance() for a change that is not visible in the metadata. May be NULL. */
-    enum batch_step (*advance)(struct action *a, const struct model *m, char why[TEXT_MAX]);
+    const char *state_label; /* The label of that description, such as "leader". */
+
+    /* Writes the headline of a success. Default: "Done: TITLE." */
+    void (*done)(const struct action *a, char headline[TEXT_MAX]);
+    const char *failed;  /* The prefix of an error, such as "Election failed". */
+    const char *api;     /* The Kafka API that the broker must support. */
+    const char *unknown; /* The advice for an unknown outcome. Default: check the current state. */
+    /* Returns the remedy for a Kafka error code. Default: action_resource_advice(). */
+    const char *(*advice)(int16_t code);
+
+    /* The journal keeps the spec's topic, broker and group, and the fields of each row that
+     * action.h marks as journaled. To undo or resume an entry, the engine makes a spec of the
+     * entry's kind with these targets, `entry` and `undo`. The function below then fills in
+     * spec->data or changes the kind, and plan() builds the plan from spec->entry. Use
+     * action_replan() if there is nothing to fill in. Default: not possible. */
+    enum err (*undo)(struct action_spec *spec, struct err_text *text);
+    enum err (*resume)(struct action_spec *spec, struct err_text *text);
+    const char *irreversible; /* Without `undo`: why, as in "deleted records cannot be restored". */
+    /* plan() skips the rows of recreated topics. Otherwise such an entry is refused as a whole. */
+    bool checks_topic_ids;
+    bool reversible; /* Obsolete: set `undo` instead. */
 };
+
+/* Follows the definition of each table that has a name, so that journal entries can be traced back
+ * to their kind. The linker collects the pointers in one section, as with FreeBSD's linker sets. */
+#define ACTION_REGISTER(ops)                                                                       \
+    static const struct action_ops *const ops##_registration                                       \
+        __attribute__((used, retain, section("action_kinds"))) = &(ops)
+
+/* Returns a registered kind with this name, or NULL. Kinds may share a name if they are undone and
+ * resumed in the same way. */
+const struct action_ops *action_kind_named(const char *name);
+/* Changes the kind of `spec`, and returns its new, zeroed spec->data. The targets stay. */
+void *action_spec_set_kind(struct action_spec *spec, const struct action_ops *ops);
+/* An `undo` or `resume` operation that leaves all the work to plan(). */
+enum err action_replan(struct action_spec *spec, struct err_text *text);
+/* These store one argument in `spec`, or return ERR_INVALID and set `text`. */
+enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text);
+enum err action_spec_set_partition(struct action_spec *spec, const char *topic_partition,
+                                   struct err_text *text);
+enum err action_spec_set_broker(struct action_spec *spec, const char *id, struct err_text *text);
+enum err action_spec_set_group(struct action_spec *spec, const char *group, struct err_text *text);
+/* Parses a decimal number in [min, max]. `what` names it in the error, as in "a partition count".
+ */
+enum err action_parse_number(const char *word, const char *what, int32_t min, int32_t max,
+                             int32_t *out, struct err_text *text);
+/* Reads a spec->topic such as "orders-3" as a partition, unless the cluster has a topic of that
+ * name. Returns true if it did. */
+bool action_spec_split_topic(struct action_spec *spec, const struct model *m);
+/* Returns the spec's topic and adds its identity to the plan's fingerprint, or returns NULL with an
+ * error in `text`. */
+const struct model_topic *action_find_topic(struct action_plan *plan,
+                                            const struct action_spec *spec, const struct model *m,
+                                            struct err_text *text);
+/* poll_scope operations: the members and offsets of spec->group, with the log offsets of the
+ * marked and journaled partitions; and the sizes of all replicas. */
+void action_poll_group(const struct action_spec *spec, struct poll_scope *scope);
+void action_poll_replica_sizes(const struct action_spec *spec, struct poll_scope *scope);
 
 extern const struct action_ops action_elect;
 extern const struct action_ops action_elect_many;
@@ -82,8 +177,6 @@ char *action_add_detail(struct action_plan *plan, const char *label);
 void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX]);
 /* Appends the partition's leader, or a note that the partition is offline. */
 void action_leader_text(const struct model *m, const struct model_partition *p, char out[TEXT_MAX]);
-/* Stores the topic name. Returns ERR_INVALID and sets `text` if the name is too long. */
-enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text);
 /* For commands that accept a topic or a partition, reads a name such as "orders-3" as a partition,
  * unless the cluster has a topic of that name. */
 void action_spec_resolve_partition(struct action_spec *spec, const struct model *m);

@@ -1,5 +1,38 @@
 #include "console/actions/engine/admin_request.h"
 
+#include "console/actions/engine/action_ops.h"
+
+void admin_request_init(struct admin_request *r, struct admin_client *client,
+                        const struct action_plan *plan, struct action_batch batch,
+                        admin_request_done_fn *done, void *ctx)
+{
+    *r = (struct admin_request){
+        .client = client, .plan = plan, .batch = batch, .done = done, .ctx = ctx};
+    r->result = (struct action_response){.why = "", .message = r->message.text};
+    r->failed = arena_array(&r->arena, (size_t)plan->row_count + 1, sizeof *r->failed);
+    for (int i = batch.from; i < batch.to; i++) {
+        r->failed[i] = action_row_needs(plan, &plan->rows[i], batch.phase);
+        r->partition_count += r->failed[i];
+    }
+}
+
+void admin_request_start(struct admin_request *r, struct admin_client *client,
+                         const struct action *a, bool validate_only, admin_request_done_fn *done,
+                         void *ctx)
+{
+    const struct action_ops *ops = action_ops_of(a);
+    struct action_batch whole = {ACTION_PHASE_RESOURCE, 0, a->plan.row_count};
+    if (ops->send == NULL) {
+        (a->batch.phase == ACTION_PHASE_REPLICAS ? admin_send_reassignments : admin_send_elections)(
+            r, client, &a->plan, a->batch, done, ctx);
+        return;
+    }
+    admin_request_init(r, client, &a->plan, validate_only ? whole : a->batch, done, ctx);
+    r->validate_only = validate_only;
+    r->read_response = ops->read_response;
+    ops->send(r, a);
+}
+
 void admin_request_set_error(struct admin_request *r, int16_t code, struct wire_str message)
 {
     r->result.code = code;
@@ -7,22 +40,40 @@ void admin_request_set_error(struct admin_request *r, int16_t code, struct wire_
             message.size > 0 ? message.data : "");
 }
 
+void admin_request_set_result(struct admin_request *r, int16_t code, struct wire_str message)
+{
+    r->result_count = r->partition_count;
+    if (action_error_takes_priority(code, r->result.code)) {
+        admin_request_set_error(r, code, message);
+    }
+}
+
+void admin_request_add_row_result(struct admin_request *r, int row, int16_t code,
+                                  struct wire_str message)
+{
+    const struct action_row *target = &r->plan->rows[row];
+    r->result_count++;
+    r->result.done += code == KAFKA_NONE;
+    r->result.failed = r->failed;
+    r->failed[row] = code != KAFKA_NONE;
+    if (!action_error_takes_priority(code, r->result.code)) {
+        return;
+    }
+    admin_request_set_error(r, code, message);
+    struct err_text detail = r->message;
+    if (r->partition_count > 1 && target->partition >= 0) {
+        err_set(&r->message, "%s-%d %s", target->topic, (int)target->partition, detail.text);
+    } else if (r->partition_count > 1) {
+        err_set(&r->message, "%s %s", target->topic, detail.text);
+    }
+}
+
 void admin_request_add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
                               int16_t code, struct wire_str message)
 {
     int row = action_batch_find(r->plan, r->batch, topic, partition);
-    if (row < 0) {
-        return;
-    }
-    r->result_count++;
-    r->result.done += code == KAFKA_NONE;
-    r->failed[row] = code != KAFKA_NONE;
-    if (action_error_takes_priority(code, r->result.code)) {
-        admin_request_set_error(r, code, message);
-        if (r->partition_count > 1) {
-            struct err_text detail = r->message;
-            err_set(&r->message, "%s-%d %s", r->plan->rows[row].topic, (int)partition, detail.text);
-        }
+    if (row >= 0) {
+        admin_request_add_row_result(r, row, code, message);
     }
 }
 
@@ -38,21 +89,33 @@ void admin_request_complete(struct admin_request *r)
 static void on_response(void *ctx, const struct client_result *from)
 {
     struct admin_request *r = ctx;
+    r->any_sent = r->any_sent || from->error == ERR_NONE || !from->not_sent;
     r->result.why = "";
+    r->result.message = r->message.text;
     if (from->error == ERR_NONE) {
-        r->result.message = r->message.text;
         r->read_response(r, from->response);
-        if (r->result_count != r->partition_count && r->result.code == KAFKA_NONE) {
-            r->result.code = KAFKA_UNKNOWN_SERVER_ERROR;
-            err_set(&r->message, "the broker returned results for %d of %d requested partition%s",
-                    r->result_count, r->partition_count, action_plural(r->partition_count));
-        }
-    } else if (from->kafka_error != KAFKA_NONE) {
-        /* The request was not sent because FindCoordinator failed; report that error code. */
-        r->result.code = from->kafka_error;
-    } else {
+    } else if (from->kafka_error == KAFKA_NONE && r->pending == 1 &&
+               (r->request_count == 1 || !r->any_sent)) {
         r->result = (struct action_response){
             .error = from->error, .why = from->error_message, .not_sent = from->not_sent};
+    } else {
+        /* A failed lookup has a Kafka error code. A transport error gets one, so that it does not
+         * hide the results from the other brokers. */
+        int16_t code = from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_NETWORK_EXCEPTION;
+        code = from->kafka_error != KAFKA_NONE ? from->kafka_error : code;
+        if (action_error_takes_priority(code, r->result.code)) {
+            admin_request_set_error(
+                r, code, wire_str(from->kafka_error != KAFKA_NONE ? "" : from->error_message));
+        }
+    }
+    if (--r->pending > 0) {
+        return;
+    }
+    if (r->result.error == ERR_NONE && r->result.code == KAFKA_NONE &&
+        r->result_count != r->partition_count) {
+        r->result.code = KAFKA_UNKNOWN_SERVER_ERROR;
+        err_set(&r->message, "the broker returned results for %d of %d requested change%s",
+                r->result_count, r->partition_count, action_plural(r->partition_count));
     }
     admin_request_complete(r);
 }
@@ -60,7 +123,17 @@ static void on_response(void *ctx, const struct client_result *from)
 struct client_request admin_request_prepare(struct admin_request *r, int16_t api_key,
                                             const void *body)
 {
+    r->pending++;
+    r->request_count++;
     return client_request_of(api_key, body, ADMIN_CLIENT_TIMEOUT_MS, on_response, r);
+}
+
+void admin_request_send(struct admin_request *r, struct cluster_target to, int16_t api_key,
+                        int16_t max_version, const void *body)
+{
+    struct client_request request = admin_request_prepare(r, api_key, body);
+    request.max_version = max_version;
+    admin_client_send(r->client, to, &request);
 }
 
 void admin_request_free(struct admin_request *r)

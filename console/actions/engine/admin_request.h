@@ -19,26 +19,51 @@ enum {
 
 typedef void admin_request_done_fn(void *ctx, const struct action_response *response);
 
+/* One step of an action, which may take several Kafka requests, for example one per leader. It ends
+ * when all have been answered. A row without a result makes the outcome unknown. */
 struct admin_request {
-    struct arena arena; /* Holds the request body. */
-    enum action_id id;
+    /* The engine sets these before it calls the kind's send(). */
+    struct admin_client *client;
     const struct action_plan *plan;
     struct action_batch batch;
-    /* One flag per planned change, set if that change failed. NULL if the response has no
-     * per-partition results. */
-    bool *failed;
-    int partition_count; /* The number of partitions in the request. */
-    int result_count;    /* The number of partitions found in the response. */
-    /* For a throttle change, the number of IncrementalAlterConfigs requests still in flight. */
-    int pending;
-    /* For a throttle change, true if at least one of its requests was sent to a broker. */
-    bool any_sent;
+    bool validate_only; /* The broker must check the request without applying it. */
+    /* Reads each response; starts as the kind's read_response(). */
+    void (*read_response)(struct admin_request *r, const void *body);
+
+    struct arena arena; /* For request bodies and `data`. */
+    void *data;         /* The kind's own state. */
+
+    bool *failed;        /* One flag per row of the plan; set until the row succeeds. */
+    int partition_count; /* The number of rows in the batch that need this request. */
+    int result_count;    /* The number of rows that have a result. */
+    int pending;         /* The number of Kafka requests in flight. */
+    bool any_sent;       /* At least one of them has reached a broker. */
+    int request_count;
     struct action_response result;
     struct err_text message;
-    void (*read_response)(struct admin_request *r, const void *body);
     admin_request_done_fn *done;
     void *ctx;
+    enum action_id id;
 };
+
+/* Prepares `r` for the rows of `batch`. `plan` must stay valid until `done` runs. */
+void admin_request_init(struct admin_request *r, struct admin_client *client,
+                        const struct action_plan *plan, struct action_batch batch,
+                        admin_request_done_fn *done, void *ctx);
+/* Sends the current batch of `a` through its kind's send(). If `validate_only` is set, sends the
+ * whole plan for validation. `a` must stay valid until `done` runs. */
+void admin_request_start(struct admin_request *r, struct admin_client *client,
+                         const struct action *a, bool validate_only, admin_request_done_fn *done,
+                         void *ctx);
+/* Sends one Kafka request of any version up to `max_version`. `body` must outlive the request. It
+ * may be called several times, also from read_response(). */
+void admin_request_send(struct admin_request *r, struct cluster_target to, int16_t api_key,
+                        int16_t max_version, const void *body);
+/* Records one result that applies to all rows. */
+void admin_request_set_result(struct admin_request *r, int16_t code, struct wire_str message);
+/* Records the result of plan->rows[row]. */
+void admin_request_add_row_result(struct admin_request *r, int row, int16_t code,
+                                  struct wire_str message);
 
 /* Sends AlterPartitionReassignments (KIP-455) through any broker. `plan` must stay valid until the
  * `done` callback runs. */
@@ -76,8 +101,8 @@ void admin_send_skip_damage(struct admin_request *r, struct admin_client *client
 /* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
 void admin_request_free(struct admin_request *r);
 
-/* Wraps the Kafka request `body` for sending. When the response arrives, r->read_response parses it
- * and r->done reports the result. */
+/* Like admin_request_send(), but returns the request, so that the caller can adjust it. The caller
+ * must pass it to admin_client_send(). */
 struct client_request admin_request_prepare(struct admin_request *r, int16_t api_key,
                                             const void *body);
 /* Sets the Kafka error code and message that the action will report. */

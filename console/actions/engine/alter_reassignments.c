@@ -45,7 +45,6 @@ static void add_row(struct admin_request *r, struct alter_partition_reassignment
      * Kafka would make the new reassignment wait for the replicas that the old one added. */
     p->replicas.count =
         row->to_replicas.count > 0 && !row->cancel_first ? row->to_replicas.count : CANCEL;
-    r->partition_count++;
 }
 
 void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
@@ -53,9 +52,8 @@ void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
                               admin_request_done_fn *done, void *ctx)
 {
     ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
-    *r = (struct admin_request){
-        .plan = plan, .batch = batch, .read_response = read_response, .done = done, .ctx = ctx};
-    r->failed = arena_array(&r->arena, (size_t)plan->row_count, sizeof *r->failed);
+    admin_request_init(r, a, plan, batch, done, ctx);
+    r->read_response = read_response;
     struct alter_partition_reassignments_request *body = arena_alloc(&r->arena, sizeof *body);
     wire_defaults(&wire_alter_partition_reassignments_request, body);
     body->timeout_ms = ADMIN_TIMEOUT_MS;

@@ -17,7 +17,7 @@ enum {
 
 bool copy_progress_applies(const struct action *a)
 {
-    return (a->plan.copies_data || a->spec.id == ACTION_MOVE_DIR) && a->plan.needs_verification;
+    return (a->plan.copies_data || action_copies_locally(a)) && a->plan.needs_verification;
 }
 
 static void measure_row(struct action_row *row, const struct model *m)
@@ -129,9 +129,10 @@ void copy_progress_update(struct action *a, const struct model *m)
 {
     const double limit = 1e15; /* Keeps the conversions to integers in range. */
     struct action_copy *c = &a->copy;
-    bool moves_dirs = a->spec.id == ACTION_MOVE_DIR;
+    bool moves_dirs = action_copies_locally(a);
     if (moves_dirs) {
-        a->throttle.rate = dir_move_throttle(m, a->spec.broker);
+        a->throttle.rate = a->spec.ops != NULL ? a->spec.ops->local_copy_rate(&a->spec, m)
+                                               : dir_move_throttle(m, a->spec.broker);
     }
     c->total_bytes = c->copied_bytes = 0;
     c->wait_reason[0] = '\0';
@@ -192,8 +193,8 @@ char *copy_progress_estimate(const struct action *a, char out[TEXT_MAX])
                  a->throttle.rate == MODEL_NONE ? "no throttle is set" : "the throttle is unknown");
     }
     text_add(out, " %s",
-             a->spec.id == ACTION_MOVE_DIR ? "The broker continues if the console exits."
-                                           : "Keep the console open until it finishes.");
+             action_copies_locally(a) ? "The broker continues if the console exits."
+                                      : "Keep the console open until it finishes.");
     return out;
 }
 

@@ -40,7 +40,6 @@ static void add_row(struct admin_request *r, struct elect_leaders_request *body,
             arena_array(&r->arena, (size_t)(r->batch.to - index), sizeof *last->partitions.items);
     }
     last->partitions.items[last->partitions.count++] = row->partition;
-    r->partition_count++;
 }
 
 void admin_send_elections(struct admin_request *r, struct admin_client *a,
@@ -48,9 +47,8 @@ void admin_send_elections(struct admin_request *r, struct admin_client *a,
                           admin_request_done_fn *done, void *ctx)
 {
     ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
-    *r = (struct admin_request){
-        .plan = plan, .batch = batch, .read_response = read_response, .done = done, .ctx = ctx};
-    r->failed = arena_array(&r->arena, (size_t)plan->row_count, sizeof *r->failed);
+    admin_request_init(r, a, plan, batch, done, ctx);
+    r->read_response = read_response;
     struct elect_leaders_request *body = arena_alloc(&r->arena, sizeof *body);
     wire_defaults(&wire_elect_leaders_request, body);
     body->election_type = plan->unclean ? UNCLEAN : PREFERRED;

@@ -154,14 +154,18 @@ const char *action_plural(int64_t count)
     return count == 1 ? "" : "s";
 }
 
-enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text)
+const struct model_topic *action_find_topic(struct action_plan *plan,
+                                            const struct action_spec *spec, const struct model *m,
+                                            struct err_text *text)
 {
-    if (strlen(topic) >= sizeof spec->topic) {
-        err_set(text, "invalid topic name: longer than 249 bytes");
-        return ERR_INVALID;
+    char id[UUID_TEXT_BYTES];
+    const struct model_topic *t = model_find_topic(m, spec->topic);
+    if (t == NULL) {
+        err_set(text, "topic %.249s does not exist", spec->topic);
+    } else {
+        text_add(plan->fingerprint, "%s %d", uuid_format(&t->id, id), t->partition_count);
     }
-    memcpy(spec->topic, topic, strlen(topic) + 1);
-    return ERR_NONE;
+    return t;
 }
 
 void action_reserve_rows(struct action_plan *plan, const struct model *m)
@@ -270,3 +274,97 @@ const struct model_dir *action_find_dir(const struct model_broker *b, const char
     }
     return d;
 }
+
+struct action_row *action_resource_row(struct action_plan *plan, const char *name, const char *from,
+                                       const char *to)
+{
+    struct action_row *row = &plan->rows[plan->row_count++];
+    *row = (struct action_row){
+        .topic = arena_strdup(&plan->arena, name),
+        .partition = -1,
+        .before = MODEL_NONE,
+        .after = MODEL_NONE,
+        .from_text = from == NULL ? NULL : arena_strdup(&plan->arena, from),
+        .to_text = to == NULL ? NULL : arena_strdup(&plan->arena, to),
+    };
+    plan->change_count++;
+    return row;
+}
+
+void action_resource_begin(struct action_plan *plan, int rows)
+{
+    plan->phases = 1u << ACTION_PHASE_RESOURCE;
+    plan->rows = arena_array(&plan->arena, (size_t)rows, sizeof *plan->rows);
+}
+
+void action_resource_done(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "Done: %s.", a->plan.title);
+}
+
+const char *action_resource_advice(int16_t code)
+{
+    switch (code) {
+    case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+    case KAFKA_GROUP_AUTHORIZATION_FAILED:
+        return "This user lacks the required permission (CREATE, ALTER, DELETE or ALTER_CONFIGS).";
+    case KAFKA_NON_EMPTY_GROUP:
+        return "A consumer has joined the group. Stop it and retry.";
+    case KAFKA_NOT_CONTROLLER:
+    case KAFKA_BROKER_NOT_AVAILABLE:
+        return "The active controller may be changing. Try again in a few seconds.";
+    default:
+        return action_common_advice(code);
+    }
+}
+
+void action_set_missing_group_error(const struct model *m, const char *group, struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    const struct model_part *groups = &m->parts[MODEL_GROUPS];
+    if (groups->state == MODEL_READ) {
+        err_set(text, "group %.249s does not exist", text_sanitize(group, safe));
+    } else {
+        err_set(text, "not all groups could be listed%s%.300s", groups->error == NULL ? "" : ": ",
+                groups->error == NULL ? "" : text_sanitize(groups->error, safe));
+    }
+}
+
+bool action_group_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                        char why[TEXT_MAX])
+{
+    const struct model_group *g = model_find_group(m, spec->group);
+    bool listed = m->parts[MODEL_GROUPS].read_ms >= since_ms;
+    if (g == NULL) {
+        return listed;
+    }
+    if (listed && g->error != NULL) {
+        text_add(why, "%s", g->error);
+    }
+    return m->parts[MODEL_CLUSTER].read_ms >= since_ms && g->members_read_ms >= since_ms &&
+           g->offsets_read_ms >= since_ms;
+}
+
+const char *action_elect_advice(int16_t code)
+{
+    switch (code) {
+    case KAFKA_PREFERRED_LEADER_NOT_AVAILABLE:
+        return "The preferred leader is down or not in the ISR. Retry when it has rejoined the "
+               "ISR.";
+    case KAFKA_ELECTION_NOT_NEEDED:
+        return "The preferred leader was already elected, by another client or by automatic leader "
+               "rebalancing.";
+    case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        return "Electing leaders requires the ALTER permission on the cluster.";
+    case KAFKA_NOT_CONTROLLER:
+    case KAFKA_BROKER_NOT_AVAILABLE:
+        return "The active controller may be changing. Try again in a few seconds.";
+    default:
+        return action_common_advice(code);
+    }
+}
+
+const char action_resource_unknown[] =
+    "The request may have succeeded and will not be retried. Check the current state.";

@@ -147,6 +147,9 @@ static json_t *row_of(const struct action *a, int i)
         journal_set(o, "replicas_before", journal_brokers(row->replicas));
         journal_set(o, "replicas_after", journal_brokers(row->to_replicas));
     }
+    if (row->detail != NULL) {
+        journal_set(o, "detail", json_text_encode(row->detail));
+    }
     if (row->skip_reason != NULL) {
         journal_set(o, "stays", json_text_encode(row->skip_reason));
     }
@@ -229,7 +232,7 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
         journal_set(o, "name", json_text_encode(row->topic));
         journal_set(o, "old", json_text_encode(row->from_text));
         journal_set(o, "new", json_text_encode(row->to_text));
-        if (a->spec.id == ACTION_MOVE_DIR) {
+        if (row->partition >= 0) {
             journal_set(o, "partition", json_integer(row->partition));
         }
         if (row->to_followers != NULL) {

@@ -319,6 +319,7 @@ static void read_row(struct journal_entry *r, const json_t *o)
         .after = number_of(o, "after"),
         .from_text = text_or_null(&r->arena, o, "from"),
         .to_text = text_or_null(&r->arena, o, "to"),
+        .detail = text_or_null(&r->arena, o, "detail"),
         .skip_reason = text_or_null(&r->arena, o, "stays"),
         .replicas = brokers_of(&r->arena, o, "replicas_before"),
         .to_replicas = brokers_of(&r->arena, o, "replicas_after"),

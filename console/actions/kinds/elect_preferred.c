@@ -96,26 +96,6 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 static const char unknown_advice[] =
     "The election may have succeeded and will not be retried. Check the current leader.";
 
-const char *action_elect_advice(int16_t code)
-{
-    switch (code) {
-    case KAFKA_PREFERRED_LEADER_NOT_AVAILABLE:
-        return "The preferred leader is down or not in the ISR. Retry when it has rejoined the "
-               "ISR.";
-    case KAFKA_ELECTION_NOT_NEEDED:
-        return "The preferred leader was already elected, by another client or by automatic leader "
-               "rebalancing.";
-    case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
-    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-        return "Electing leaders requires the ALTER permission on the cluster.";
-    case KAFKA_NOT_CONTROLLER:
-    case KAFKA_BROKER_NOT_AVAILABLE:
-        return "The active controller may be changing. Try again in a few seconds.";
-    default:
-        return action_common_advice(code);
-    }
-}
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     char word[TEXT_MAX];

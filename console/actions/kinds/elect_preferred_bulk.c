@@ -11,7 +11,7 @@ enum err action_spec_elect_many(struct action_spec *spec, const char *topic, int
                                 struct err_text *text)
 {
     *spec = (struct action_spec){.id = ACTION_ELECT_MANY, .partition = -1, .broker = broker};
-    return action_spec_set_topic(spec, topic, text);
+    return topic[0] == '\0' ? ERR_NONE : action_spec_set_topic(spec, topic, text);
 }
 
 /* Returns the reason why the preferred leader cannot be elected, or NULL. */

@@ -37,42 +37,6 @@ static const char *server(const struct action *a, char out[TEXT_MAX])
     return out;
 }
 
-static void add_reassignment(char out[TEXT_MAX], const struct action *a)
-{
-    char safe[TEXT_MAX];
-    const struct action_row *row = a->plan.row_count == 1 ? &a->plan.rows[0] : NULL;
-    text_add(out,
-             "kafka-reassign-partitions.sh %s --execute "
-             "--reassignment-json-file ",
-             server(a, safe));
-    if (row == NULL) {
-        text_add(out, "FILE");
-        return;
-    }
-    text_add(out,
-             "<(echo '{\"version\":1,\"partitions\":[{\"topic\":\"%s\",\"partition\":%d,"
-             "\"replicas\":[",
-             text_sanitize(row->topic, safe), (int)row->partition);
-    action_brokers_list(out, row->to_replicas);
-    text_add(out, "]}]}')");
-}
-
-static void add_election(char out[TEXT_MAX], const struct action *a)
-{
-    char safe[TEXT_MAX];
-    text_add(out, "kafka-leader-election.sh %s --election-type %s ", server(a, safe),
-             a->plan.unclean ? "unclean" : "preferred");
-    if (a->plan.row_count == 1) {
-        text_add(out, "--topic %s --partition %d", text_sanitize(a->plan.rows[0].topic, safe),
-                 (int)a->plan.rows[0].partition);
-    } else if (a->spec.id == ACTION_ELECT_MANY && a->spec.topic[0] == '\0' &&
-               a->spec.broker == MODEL_NO_BROKER && a->spec.selection == NULL) {
-        text_add(out, "--all-topic-partitions");
-    } else {
-        text_add(out, "--path-to-json-file FILE");
-    }
-}
-
 static void add_reset(char out[TEXT_MAX], const struct action *a)
 {
     const struct action_spec *spec = &a->spec;
@@ -286,38 +250,11 @@ static void add_abort(char out[TEXT_MAX], const struct action *a)
 static void add_command(char out[TEXT_MAX], const struct action *a)
 {
     switch (a->spec.id) {
-    case ACTION_ELECT:
-    case ACTION_ELECT_MANY:
-    case ACTION_UNCLEAN:
-        add_election(out, a);
-        break;
     case ACTION_RESET:
         add_reset(out, a);
         break;
-    case ACTION_REASSIGN:
-        if (a->spec.replica_count == 0) {
-            text_add(out, "kafka-reassign-partitions.sh --cancel --reassignment-json-file FILE");
-        } else {
-            add_reassignment(out, a);
-        }
-        break;
-    case ACTION_DRAIN:
-    case ACTION_SPREAD:
-    case ACTION_BALANCE_BYTES:
-    case ACTION_TOPIC_REPLICAS:
-    case ACTION_BALANCE_LEADERS:
-    case ACTION_EVACUATE:
-    case ACTION_REPLAY:
-    case ACTION_SET_LEADER:
-        add_reassignment(out, a);
-        if ((a->plan.phases >> ACTION_PHASE_LEADERS & 1) != 0) {
-            text_add(out, "; then ");
-            add_election(out, a);
-        }
-        break;
     case ACTION_TOPIC_CREATE:
     case ACTION_TOPIC_GROW:
-    case ACTION_TOPIC_DELETE:
         add_topic(out, a);
         break;
     case ACTION_CONFIG:
@@ -345,6 +282,8 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
         break;
     case ACTION_UNREGISTER:
         add_unregister(out, a);
+        break;
+    default:
         break;
     }
 }

@@ -367,33 +367,6 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-void action_set_missing_group_error(const struct model *m, const char *group, struct err_text *text)
-{
-    char safe[TEXT_MAX];
-    const struct model_part *groups = &m->parts[MODEL_GROUPS];
-    if (groups->state == MODEL_READ) {
-        err_set(text, "group %.249s does not exist", text_sanitize(group, safe));
-    } else {
-        err_set(text, "not all groups could be listed%s%.300s", groups->error == NULL ? "" : ": ",
-                groups->error == NULL ? "" : text_sanitize(groups->error, safe));
-    }
-}
-
-bool action_group_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                        char why[TEXT_MAX])
-{
-    const struct model_group *g = model_find_group(m, spec->group);
-    bool listed = m->parts[MODEL_GROUPS].read_ms >= since_ms;
-    if (g == NULL) {
-        return listed;
-    }
-    if (listed && g->error != NULL) {
-        text_add(why, "%s", g->error);
-    }
-    return m->parts[MODEL_CLUSTER].read_ms >= since_ms && g->members_read_ms >= since_ms &&
-           g->offsets_read_ms >= since_ms;
-}
-
 static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];

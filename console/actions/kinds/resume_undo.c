@@ -49,6 +49,21 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
                 entry->title);
         return ERR_UNSUPPORTED;
     }
+    const struct action_ops *ops = action_kind_named(entry->kind);
+    if (ops != NULL && (undo ? ops->undo : ops->resume) != NULL) {
+        action_spec_init(spec, ops);
+        snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);
+        snprintf(spec->group, sizeof spec->group, "%s", entry->group);
+        spec->broker = entry->broker;
+        spec->entry = entry;
+        spec->undo = undo;
+        enum err e = (undo ? ops->undo : ops->resume)(spec, text);
+        if (e != ERR_NONE) {
+            spec->entry = NULL;
+            action_spec_free(spec);
+        }
+        return e;
+    }
     *spec = (struct action_spec){.id = ACTION_REPLAY, .partition = -1, .broker = entry->broker};
     spec->entry = entry;
     spec->undo = undo;

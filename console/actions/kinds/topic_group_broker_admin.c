@@ -39,7 +39,7 @@ static bool parse_topic_command(struct action_spec *spec, const char *const word
     }
     spec->replication_factor = -1;
     if (strcmp(words[1], "delete") == 0) {
-        spec->id = ACTION_TOPIC_DELETE;
+        action_spec_set_kind(spec, &action_topic_delete);
         return count == 3;
     }
     if (strcmp(words[1], "grow") == 0) {
@@ -113,28 +113,6 @@ enum err action_spec_resource(struct action_spec *spec, const char *const words[
     return e;
 }
 
-struct action_row *action_resource_row(struct action_plan *plan, const char *name, const char *from,
-                                       const char *to)
-{
-    struct action_row *row = &plan->rows[plan->row_count++];
-    *row = (struct action_row){
-        .topic = arena_strdup(&plan->arena, name),
-        .partition = -1,
-        .before = MODEL_NONE,
-        .after = MODEL_NONE,
-        .from_text = from == NULL ? NULL : arena_strdup(&plan->arena, from),
-        .to_text = to == NULL ? NULL : arena_strdup(&plan->arena, to),
-    };
-    plan->change_count++;
-    return row;
-}
-
-void action_resource_begin(struct action_plan *plan, int rows)
-{
-    plan->phases = 1u << ACTION_PHASE_RESOURCE;
-    plan->rows = arena_array(&plan->arena, (size_t)rows, sizeof *plan->rows);
-}
-
 static bool is_legal(const char *topic)
 {
     static const char letters[] =
@@ -194,19 +172,6 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     return true;
 }
 
-static const struct model_topic *topic_of(const struct action_spec *spec, const struct model *m,
-                                          struct action_plan *plan, struct err_text *text)
-{
-    char id[UUID_TEXT_BYTES];
-    const struct model_topic *t = model_find_topic(m, spec->topic);
-    if (t == NULL) {
-        err_set(text, "topic %.249s does not exist", spec->topic);
-    } else {
-        text_add(plan->fingerprint, "%s %d", uuid_format(&t->id, id), t->partition_count);
-    }
-    return t;
-}
-
 static bool plan_grow(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, const struct action_plan *previewed,
                       struct err_text *text)
@@ -214,7 +179,7 @@ static bool plan_grow(struct action_plan *plan, const struct action_spec *spec,
     char safe[TEXT_MAX];
     char before[64];
     char after[64];
-    const struct model_topic *t = topic_of(spec, m, plan, text);
+    const struct model_topic *t = action_find_topic(plan, spec, m, text);
     (void)previewed;
     if (t == NULL) {
         return false;
@@ -234,32 +199,6 @@ static bool plan_grow(struct action_plan *plan, const struct action_spec *spec,
              : plan->possible
                  ? "Keys will map to different partitions, and partitions cannot be removed later."
                  : "The partition count of a topic cannot be reduced.");
-    snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
-             plan->possible ? spec->topic : "");
-    return true;
-}
-
-static bool plan_delete(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, const struct action_plan *previewed,
-                        struct err_text *text)
-{
-    char safe[TEXT_MAX];
-    char before[64];
-    const struct model_topic *t = topic_of(spec, m, plan, text);
-    (void)previewed;
-    if (t == NULL) {
-        return false;
-    }
-    action_resource_begin(plan, 1);
-    snprintf(before, sizeof before, "%d partition%s", t->partition_count,
-             action_plural(t->partition_count));
-    action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
-    text_add(plan->title, "Delete topic %s", text_sanitize(spec->topic, safe));
-    text_add(action_add_detail(plan, "with"), "%s and all records", before);
-    plan->possible = !t->internal;
-    text_add(plan->notice, "%s",
-             plan->possible ? "The topic's records will be deleted permanently."
-                            : "Cannot delete an internal topic.");
     snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
              plan->possible ? spec->topic : "");
     return true;
@@ -336,31 +275,6 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
     return true;
 }
 
-void action_resource_done(const struct action *a, char headline[TEXT_MAX])
-{
-    text_add(headline, "Done: %s.", a->plan.title);
-}
-
-const char action_resource_unknown[] =
-    "The request may have succeeded and will not be retried. Check the current state.";
-
-const char *action_resource_advice(int16_t code)
-{
-    switch (code) {
-    case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
-    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-    case KAFKA_GROUP_AUTHORIZATION_FAILED:
-        return "This user lacks the required permission (CREATE, ALTER, DELETE or ALTER_CONFIGS).";
-    case KAFKA_NON_EMPTY_GROUP:
-        return "A consumer has joined the group. Stop it and retry.";
-    case KAFKA_NOT_CONTROLLER:
-    case KAFKA_BROKER_NOT_AVAILABLE:
-        return "The active controller may be changing. Try again in a few seconds.";
-    default:
-        return action_common_advice(code);
-    }
-}
-
 static bool verify_topic(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_topic *t = model_find_topic(m, a->spec.topic);
@@ -369,9 +283,7 @@ static bool verify_topic(const struct action *a, const struct model *m, char now
     } else {
         text_add(now, "%d partition%s", t->partition_count, action_plural(t->partition_count));
     }
-    return a->spec.id == ACTION_TOPIC_DELETE
-               ? t == NULL
-               : t != NULL && (a->spec.count < 0 || t->partition_count == a->spec.count);
+    return t != NULL && (a->spec.count < 0 || t->partition_count == a->spec.count);
 }
 
 static bool verify_group(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -408,19 +320,6 @@ const struct action_ops action_topic_grow = {
     .confirm_hint = "y: add partitions",
     .failed = "Adding partitions failed",
     .api = "CreatePartitions",
-    .state_label = "topic",
-    .verify = verify_topic,
-    .done = action_resource_done,
-    .unknown = action_resource_unknown,
-    .advice = action_resource_advice,
-};
-const struct action_ops action_topic_delete = {
-    .name = "topic-delete",
-    .plan = plan_delete,
-    .is_fresh = action_cluster_fresh,
-    .confirm_hint = "y: delete",
-    .failed = "Deletion failed",
-    .api = "DeleteTopics",
     .state_label = "topic",
     .verify = verify_topic,
     .done = action_resource_done,

@@ -4,8 +4,6 @@
 #include "common/base/assert.h"
 #include "console/actions/engine/admin_request.h"
 
-enum { BY_NAME_MAX = 5 }; /* DeleteTopics identifies topics by id from version 6. */
-
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
 
 static void set_missing_result(struct admin_request *o)
@@ -32,14 +30,6 @@ static void read_response(struct admin_request *o, const void *body)
         if (r->results.count == 1) {
             admin_request_set_error(o, r->results.items[0].error_code,
                                     r->results.items[0].error_message);
-        }
-        break;
-    }
-    case ACTION_TOPIC_DELETE: {
-        const struct delete_topics_response *r = body;
-        if (r->responses.count == 1) {
-            admin_request_set_error(o, r->responses.items[0].error_code,
-                                    r->responses.items[0].error_message);
         }
         break;
     }
@@ -113,18 +103,6 @@ static void send_grow(struct admin_request *o, struct admin_client *a,
     r->topics.items[0].assignments.count = -1;
     r->timeout_ms = ADMIN_TIMEOUT_MS;
     send(o, a, cluster_any(), WIRE_CREATE_PARTITIONS, INT16_MAX, r);
-}
-
-static void send_delete(struct admin_request *o, struct admin_client *a,
-                        const struct action_spec *spec)
-{
-    struct delete_topics_request *r = arena_alloc(&o->arena, sizeof *r);
-    wire_defaults(&wire_delete_topics_request, r);
-    r->topic_names.items = arena_array(&o->arena, 1, sizeof *r->topic_names.items);
-    r->topic_names.count = 1;
-    r->topic_names.items[0] = wire_str(arena_strdup(&o->arena, spec->topic));
-    r->timeout_ms = ADMIN_TIMEOUT_MS;
-    send(o, a, cluster_any(), WIRE_DELETE_TOPICS, BY_NAME_MAX, r);
 }
 
 static void send_config(struct admin_request *o, struct admin_client *a,
@@ -314,9 +292,6 @@ void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
         break;
     case ACTION_TOPIC_GROW:
         send_grow(o, a, spec);
-        break;
-    case ACTION_TOPIC_DELETE:
-        send_delete(o, a, spec);
         break;
     case ACTION_CONFIG:
         send_config(o, a, spec, plan);

@@ -1,0 +1,83 @@
+#include "console/actions/engine/action_query.h"
+
+#include "common/base/mem.h"
+#include "console/actions/engine/action_ops.h"
+
+struct query_call {
+    struct action_query *query;
+    action_query_read_fn *read;
+    void *item;
+};
+
+void action_query_free(struct action_query *q)
+{
+    if (q == NULL) {
+        return;
+    }
+    if (q->action != NULL && q->action->running_query == q) {
+        q->action->running_query = NULL;
+    }
+    arena_free(&q->arena);
+    mem_free(q);
+}
+
+/* Hands the query to its action once the last response has arrived. */
+static void release(struct action_query *q)
+{
+    struct action *a = q->action;
+    if (--q->pending > 0) {
+        return;
+    }
+    *q->slot = NULL;
+    if (a == NULL) {
+        action_query_free(q);
+        return;
+    }
+    action_query_free(a->query);
+    a->query = q;
+    a->spec.queried = q->data;
+    a->running_query = NULL;
+    q->action = NULL;
+}
+
+static void on_response(void *ctx, const struct client_result *result)
+{
+    struct query_call *call = ctx;
+    struct action_query *q = call->query;
+    if (result->error != ERR_NONE) {
+        err_set(&q->error, "%s", result->error_message);
+    } else if (q->action != NULL) {
+        call->read(q, result->response, call->item);
+    }
+    release(q);
+}
+
+void action_query_send(struct action_query *q, struct cluster_target to, int16_t api_key,
+                       int16_t max_version, const void *body, action_query_read_fn *read,
+                       void *item)
+{
+    struct query_call call = {q, read, item};
+    struct client_request request =
+        client_request_of(api_key, body, ADMIN_CLIENT_TIMEOUT_MS, on_response,
+                          arena_dup(&q->arena, &call, sizeof call));
+    request.max_version = max_version;
+    q->pending++;
+    admin_client_send(q->client, to, &request);
+}
+
+void action_query_advance(struct action_query **slot, struct action *a, struct admin_client *client,
+                          int64_t now_ms)
+{
+    /* Each query waits for a snapshot, which also limits the rate of queries. */
+    if (*slot != NULL || a->snapshot == NULL || !action_wants_snapshot(a, now_ms)) {
+        return;
+    }
+    struct action_query *q = mem_alloc(sizeof *q);
+    *q = (struct action_query){
+        .action = a, .client = client, .started_ms = now_ms, .pending = 1, .slot = slot};
+    *slot = a->running_query = q;
+    action_ops_of(a)->query(q, &a->spec, a->snapshot);
+    model_unref(a->snapshot);
+    a->snapshot = NULL;
+    release(q);
+}

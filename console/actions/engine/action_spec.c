@@ -1,0 +1,159 @@
+/* Builds the specs of actions from command arguments. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "console/actions/engine/action_ops.h"
+
+/* The linker defines the bounds of the section that ACTION_REGISTER fills. They are weak because a
+ * program may have no kinds. */
+extern const struct action_ops *const kinds_begin[] __asm__("__start_action_kinds")
+    __attribute__((weak));
+extern const struct action_ops *const kinds_end[] __asm__("__stop_action_kinds")
+    __attribute__((weak));
+
+const struct action_ops *action_kind_named(const char *name)
+{
+    for (const struct action_ops *const *kind = kinds_begin; kind != kinds_end; kind++) {
+        if (strcmp((*kind)->name, name) == 0) {
+            return *kind;
+        }
+    }
+    return NULL;
+}
+
+void *action_spec_set_kind(struct action_spec *spec, const struct action_ops *ops)
+{
+    spec->ops = ops;
+    spec->id = ACTION_CONVERTED;
+    spec->data = ops->data_size == 0 ? NULL : arena_alloc(&spec->arena, ops->data_size);
+    return spec->data;
+}
+
+void action_spec_init(struct action_spec *spec, const struct action_ops *ops)
+{
+    *spec = (struct action_spec){.partition = -1, .broker = MODEL_NO_BROKER};
+    action_spec_set_kind(spec, ops);
+}
+
+void action_spec_free(struct action_spec *spec)
+{
+    journal_entry_free(spec->entry);
+    journal_entry_free(spec->selection);
+    arena_free(&spec->arena);
+    memset(spec, 0, sizeof *spec);
+}
+
+enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
+                      const char *const args[], int count, int64_t now_ms, struct journal *journal,
+                      struct err_text *text)
+{
+    action_spec_init(spec, ops);
+    spec->now_ms = now_ms;
+    spec->journal = journal;
+    enum err e = ops->parse == NULL ? ERR_NONE : ops->parse(spec, args, count, text);
+    if (e != ERR_NONE) {
+        action_spec_free(spec);
+    }
+    return e;
+}
+
+enum err action_replan(struct action_spec *spec, struct err_text *text)
+{
+    (void)spec;
+    (void)text;
+    return ERR_NONE;
+}
+
+static enum err copy_name(char *to, size_t size, const char *name, const char *what,
+                          struct err_text *text)
+{
+    if (name[0] == '\0' || strlen(name) >= size) {
+        err_set(text, "invalid %s: it must have 1 to %zu bytes", what, size - 1);
+        return ERR_INVALID;
+    }
+    memmove(to, name, strlen(name) + 1);
+    return ERR_NONE;
+}
+
+enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text)
+{
+    return copy_name(spec->topic, sizeof spec->topic, topic, "topic name", text);
+}
+
+enum err action_spec_set_group(struct action_spec *spec, const char *group, struct err_text *text)
+{
+    return copy_name(spec->group, sizeof spec->group, group, "group id", text);
+}
+
+enum err action_spec_set_partition(struct action_spec *spec, const char *topic_partition,
+                                   struct err_text *text)
+{
+    if (!text_parse_partition(topic_partition, spec->topic, sizeof spec->topic, &spec->partition)) {
+        err_set(text, "%.300s: expected TOPIC-PARTITION, such as orders-0", topic_partition);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+enum err action_parse_number(const char *word, const char *what, int32_t min, int32_t max,
+                             int32_t *out, struct err_text *text)
+{
+    char *end = NULL;
+    long long n = strtoll(word, &end, 10);
+    char digit = word[word[0] == '-' && min < 0];
+    if (digit < '0' || digit > '9' || *end != '\0' || n < min || n > max) {
+        if (min == 0 && max == INT32_MAX) {
+            err_set(text, "%.300s: expected %s", word, what);
+        } else {
+            err_set(text, "%.300s: expected %s from %d to %d", word, what, (int)min, (int)max);
+        }
+        return ERR_INVALID;
+    }
+    *out = (int32_t)n;
+    return ERR_NONE;
+}
+
+enum err action_spec_set_broker(struct action_spec *spec, const char *id, struct err_text *text)
+{
+    return action_parse_number(id, "a broker id", 0, INT32_MAX, &spec->broker, text);
+}
+
+bool action_spec_split_topic(struct action_spec *spec, const struct model *m)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition = 0;
+    bool splits = spec->partition < 0 && model_find_topic(m, spec->topic) == NULL &&
+                  text_parse_partition(spec->topic, topic, sizeof topic, &partition) &&
+                  model_find_topic(m, topic) != NULL;
+    if (splits) {
+        memcpy(spec->topic, topic, strlen(topic) + 1);
+        spec->partition = partition;
+    }
+    return splits;
+}
+
+static void poll_offsets(struct poll_scope *scope, const char *topic, int32_t partition)
+{
+    if (partition >= 0) {
+        scope->parts |= 1u << MODEL_OFFSETS;
+        poll_scope_add_partition(scope, topic, partition);
+    }
+}
+
+void action_poll_group(const struct action_spec *spec, struct poll_scope *scope)
+{
+    scope->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
+    poll_scope_add_group(scope, spec->group);
+    for (int i = 0; i < spec->mark_count; i++) {
+        poll_offsets(scope, spec->marks[i].topic, spec->marks[i].number);
+    }
+    for (int i = 0; spec->entry != NULL && i < spec->entry->row_count; i++) {
+        poll_offsets(scope, spec->entry->rows[i].topic, spec->entry->rows[i].partition);
+    }
+}
+
+void action_poll_replica_sizes(const struct action_spec *spec, struct poll_scope *scope)
+{
+    (void)spec;
+    scope->parts |= 1u << MODEL_LOG_DIRS;
+}

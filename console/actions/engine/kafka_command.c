@@ -1,0 +1,124 @@
+#include "console/actions/engine/kafka_command.h"
+
+#include <string.h>
+
+#include "console/actions/engine/action_ops.h"
+
+/* Control characters and bytes outside ASCII are escaped, so the word is safe to display and still
+ * names the same object. */
+static void add_word(struct bytes *out, const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,/=@%+";
+    bool escapes = false;
+    if (word[0] != '\0' && word[strspn(word, plain)] == '\0') {
+        bytes_printf(out, "%s", word);
+        return;
+    }
+    for (const unsigned char *c = (const unsigned char *)word; *c != '\0'; c++) {
+        escapes = escapes || *c < ' ' || *c > '~';
+    }
+    bytes_printf(out, "%s'", escapes ? "$" : "");
+    for (const unsigned char *c = (const unsigned char *)word; *c != '\0'; c++) {
+        if (escapes && (*c < ' ' || *c > '~' || *c == '\'' || *c == '\\')) {
+            bytes_printf(out, "\\x%02x", *c);
+        } else if (*c == '\'') {
+            bytes_printf(out, "'\\''");
+        } else {
+            bytes_append(out, c, 1);
+        }
+    }
+    bytes_printf(out, "'");
+}
+
+void kafka_command_option(struct bytes *out, const char *option, const char *value)
+{
+    bytes_printf(out, "%s%s ", option[0] == '\0' ? "" : " ", option);
+    add_word(out, value);
+}
+
+void kafka_command_file(struct bytes *out, const char *option, const char *contents)
+{
+    bytes_printf(out, " %s <(echo ", option);
+    add_word(out, contents);
+    bytes_printf(out, ")");
+}
+
+void kafka_command_begin(struct bytes *out, const struct action *a, const char *tool)
+{
+    bytes_printf(out, "%s%s", out->size == 0 ? "" : " && ", tool);
+    kafka_command_option(out, "--bootstrap-server", a->bootstrap);
+    if (a->command_config != NULL) {
+        kafka_command_option(out, "--command-config", a->command_config);
+    }
+}
+
+/* Lists the partitions that need `phase` in the JSON format of Kafka's tools, and returns their
+ * number. Topic names have no characters that JSON escapes. */
+static int list_partitions(const struct action_plan *plan, enum action_phase phase,
+                           struct bytes *json)
+{
+    bool moves = phase == ACTION_PHASE_REPLICAS;
+    int count = 0;
+    bytes_printf(json, "{%s\"partitions\":[", moves ? "\"version\":1," : "");
+    for (int i = 0; i < plan->row_count; i++) {
+        const struct action_row *row = &plan->rows[i];
+        if (!action_row_needs(plan, row, phase)) {
+            continue;
+        }
+        bytes_printf(json, "%s{\"topic\":\"%s\",\"partition\":%d", count++ == 0 ? "" : ",",
+                     row->topic, (int)row->partition);
+        /* Even --cancel requires a replica list. */
+        struct action_brokers b = row->to_replicas.count > 0 ? row->to_replicas : row->replicas;
+        for (int k = 0; moves && k < b.count; k++) {
+            bytes_printf(json, "%s%d", k == 0 ? ",\"replicas\":[" : ",", (int)b.ids[k]);
+        }
+        bytes_printf(json, "%s}", moves ? "]" : "");
+    }
+    bytes_printf(json, "]}");
+    return count;
+}
+
+void kafka_command_partitions(const struct action *a, struct bytes *out)
+{
+    const struct action_plan *plan = &a->plan;
+    struct bytes moves = {0};
+    struct bytes elections = {0};
+    if (list_partitions(plan, ACTION_PHASE_REPLICAS, &moves) > 0) {
+        bool cancels = plan->row_count == 1 && plan->rows[0].to_replicas.count == 0;
+        kafka_command_begin(out, a, "kafka-reassign-partitions.sh");
+        bytes_printf(out, cancels ? " --cancel" : " --execute");
+        kafka_command_file(out, "--reassignment-json-file", (char *)moves.data);
+    }
+    if (list_partitions(plan, ACTION_PHASE_LEADERS, &elections) > 0) {
+        kafka_command_begin(out, a, "kafka-leader-election.sh");
+        kafka_command_option(out, "--election-type", plan->unclean ? "unclean" : "preferred");
+        if (plan->row_count == 1) {
+            kafka_command_option(out, "--topic", plan->rows[0].topic);
+            bytes_printf(out, " --partition %d", (int)plan->rows[0].partition);
+        } else {
+            kafka_command_file(out, "--path-to-json-file", (char *)elections.data);
+        }
+    }
+    bytes_free(&moves);
+    bytes_free(&elections);
+}
+
+char *action_kafka_command(const struct action *a)
+{
+    const struct action_ops *ops = action_ops_of(a);
+    struct bytes out = {0};
+    if (ops->kafka_command != NULL) {
+        ops->kafka_command(a, &out);
+    } else {
+        char legacy[TEXT_MAX];
+        action_format_kafka_cli(a, legacy);
+        if (legacy[0] != '\0') {
+            bytes_printf(&out, "%s", legacy);
+        } else {
+            kafka_command_partitions(a, &out);
+        }
+    }
+    bytes_printf(&out, "%s", out.size == 0 ? "(none)" : "");
+    return (char *)out.data;
+}

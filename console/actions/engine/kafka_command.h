@@ -1,0 +1,27 @@
+/* Formats the command of Apache Kafka's tools that is equivalent to an action. The command is never
+ * shortened, and can be pasted into bash. */
+#ifndef CONSOLE_ACTIONS_ENGINE_KAFKA_COMMAND_H
+#define CONSOLE_ACTIONS_ENGINE_KAFKA_COMMAND_H
+
+#include "common/base/buf.h"
+#include "console/actions/engine/action.h"
+
+/* Returns the command for the action's plan. The caller releases it with mem_free(). */
+char *action_kafka_command(const struct action *a);
+
+/* Appends `tool`, such as "kafka-topics.sh", with --bootstrap-server and --command-config. If `out`
+ * already holds a command, the two are joined by "&&". */
+void kafka_command_begin(struct bytes *out, const struct action *a, const char *tool);
+/* Appends " OPTION VALUE", quoting the value for the shell if necessary. An empty `option` appends
+ * only the value. */
+void kafka_command_option(struct bytes *out, const char *option, const char *value);
+/* Appends " OPTION <(echo CONTENTS)", for a tool that reads its input from a file. */
+void kafka_command_file(struct bytes *out, const char *option, const char *contents);
+/* Appends the commands for the plan's reassignments and elections. This is the default. */
+void kafka_command_partitions(const struct action *a, struct bytes *out);
+
+/* Obsolete: the commands of kinds without a kafka_command operation. */
+void action_add_shell_word(char out[TEXT_MAX], const char *word);
+void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX]);
+
+#endif
