@@ -1,9 +1,11 @@
 #include "console/model/broker_status.h"
 
+#include <string.h>
 #include <sys/param.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/fields.h"
 #include "console/model/freshness.h"
 #include "console/model/throughput.h"
 
@@ -28,45 +30,18 @@ enum {
     FULL_BYTES = 256 << 20
 };
 
-#define ALL_UNKNOWN                                                                                \
-    {                                                                                              \
-        MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN                                 \
-    }
-
-static const struct broker_status unknown = {.response_us = MODEL_UNKNOWN,
-                                             .fastest_us = INT64_MAX,
-                                             .restart_count = MODEL_UNKNOWN,
-                                             .window_ms = MODEL_UNKNOWN,
-                                             .bytes_per_s = ALL_UNKNOWN,
-                                             .mean_us = ALL_UNKNOWN,
-                                             .p99_us = ALL_UNKNOWN};
-
 const struct broker_status *broker_status_of(const struct model_broker *b)
 {
-    return b->status == NULL ? &unknown : b->status;
+    return b->status == NULL ? fields_initial(&broker_status_fields) : b->status;
 }
 
 struct broker_status *broker_status_set(struct model *draft, struct model_broker *b)
 {
     ASSERT(!draft->frozen);
     if (b->status == NULL) {
-        b->status = arena_dup(&draft->arena, &unknown, sizeof unknown);
+        b->status = fields_new(&draft->arena, &broker_status_fields, 1);
     }
     return b->status;
-}
-
-void broker_status_copy(struct arena *arena, struct model_broker *b)
-{
-    if (b->status == NULL) {
-        return;
-    }
-    struct broker_status *s = b->status = arena_dup(arena, b->status, sizeof *s);
-    const char **texts[] = {&s->version, &s->restart_settings, &s->full_dir, &s->slow_dir,
-                            &s->slow_topic};
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
-        *texts[i] = *texts[i] == NULL ? NULL : arena_strdup(arena, *texts[i]);
-    }
-    s->counters = s->counters == NULL ? NULL : arena_dup(arena, s->counters, sizeof *s->counters);
 }
 
 /* Returns true if the measurement has become the worst one. */
@@ -207,7 +182,8 @@ static void expire(struct model *draft, struct model_broker *b)
     int64_t latest_ms = s->slowness[SLOW_RESPONSES].measured_ms;
     if (s->read_ms != 0 && !b->reports_statistics && model_broker_responds(draft, b->id) &&
         latest_ms - s->read_ms > EXPIRY_MS) {
-        *s = unknown; /* The node may have been replaced by an Apache Kafka broker. */
+        /* The node may have been replaced by an Apache Kafka broker. */
+        memcpy(s, fields_initial(&broker_status_fields), sizeof *s);
     }
     for (int i = 0; i < SLOWNESS_KINDS; i++) {
         if (!b->alive || latest_ms - s->slowness[i].measured_ms > EXPIRY_MS) {

@@ -93,8 +93,6 @@ struct broker_counters {
 const struct broker_status *broker_status_of(const struct model_broker *b);
 /* Returns the broker's writable status, allocating it on first use. */
 struct broker_status *broker_status_set(struct model *draft, struct model_broker *b);
-/* Makes b->status a deep copy in `arena`. */
-void broker_status_copy(struct arena *arena, struct model_broker *b);
 
 /* These add a measurement taken at `now_ms`. `dir` must be owned by the snapshot. */
 void broker_add_response_time(struct model *draft, struct model_broker *b, int64_t response_us,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "console/model/fields.h"
 #include "console/model/security_syntax.h"
 
 /* A request counts as this many bytes, so that a flood of small ones ranks high too. */
@@ -41,11 +42,6 @@ int64_t client_load(const struct client_rates *rates)
     return model_from_double(positive(rates->milli[CLIENT_BYTES_IN]) +
                              positive(rates->milli[CLIENT_BYTES_OUT]) +
                              positive(rates->milli[CLIENT_REQUESTS]) * REQUEST_LOAD_BYTES);
-}
-
-static const char *copy_text(struct arena *arena, const char *text)
-{
-    return text == NULL ? NULL : arena_strdup(arena, text);
 }
 
 static int by_descending_load(const void *a, const void *b)
@@ -87,7 +83,7 @@ static int count_heavier(const struct model_client *c, int64_t load)
     return count;
 }
 
-static void copy_partitions(struct arena *arena, struct model_clients *to, int max_partitions)
+static void trim_partitions(struct model_clients *to, int max_partitions)
 {
     int64_t lightest = lightest_load(to->items, to->count, max_partitions);
     int ties = max_partitions; /* The room for partitions whose load is `lightest`. */
@@ -103,12 +99,6 @@ static void copy_partitions(struct arena *arena, struct model_clients *to, int m
             count++;
         }
         c->partition_count = count;
-        c->partitions = arena_array(arena, (size_t)count, sizeof *from);
-        const char *last = NULL;
-        for (int k = 0; k < count; k++) {
-            c->partitions[k] = from[k];
-            c->partitions[k].topic = model_copy_name(arena, &last, from[k].topic);
-        }
     }
 }
 
@@ -120,31 +110,15 @@ struct model_clients *clients_copy(struct arena *arena, const struct model_clien
     }
     struct model_clients *to = arena_dup(arena, from, sizeof *from);
     to->count = from->count < max_clients ? from->count : max_clients;
-    to->items = arena_array(arena, (size_t)to->count, sizeof *to->items);
-    for (int i = 0; i < to->count; i++) {
-        struct model_client *c = &to->items[i];
-        *c = from->items[i];
-        c->user = copy_text(arena, c->user);
-        c->host = copy_text(arena, c->host);
-        c->client_id = copy_text(arena, c->client_id);
-        c->software = copy_text(arena, c->software);
-        c->error = copy_text(arena, c->error);
-        c->error_api = copy_text(arena, c->error_api);
-        c->key = copy_text(arena, c->key);
-    }
+    struct arena scratch = {0};
+    to->items = arena_dup(&scratch, from->items, (size_t)to->count * sizeof *to->items);
     for (int i = to->count; i < from->count; i++) {
         client_rates_add(&to->omitted, &from->items[i].rates);
         to->omitted_count = model_sum(to->omitted_count, 1);
     }
-    copy_partitions(arena, to, max_partitions);
-    to->floods = arena_array(arena, (size_t)from->flood_count, sizeof *to->floods);
-    for (int i = 0; i < from->flood_count; i++) {
-        struct client_flood *flood = &to->floods[i];
-        *flood = from->floods[i];
-        flood->user = copy_text(arena, flood->user);
-        flood->host = copy_text(arena, flood->host);
-        flood->client_id = copy_text(arena, flood->client_id);
-    }
+    trim_partitions(to, max_partitions);
+    fields_copy(arena, &client_list_fields, to);
+    arena_free(&scratch);
     return to;
 }
 

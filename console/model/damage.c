@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "console/model/fields.h"
 
 const struct damaged_range *damage_next(const struct model *m, struct damage_cursor *at)
 {
@@ -26,15 +27,7 @@ const struct model_dir *damage_cursor_dir(const struct model *m, const struct da
 
 const struct dir_integrity *damage_integrity_of(const struct model_dir *d)
 {
-    static const struct dir_integrity unknown = {.unlisted_count = MODEL_UNKNOWN,
-                                                 .found_count = MODEL_UNKNOWN,
-                                                 .repaired_count = MODEL_UNKNOWN,
-                                                 .skipped_count = MODEL_UNKNOWN,
-                                                 .repaired_bytes = MODEL_UNKNOWN,
-                                                 .rebuilt_files = MODEL_UNKNOWN,
-                                                 .scrub_checked_bytes = MODEL_UNKNOWN,
-                                                 .scrub_total_bytes = MODEL_UNKNOWN};
-    return d->integrity != NULL ? d->integrity : &unknown;
+    return d->integrity != NULL ? d->integrity : fields_initial(&integrity_fields);
 }
 
 int64_t damage_scrub_percent(const struct dir_integrity *v)

@@ -7,7 +7,9 @@
  * of a number; test with model_known(). Timestamps are Unix time in milliseconds.
  *
  * Ordering: brokers are sorted by id, topics by name (internal topics last), groups by name and
- * partitions by index. Replicas are in assignment order, so the first is the preferred leader. */
+ * partitions by index. Replicas are in assignment order, so the first is the preferred leader.
+ *
+ * Every field needs a row in field_tables.c. */
 #ifndef CONSOLE_MODEL_MODEL_H
 #define CONSOLE_MODEL_MODEL_H
 
@@ -540,9 +542,6 @@ struct model {
 struct model *model_new(void);
 /* Returns a mutable deep copy of `from`. */
 struct model *model_copy(const struct model *from);
-/* Copies the topic name of the next element of an array that is grouped by topic. Equal neighbours
- * share one copy. *last starts as NULL. */
-const char *model_copy_name(struct arena *arena, const char **last, const char *name);
 /* Recomputes derived values such as lag and per-broker totals. */
 void model_derive(struct model *draft);
 /* Computes a group's lag from the partitions' latest offsets, which must have been read just after

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "console/model/fields.h"
+
 const struct security_kind_info security_kinds[SECURITY_KINDS] = {
     [SECURITY_USER] = {"user", "SCRAM credential", MODEL_USERS, "Describe"},
     [SECURITY_ACL] = {"acl", "ACL", MODEL_ACLS, "Describe"},
@@ -89,42 +91,9 @@ const char *security_user_name(const char *principal)
     return strncmp(principal, SECURITY_USER_PREFIX, size) == 0 ? principal + size : principal;
 }
 
-static void copy_text(struct arena *arena, const char **text)
-{
-    *text = *text == NULL ? NULL : arena_strdup(arena, *text);
-}
-
 void security_copy_entry(struct arena *arena, struct security_entry *e)
 {
-    copy_text(arena, &e->name);
-    copy_text(arena, &e->value);
-    copy_text(arena, &e->principal);
-    copy_text(arena, &e->acl.resource_name);
-    copy_text(arena, &e->acl.host);
-    copy_text(arena, &e->quota);
-    e->acl.principal = e->principal;
-    for (int i = 0; i < QUOTA_ENTITIES; i++) {
-        copy_text(arena, &e->entity[i]);
-    }
-}
-
-void security_copy(struct arena *arena, struct model_security *s)
-{
-    const struct model_security from = *s;
-    copy_text(arena, &s->principal);
-    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
-        struct security_list *list = &s->entries[kind];
-        list->items = arena_array(arena, (size_t)list->count, sizeof *list->items);
-        for (int i = 0; i < list->count; i++) {
-            list->items[i] = from.entries[kind].items[i];
-            security_copy_entry(arena, &list->items[i]);
-        }
-    }
-    s->certificates = arena_array(arena, (size_t)s->certificate_count, sizeof *s->certificates);
-    for (int i = 0; i < s->certificate_count; i++) {
-        s->certificates[i] = from.certificates[i];
-        copy_text(arena, &s->certificates[i].subject);
-    }
+    fields_copy(arena, &security_entry_fields, e);
 }
 
 const char *security_unavailable(const struct model *m, enum security_kind kind, char out[TEXT_MAX])

@@ -51,9 +51,8 @@ struct security_list security_of_principal(struct security_list list, const char
 const char *security_next_principal(const struct model *m, const char *after);
 /* Returns the principal without its "User:" prefix. */
 const char *security_user_name(const char *principal);
-/* These replace every pointer with one to a copy in `arena`. */
+/* Replaces every pointer with one to a copy in `arena`. */
 void security_copy_entry(struct arena *arena, struct security_entry *e);
-void security_copy(struct arena *arena, struct model_security *s);
 
 /* Says why the entries of a kind cannot be listed. Returns `out`, or NULL if nothing has failed. */
 const char *security_unavailable(const struct model *m, enum security_kind kind,

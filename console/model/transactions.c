@@ -5,25 +5,6 @@
 
 #include "console/model/freshness.h"
 
-void transactions_copy(struct arena *arena, struct model_transactions *all)
-{
-    const struct model_transaction *from = all->items;
-    const char *topic = NULL;
-    all->items = arena_array(arena, (size_t)all->count, sizeof *from);
-    for (int i = 0; i < all->count; i++) {
-        struct model_transaction *t = &all->items[i];
-        *t = from[i];
-        t->name = arena_strdup(arena, t->name);
-        t->state = t->state == NULL ? NULL : arena_strdup(arena, t->state);
-        t->doubt = t->doubt == NULL ? NULL : arena_strdup(arena, t->doubt);
-        t->partitions = arena_array(arena, (size_t)t->partition_count, sizeof *t->partitions);
-        for (int j = 0; j < t->partition_count; j++) {
-            t->partitions[j] = from[i].partitions[j];
-            t->partitions[j].topic = model_copy_name(arena, &topic, t->partitions[j].topic);
-        }
-    }
-}
-
 int transaction_count_partitions(const struct model_transaction *t, enum transaction_status status)
 {
     int count = 0;

@@ -44,8 +44,6 @@ struct model_transaction {
     int partition_count;
 };
 
-/* Replaces the contents of `all` with a deep copy in `arena`. */
-void transactions_copy(struct arena *arena, struct model_transactions *all);
 /* Counts the transactions that have a partition with this status. */
 int transactions_count(const struct model *m, enum transaction_status status);
 int transaction_count_partitions(const struct model_transaction *t, enum transaction_status status);

@@ -87,11 +87,11 @@ class ConsoleOnAMock(unittest.TestCase):
             subprocess.run([BARNABAS, '-b', mock.bootstrap, 'topic', 'list'], capture_output=True, check=True)
             self.assertEqual(mock.counts()['ListGroups'], len(SMALL['brokers']))
 
-    def test_recording_in_the_original_format(self):
-        """The file and the expected lags come from a build that had no format versions."""
+    def test_recording_without_field_tags_is_refused(self):
         path = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'original_format.tape')
-        groups = json.loads(subprocess.check_output([BARNABAS, '--replay', path, '--once', 'groups', '--format', 'json']))
-        self.assertEqual({g['group']: sum(o['lag'] for o in g['offsets']) for g in groups}, {'modern': 0, 'readers': 15})
+        done = subprocess.run([BARNABAS, '--replay', path, '--once', 'groups'], capture_output=True, text=True)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn('replay a recording with the version that wrote it', done.stderr)
 
     def test_missing_resource_is_an_error(self):
         with Mock() as mock:

@@ -16,6 +16,7 @@ import checks_python
 import checks_layering
 import checks_markdown
 import checks_settings
+import checks_snapshot_fields
 import checks_source_style
 from source_tree import Finding, Tree
 
@@ -60,7 +61,7 @@ class Exceptions:
 def run(root, build=None):
     tree = Tree(root, os.path.join(build, "modules.txt") if build else None)
     checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
-              + checks_settings.CHECKS + checks_markdown.CHECKS)
+              + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS)
     if build:
         checks = checks + checks_layering.MODULE_CHECKS
     exceptions = Exceptions(tree)

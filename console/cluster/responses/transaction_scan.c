@@ -6,6 +6,7 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "console/model/fields.h"
 #include "common/wire/kafka_error.h"
 
 struct producer_index {
@@ -319,7 +320,7 @@ void transaction_scan_finish(struct transaction_scan *s, struct model *draft)
         }
     }
     qsort(all.items, (size_t)all.count, sizeof *all.items, by_urgency);
-    transactions_copy(&draft->arena, &all);
+    fields_copy(&draft->arena, &transaction_list_fields, &all);
     draft->transactions = all;
     for (int i = 0; all.count > 0 && i < draft->group_count; i++) {
         for (int j = 0; j < draft->groups[i].offset_count; j++) {

@@ -1,5 +1,10 @@
 /* Binary serialization of a cluster snapshot.
  *
+ * A snapshot is its time, the start time and label of each health condition, a 0, and struct model.
+ * A struct is a list of fields that ends with 0. A field is a varint, tag * 4 + wire type, and a
+ * value; it is left out if it has its initial value, and repeated if it is an array. The decoder
+ * skips unknown tags, so a new field (fields.h) needs no new format.
+ *
  * Timestamps are stored as ages and numbers as varints, so consecutive snapshots of an idle cluster
  * are nearly identical and compress well. Record contents and secrets are never stored. */
 #ifndef CONSOLE_MODEL_RECORDING_CODEC_H

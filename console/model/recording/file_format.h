@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #define RECORDING_SUFFIX ".tape"
-#define RECORDING_MAGIC  "barnabas tape12\n"
+#define RECORDING_MAGIC  "barnabas tape13\n"
 
 enum {
     RECORDING_MAGIC_BYTES = 16,

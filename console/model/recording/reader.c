@@ -141,7 +141,9 @@ enum err recording_open(const char *path, struct recording **out, struct err_tex
         read_headers(t, (int)i);
     }
     if (t->entry_count == 0) {
-        err_set(text, "%.300s: no recording in a format that this version of barnabas supports",
+        err_set(text,
+                "%.300s: no recording in a format that this version of barnabas supports; "
+                "replay a recording with the version that wrote it",
                 path);
         recording_close(t);
         return ERR_NOT_FOUND;

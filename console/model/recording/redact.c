@@ -6,10 +6,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-#include "console/model/broker_status.h"
 #include "console/model/clients.h"
-#include "console/model/damage.h"
-#include "console/model/transactions.h"
+#include "console/model/fields.h"
 
 struct redactor {
     const struct model *original;
@@ -48,49 +46,28 @@ static void redact_topic(const struct redactor *r, const char **name)
     }
 }
 
-static void redact_error(const char **error)
+static void redact_struct(const struct redactor *r, const struct field_table *t, void *object)
 {
-    *error = *error == NULL ? NULL : "(redacted)";
-}
-
-static void redact_group(const struct redactor *r, struct model_group *g)
-{
-    redact_name(r, "group", &g->group);
-    redact_error(&g->error);
-    for (int i = 0; i < g->member_count; i++) {
-        struct model_member *member = &g->members[i];
-        redact_name(r, "member", &member->member_id);
-        redact_name(r, "client", &member->client_id);
-        redact_name(r, "host", &member->host);
-        for (int j = 0; j < member->partition_count; j++) {
-            redact_topic(r, &member->partitions[j].topic);
+    for (uint64_t rows = t->deep_rows; rows != 0; rows &= rows - 1) {
+        const struct field *f = &t->rows[__builtin_ctzll(rows)];
+        int count = 0;
+        if (f->of != NULL && f->tag == 0 && f->kind != FIELD_STRUCT) {
+            field_set_items(f, object, NULL, 0);
         }
-    }
-    for (int i = 0; i < g->offset_count; i++) {
-        redact_topic(r, &g->offsets[i].topic);
-        if (g->offsets[i].backlog != NULL) {
-            redact_name(r, "txn", &g->offsets[i].backlog->transactional_id);
+        char *items = f->of == NULL ? NULL : field_items(f, object, &count);
+        for (int i = 0; i < count; i++) {
+            redact_struct(r, f->of, items + (size_t)i * f->of->size);
         }
-    }
-}
-
-static void redact_clients(const struct redactor *r, struct model_clients *all)
-{
-    for (int i = 0; all != NULL && i < all->count; i++) {
-        struct model_client *c = &all->items[i];
-        redact_name(r, "user", &c->user);
-        redact_name(r, "host", &c->host);
-        redact_name(r, "client", &c->client_id);
-        redact_name(r, "library", &c->software); /* An application may put its own name there. */
-        clients_name(&r->m->arena, c);
-        for (int j = 0; j < c->partition_count; j++) {
-            redact_topic(r, &c->partitions[j].topic);
+        for (int i = 0; (f->kind == FIELD_TEXT || f->kind == FIELD_NAME) && i < f->length; i++) {
+            const char **text = (void *)((char *)object + f->offset + i * f->size);
+            if (f->redaction == REDACT_TOPIC) {
+                redact_topic(r, text);
+            } else if (f->redaction == REDACT_NAME) {
+                redact_name(r, f->prefix, text);
+            } else if (f->redaction == REDACT_TEXT && *text != NULL) {
+                *text = "(redacted)";
+            }
         }
-    }
-    for (int i = 0; all != NULL && i < all->flood_count; i++) {
-        redact_name(r, "user", &all->floods[i].user);
-        redact_name(r, "host", &all->floods[i].host);
-        redact_name(r, "client", &all->floods[i].client_id);
     }
 }
 
@@ -120,51 +97,13 @@ static void redact_event(const struct redactor *r, struct model_event *e)
 const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT_BYTES])
 {
     struct redactor r = {.original = m, .m = model_copy(m), .salt = salt};
-    for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        redact_error(&r.m->parts[i].error);
-    }
-    for (int i = 0; i < r.m->broker_count; i++) {
-        struct model_broker *b = &r.m->brokers[i];
-        redact_name(&r, "host", &b->host);
-        redact_name(&r, "rack", &b->rack);
-        if (b->status != NULL) {
-            redact_name(&r, "dir", &b->status->full_dir);
-            redact_name(&r, "dir", &b->status->slow_dir);
-            redact_topic(&r, &b->status->slow_topic);
-        }
-        for (int j = 0; j < b->dir_count; j++) {
-            redact_name(&r, "dir", &b->dirs[j].path);
-            b->dirs[j].contents = NULL;
-            b->dirs[j].content_count = 0;
-            if (damage_integrity_of(&b->dirs[j])->conflicts.count > 0) {
-                redact_topic(&r, &b->dirs[j].integrity->conflicts.topic);
-            }
-            for (int k = 0; k < damage_integrity_of(&b->dirs[j])->range_count; k++) {
-                redact_topic(&r, &b->dirs[j].integrity->ranges[k].topic);
-            }
-        }
-    }
-    for (int i = 0; i < r.m->topic_count; i++) {
-        redact_topic(&r, &r.m->topics[i].name);
-    }
-    for (int i = 0; i < r.m->group_count; i++) {
-        redact_group(&r, &r.m->groups[i]);
-    }
-    for (int i = 0; i < r.m->transactions.count; i++) {
-        struct model_transaction *t = &r.m->transactions.items[i];
-        redact_name(&r, "txn", &t->name);
-        for (int j = 0; j < t->partition_count; j++) {
-            redact_topic(&r, &t->partitions[j].topic);
-        }
-    }
+    redact_struct(&r, &model_fields, r.m);
     for (int i = 0; i < r.m->event_count; i++) {
         redact_event(&r, &r.m->events[i]);
     }
-    for (int i = 0; i < r.m->security.certificate_count; i++) {
-        redact_name(&r, "subject", &r.m->security.certificates[i].subject);
+    for (int i = 0; i < clients_of(r.m)->count; i++) {
+        clients_name(&r.m->arena, &r.m->clients->items[i]);
     }
-    redact_clients(&r, r.m->clients);
-    r.m->settings_count = 0;
     model_sort(r.m);
     model_freeze(r.m);
     return r.m;

@@ -118,6 +118,42 @@ static void test_codec_round_trip(void **state)
     bytes_free(&again);
 }
 
+/* A later version may add fields of any wire type, and an earlier one lacks some. */
+static void test_unknown_and_missing_fields(void **state)
+{
+    (void)state;
+
+    static const char snapshot[] = "\x64\x00"                     /* Time 100, no conditions. */
+                                   "\xf0\x01\x05"                 /* Tag 60: a number. */
+                                   "\xf5\x01"                     /* Tag 61: a flag. */
+                                   "\xfa\x01\x02xy"               /* Tag 62: a string. */
+                                   "\xff\x01\x02\x04\x07\x00\x00" /* Tag 63: two structs. */
+                                   "\x06\x02id"                   /* The cluster id. */
+                                   "\x0f\x01\x04\x11\x00"         /* Broker 7. */
+                                   "\x00";
+    const struct model *m = NULL;
+    assert_int_equal(recording_decode((const uint8_t *)snapshot, sizeof snapshot - 1, &m),
+                     ERR_NONE);
+    assert_string_equal(m->cluster_id, "id");
+    assert_int_equal(m->broker_count, 1);
+    assert_int_equal(m->brokers[0].id, 7);
+    assert_int_equal(m->brokers[0].size_bytes, MODEL_UNKNOWN);
+    model_unref(m);
+}
+
+/* An empty struct takes one byte, so a small file could otherwise claim gigabytes. */
+static void test_decoded_size_is_bounded(void **state)
+{
+    (void)state;
+    static const uint8_t groups[] = {100, 0, 0x17, 0x80, 0x80, 0x80, 0x08}; /* 2^24 of them. */
+    struct bytes encoded = {0};
+    const struct model *m = NULL;
+    bytes_append(&encoded, groups, sizeof groups);
+    memset(bytes_extend(&encoded, (1 << 24) + 1), 0, (1 << 24) + 1);
+    assert_int_equal(recording_decode(encoded.data, encoded.size, &m), ERR_CORRUPT);
+    bytes_free(&encoded);
+}
+
 static void test_decode_corrupt_input(void **state)
 {
     (void)state;
@@ -450,6 +486,8 @@ int main(void)
         cmocka_unit_test(test_a_redacted_snapshot_has_no_names),
         cmocka_unit_test(test_codec_round_trip),
         cmocka_unit_test(test_later_writes_do_not_add_lag),
+        cmocka_unit_test(test_unknown_and_missing_fields),
+        cmocka_unit_test(test_decoded_size_is_bounded),
         cmocka_unit_test(test_decode_corrupt_input),
         IN_A_FOLDER(test_seek_in_both_directions),
         IN_A_FOLDER(test_file_permissions_and_size),
