@@ -8,6 +8,7 @@
 #include "console/app/print_view_once.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/group_progress.h"
 #include "console/model/outage.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
@@ -138,6 +139,21 @@ static void print_causes(const struct model *m)
                text_sanitize(model_cause_text(c, text), safe), c->remedy[0] == '\0' ? "" : "; ",
                c->remedy);
     }
+}
+
+enum err health_check_prepare_broker(struct options *o, struct err_text *text)
+{
+    return command_parse_broker(o->words[0], &o->check_broker, text) ? ERR_NONE : ERR_INVALID;
+}
+
+enum err health_check_prepare_group(struct options *o, struct err_text *text)
+{
+    /* The check must outlast the time after which any group is stalled by default. */
+    enum { GROUP_SAMPLE_MS = GROUP_DEFAULT_STALL_MS + 5000 };
+    (void)text;
+    o->check_group = o->words[0];
+    o->sample_ms = o->sample_ms < 0 ? GROUP_SAMPLE_MS : o->sample_ms;
+    return ERR_NONE;
 }
 
 int health_check_run(const struct options *o)

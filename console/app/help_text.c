@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/manpage_generator.h"
+#include "console/app/command_table.h"
 #include "console/cluster/config/client_config.h"
 #include "console/term/key_bindings.h"
 
@@ -21,30 +22,16 @@ static const char *help_of(const struct option_row *row)
     return row->setting != NULL ? setting_of(row)->doc : row->help;
 }
 
-static const struct form {
-    const char *line;
-    const char *help;
-} forms[] = {
-    {"barnabas [-b HOST:PORT[,...]]", "start the console (? for help, q to quit)"},
-    {"barnabas COMMAND ...", "inspect or change the cluster"},
-    {"barnabas COMMAND --help", "show a command's options and an example"},
-    {"barnabas [--once] VIEW", "print one view of the cluster and exit"},
-    {"barnabas --check", "check the health of the cluster"},
-};
-
 static const struct status_row {
     const char *mode;
     const char *meaning;
 } statuses[] = {
-    {"interactive, --once",
-     "0: success; 1: terminal lost or script failed; 2: invalid arguments or no terminal; 3: no "
+    {"the console, and commands that list or describe",
+     "0: success; 1: terminal lost; 2: invalid arguments or no terminal; 3: no "
      "broker responded in time, or the named object does not exist"},
-    {"--check, --wait-healthy",
-     "0: ok; 1: warning; 2: critical; 3: health unknown, or invalid arguments"},
-    {"migration-check",
-     "0: ready; 1: only warnings; 2: blockers; 3: something is unchecked, or invalid arguments"},
-    {"commands", "0: the change was applied, was not needed, or passed --dry-run; 1: not applied "
-                 "or partly applied; 2: invalid arguments; 3: outcome unknown"},
+    {"checks", "0: ok; 1: warning; 2: critical; 3: unknown, or invalid arguments"},
+    {"changes", "0: the change was applied, was not needed, or passed --dry-run; 1: not applied "
+                "or partly applied; 2: invalid arguments; 3: outcome unknown"},
 };
 
 static const char summary[] = "monitor and administer a Kafka-compatible cluster";
@@ -86,92 +73,122 @@ static void print_help_entry(FILE *to, const char *term, const char *text)
     }
 }
 
-static void print_option(FILE *to, const struct option_row *row)
+/* Prints the general options, or else the others that `c` accepts. */
+static void print_options(FILE *to, const struct command *c, bool general)
 {
-    char left[80];
-    option_text(row, "    ", left);
-    print_help_entry(to, left, help_of(row));
-}
-
-/* Lists the shell commands that start with `word`, or all of them if it is NULL. */
-static void print_commands(FILE *to, const char *word)
-{
-    char left[80];
-    char help[TEXT_MAX];
-    int count = 0;
-    const struct command *commands = commands_table(&count);
-    for (const struct command *c = commands; c < commands + count; c++) {
-        if (commands_in_shell(c) && (word == NULL || commands_starts_with(c, word))) {
-            snprintf(left, sizeof left, "%s%s", c->name, c->synopsis);
-            print_help_entry(to, left, help_of_command(c, help));
+    static const char *const formats[] = {"table|json", "table|json|csv", "table|json|csv|raw"};
+    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+        char left[80];
+        struct option_row shown = *row;
+        if (strcmp(row->name, "format") == 0) {
+            bool has_raw = options_format_applies(FORMAT_RAW, c);
+            shown.value = formats[options_format_applies(FORMAT_CSV, c) + has_raw];
+            shown.help = has_raw ? row->help : "the output format (default: table)";
+        }
+        if (row->is_general == general && option_applies(row, c)) {
+            option_text(&shown, "    ", left);
+            print_help_entry(to, left, help_of(&shown));
         }
     }
 }
 
-/* Selects the options for a command's help: its own, and the most used general ones. */
-static bool is_worth_listing(const struct option_row *row, const struct command *c)
+static void print_paragraph(FILE *to, const char *text)
 {
-    if (row->commands != NULL) {
-        return option_belongs_to(row, c);
+    for (size_t size = 0; (size = text_line(text, HELP_COLUMNS)) > 0; text += size) {
+        fprintf(to, "%.*s\n", (int)size - (text[size - 1] == ' '), text);
     }
-    if (strcmp(row->name, "dry-run") == 0 || strcmp(row->name, "confirm") == 0) {
-        return commands_is_action(c) && c->id != COMMAND_FORGET;
-    }
-    return row->letter == 'b' || row->letter == 'c' || strcmp(row->name, "format") == 0;
 }
 
 static void print_command_help(FILE *to, const struct command *c)
 {
     char help[TEXT_MAX];
-    const char *text = help_of_command(c, help);
+    char usage[TEXT_MAX] = "";
+    text_add(usage, "Usage: barnabas %s", command_usage(c, help));
+    print_paragraph(to, usage);
+    help_of_command(c, help);
     help[0] = (char)toupper((unsigned char)help[0]);
-    fprintf(to, "Usage: barnabas %s%s\n\n", c->name, c->synopsis);
-    for (size_t size = 0; (size = text_line(text, HELP_COLUMNS)) > 0; text += size) {
-        fprintf(to, "%.*s\n", (int)size - (text[size - 1] == ' '), text);
-    }
+    fputc('\n', to);
+    print_paragraph(to, help);
     if (c->example != NULL) {
-        fprintf(to, "\nExample:\n  barnabas %s%s%s\n", c->name, c->synopsis[0] == '\0' ? " " : "",
-                c->example);
+        fprintf(to, "\nExample:\n  barnabas %s %s\n", c->name, c->example);
     }
-    fprintf(to, "\nOptions (for the others, see barnabas --help):\n");
-    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
-        if (is_worth_listing(row, c)) {
-            print_option(to, row);
-        }
+    if (c->access != COMMAND_STANDALONE) {
+        fprintf(to, "\nOptions (for -b and the other general ones, see barnabas help options):\n");
+        print_options(to, c, false);
     }
 }
 
-static void print_program_help(FILE *to)
+static void print_noun_help(FILE *to, const struct command_noun *noun)
 {
-    fprintf(to, "barnabas: %s\n\n", summary);
-    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
-        print_help_entry(to, forms[i].line, forms[i].help);
-    }
-    fprintf(to, "\nCommands:\n  %s\n\n", commands_intro);
-    print_commands(to, NULL);
-    fprintf(to, "\nOptions:\n");
-    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
-        if (row->commands == NULL) {
-            print_option(to, row);
+    fprintf(to, "Usage: barnabas %s VERB [ARGUMENTS] [OPTIONS]\n\n", noun->name);
+    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+        char usage[TEXT_MAX];
+        char help[TEXT_MAX] = "";
+        if (command_verb(c, noun->name) != NULL && command_is_available(c, COMMAND_IN_SHELL)) {
+            /* Only the first clause. A full stop without a space is part of a name. */
+            const char *stop = strstr(c->help, ". ");
+            size_t size = strcspn(c->help, ";");
+            size = stop != NULL && stop < c->help + size ? (size_t)(stop - c->help) : size;
+            text_add(help, "%.*s", (int)size, c->help);
+            print_help_entry(to, command_usage(c, usage) + strlen(noun->name) + 1, help);
         }
     }
+    fprintf(to, "\nFor options and an example, see barnabas %s VERB --help.\n", noun->name);
+}
+
+static void print_options_help(FILE *to)
+{
+    fprintf(to, "Options of every command:\n");
+    print_options(to, &command_table_default, true);
+    fprintf(to, "\nOptions of the interactive console:\n");
+    print_options(to, &command_table_default, false);
     fprintf(to, "\nExit status:\n");
     for (size_t i = 0; i < sizeof statuses / sizeof *statuses; i++) {
         print_help_entry(to, statuses[i].mode, statuses[i].meaning);
     }
 }
 
+/* This page must fit a terminal of 24 lines together with the shell's prompt. */
+static void print_program_help(FILE *to)
+{
+    fprintf(to, "Usage: barnabas [OPTIONS]            open the console (? for help, q to quit)\n"
+                "       barnabas NOUN VERB [OPTIONS]  inspect or change a Kafka cluster\n\n");
+    for (const struct command_noun *n = command_table.nouns; n->name != NULL; n++) {
+        fprintf(to, "  %-13s%s\n", n->name, n->summary);
+    }
+    fprintf(to, "\n"
+                "  -b, --bootstrap-server HOST:PORT   the cluster (default: 127.0.0.1:9092)\n"
+                "  -c, --context NAME                 a cluster in ~/.config/barnabas/console.ini\n"
+                "      --command-config FILE          Kafka client properties, for TLS and SASL\n"
+                "      --format json, --dry-run       output for scripts; preview a change\n\n"
+                "More: barnabas NOUN --help, barnabas help options, man barnabas\n"
+                "Tab completion: source <(barnabas completion bash)\n");
+}
+
 void help_print(const struct options *o, FILE *to)
 {
-    const struct command *c = o->name == NULL ? NULL : commands_find(o->name, o->words[0]);
-    if (c != NULL && commands_in_shell(c)) {
-        print_command_help(to, c);
-    } else if (o->name != NULL) {
-        fprintf(to, "Commands (for details, see barnabas %s COMMAND --help):\n", o->name);
-        print_commands(to, o->name);
-    } else {
+    if (o->command == &command_table_default) {
         print_program_help(to);
+    } else if (o->command != NULL) {
+        print_command_help(to, o->command);
+    } else if (strcmp(o->words[0], OPTIONS_HELP_PAGE) == 0) {
+        print_options_help(to);
+    } else {
+        print_noun_help(to, command_noun_named(&command_table, o->words[0]));
     }
+}
+
+int help_run(const struct options *o)
+{
+    struct bytes page = {0};
+    if (o->man) {
+        help_append_manual(&page);
+        fwrite(page.data, 1, page.size, stdout);
+        bytes_free(&page);
+    } else {
+        help_print(o, stdout);
+    }
+    return fflush(stdout) == 0 ? 0 : 1;
 }
 
 /* Documents the APIs and ACLs that each screen needs. */
@@ -241,14 +258,31 @@ static void man_keys_and_mouse(struct bytes *to)
 
 static void man_commands(struct bytes *to, bool in_shell)
 {
+    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+        char usage[TEXT_MAX];
+        char help[TEXT_MAX];
+        const char *separator = ". Options: ";
+        if (command_is_available(c, COMMAND_IN_SHELL) != in_shell) {
+            continue;
+        }
+        help_of_command(c, help);
+        for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+            if (in_shell && !row->is_general && option_applies(row, c)) {
+                text_add(help, "%s--%s", separator, row->name);
+                separator = ", ";
+            }
+        }
+        man_term(to, command_usage(c, usage), help);
+    }
+}
+
+static void man_options(struct bytes *to, bool general)
+{
     char left[80];
-    char help[TEXT_MAX];
-    int count = 0;
-    const struct command *commands = commands_table(&count);
-    for (int i = 0; i < count; i++) {
-        if (commands_in_shell(&commands[i]) == in_shell) {
-            snprintf(left, sizeof left, "%s%s", commands[i].name, commands[i].synopsis);
-            man_term(to, left, help_of_command(&commands[i], help));
+    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+        if (!row->is_alias && row->is_general == general) {
+            option_text(row, "", left);
+            man_term(to, left, help_of(row));
         }
     }
 }
@@ -276,35 +310,29 @@ static void man_files(struct bytes *to)
 
 void help_append_manual(struct bytes *to)
 {
-    char left[80];
     man_begin(to, "barnabas", 1, BARNABAS_VERSION, summary);
     man_heading(to, "SYNOPSIS");
-    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
-        man_command(to, forms[i].line);
-    }
+    man_command(to, "barnabas [OPTIONS]");
+    man_command(to, "barnabas NOUN VERB [ARGUMENTS] [OPTIONS]");
     man_heading(to, "DESCRIPTION");
     man_text(to, "barnabas shows the brokers, topics, partition leaders, follower lag, consumer "
                  "groups and metadata quorum of a Barnabas or Apache Kafka cluster, and performs "
                  "administrative changes. The interactive console previews every change and "
                  "applies it only after you press y.");
-    man_heading(to, "OPTIONS");
-    for (const struct option_row *row = options_table(); row->name != NULL; row++) {
-        char help[TEXT_MAX] = "";
-        if (row->commands != NULL) {
-            text_add(help, "(%s) ", row->commands);
-        }
-        text_add(help, "%s", help_of(row));
-        option_text(row, "", left);
-        man_term(to, left, help);
-    }
     man_heading(to, "COMMANDS");
     man_text(to, commands_intro);
     man_commands(to, true);
+    man_heading(to, "OPTIONS");
+    man_text(to, "Every command accepts these options:");
+    man_options(to, true);
+    man_text(to, "The following options apply only to the commands that list them, or to the "
+                 "interactive console. Any other use is an error.");
+    man_options(to, false);
     man_keys_and_mouse(to);
     man_heading(to, "INTERACTIVE COMMANDS");
-    man_text(to, "Press : in the console to type a command. The changes in the COMMANDS section "
-                 "are all accepted. If you omit the partition or group (or the "
-                 "broker, for \"evacuate\" and \"restore\"), the selected table row is used. "
+    man_text(to, "Press : in the console to type a command with the same words as in the shell. A "
+                 "list or describe command opens its screen. If you omit the partition, group or "
+                 "broker of a change, the selected table row is used. "
                  "Typing a screen name such as \"topics\" opens that screen, and \"topics /REGEX\" "
                  "also filters it. These additional commands are available:");
     man_commands(to, false);

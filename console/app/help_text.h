@@ -4,8 +4,9 @@
 
 #include "console/app/options.h"
 
-/* Prints help, wrapped at 80 columns: for the command that `o` names, for all commands that start
- * with a word such as "topic", or otherwise for the whole program. */
+/* Prints the help or the manual page to standard output. Returns the exit status. */
+int help_run(const struct options *o);
+/* Prints help, wrapped at 80 columns, for the command, the noun or the whole program. */
 void help_print(const struct options *o, FILE *to);
 /* Appends the barnabas(1) manual page in roff format. */
 void help_append_manual(struct bytes *to);

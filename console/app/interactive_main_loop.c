@@ -23,6 +23,7 @@
 #include "console/app/journal_lookup.h"
 #include "console/app/recording_playback.h"
 #include "console/term/screen.h"
+#include "console/app/command_table.h"
 #include "console/app/export_table.h"
 #include "console/ui/ui.h"
 #include "console/app/poll_priorities.h"
@@ -463,7 +464,7 @@ static void load_context_names(struct ui *ui)
 static void run(struct app *app, struct options *o, const char *notice, char next[APP_NEXT_BYTES])
 {
     struct err_text text = {""};
-    ui_init(&app->ui, app->bootstrap, (int)o->interval_ms);
+    ui_init(&app->ui, &command_table, app->bootstrap, (int)o->interval_ms);
     load_context_names(&app->ui);
     app->target = o->target;
     apply_restrictions(app, NULL);

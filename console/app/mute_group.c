@@ -34,14 +34,13 @@ static int set_muted(const struct model *m, const char *group, bool muted, char 
     return SAVED;
 }
 
-int mute_group_run(const struct options *o)
+static int run(const struct options *o, bool muted)
 {
     const struct model *m = NULL;
     struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS};
     char why[ONCE_ERROR_BYTES];
     char message[TEXT_MAX] = "";
     char safe[TEXT_MAX];
-    bool muted = o->command == COMMAND_MUTE;
     int status = poll_snapshot_once(o, &scope, NULL, &m, why);
     if (status != 0) {
         return status;
@@ -50,19 +49,29 @@ int mute_group_run(const struct options *o)
         fprintf(stderr, "barnabas: %s\n", why);
         return NOT_FOUND;
     }
-    status = set_muted(m, o->words[1], muted, message);
+    status = set_muted(m, o->words[0], muted, message);
     model_unref(m);
     if (status != SAVED) {
         fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
     } else if (o->format == FORMAT_JSON) {
         json_t *result =
-            json_pack("{s:o,s:b}", "group", json_text_encode(o->words[1]), "muted", muted);
+            json_pack("{s:o,s:b}", "group", json_text_encode(o->words[0]), "muted", muted);
         json_text_print(result, stdout);
         json_decref(result);
     } else {
         printf("%s\n", text_sanitize(message, safe));
     }
     return status;
+}
+
+int mute_group_run(const struct options *o)
+{
+    return run(o, true);
+}
+
+int mute_group_run_unmute(const struct options *o)
+{
+    return run(o, false);
 }
 
 void mute_group_run_pending(struct ui *ui)

@@ -1,15 +1,15 @@
 #include "console/app/options.h"
 
 #include <getopt.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/ini.h"
-#include "console/model/group_progress.h"
+#include "console/app/command_table.h"
 #include "console/model/units.h"
 
-/* A check of one group must outlast the time after which any group is stalled by default. */
-enum { DEFAULT_SAMPLE_MS = 15000, GROUP_SAMPLE_MS = GROUP_DEFAULT_STALL_MS + 5000 };
+enum { DEFAULT_SAMPLE_MS = 15000, MAX_GIVEN_OPTIONS = 128 };
 
 static const char *parse_confirm(struct options *o, const char *value)
 {
@@ -24,35 +24,13 @@ static const char *parse_confirm(struct options *o, const char *value)
     return NULL;
 }
 
-static const char *parse_once(struct options *o, const char *value)
-{
-    o->once = true;
-    return view_by_name(value, &o->view) || view_extra_by_name(value, &o->view)
-               ? NULL
-               : "overview, brokers, topics, partitions, groups, quorum, events, reassignments, "
-                 "configs, log-dirs, damage, clients, transactions, transaction, users, acls, "
-                 "quotas, "
-                 "certificates, "
-                 "group, messages or "
-                 "contexts";
-}
-
-static const char *parse_wait_healthy(struct options *o, const char *value)
-{
-    o->wait_healthy = true;
-    o->check = true;
-    (void)value;
-    return NULL;
-}
+static const char *const format_names[] = {
+    [FORMAT_TABLE] = "table", [FORMAT_JSON] = "json", [FORMAT_CSV] = "csv", [FORMAT_RAW] = "raw"};
 
 static const char *parse_format(struct options *o, const char *value)
 {
-    static const char *const names[] = {[FORMAT_TABLE] = "table",
-                                        [FORMAT_JSON] = "json",
-                                        [FORMAT_CSV] = "csv",
-                                        [FORMAT_RAW] = "raw"};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        if (strcmp(value, names[i]) == 0) {
+    for (size_t i = 0; i < sizeof format_names / sizeof *format_names; i++) {
+        if (strcmp(value, format_names[i]) == 0) {
             o->format = (enum output_format)i;
             return NULL;
         }
@@ -84,14 +62,6 @@ static const char *parse_sample(struct options *o, const char *value)
     return value[0] != '\0' && parse_seconds(value, 0, 3600, &o->sample_ms)
                ? NULL
                : "a number of seconds from 0 to 3600";
-}
-
-static const char *parse_check_broker(struct options *o, const char *value)
-{
-    char *end = NULL;
-    long long id = strtoll(value, &end, 10);
-    o->check_broker = (int32_t)id;
-    return end != value && *end == '\0' && id >= 0 && id <= INT32_MAX ? NULL : "a broker id";
 }
 
 static const char *parse_interval(struct options *o, const char *value)
@@ -152,54 +122,33 @@ static const char *parse_limit(struct options *o, const char *value)
 
 static const struct option_row rows[] = {
     {"bootstrap-server", 'b', "HOST:PORT[,...]", "brokers to connect to (default: 127.0.0.1:9092)",
-     FIELD(target.bootstrap)},
+     FIELD(target.bootstrap), .is_general = true},
     {"context", 'c', "NAME", "connect to a cluster defined in ~/.config/barnabas/console.ini",
-     FIELD(target.context)},
-    {"command-config", 0, "FILE", .setting = "command.config"},
-    {"password-file", 0, "FILE", .setting = "password.file"},
-    {"socks5", 0, "HOST:PORT", .setting = "socks5"},
-    {"map", 0, "FROM=TO[,...]", .setting = "map"},
+     FIELD(target.context), .is_general = true},
+    {"command-config", 0, "FILE", .setting = "command.config", .is_general = true},
+    {"password-file", 0, "FILE", .setting = "password.file", .is_general = true},
+    {"socks5", 0, "HOST:PORT", .setting = "socks5", .is_general = true},
+    {"map", 0, "FROM=TO[,...]", .setting = "map", .is_general = true},
     {"schema-registry", 0, "URL", .setting = "schema.registry.url"},
-    {"read-only", 0, NULL, "reject all changes to the cluster", FIELD(target.read_only)},
+    {"read-only", 0, NULL, "reject all changes to the cluster", FIELD(target.read_only),
+     .is_general = true},
     {"standard-apis", 0, NULL, "poll only with Kafka's APIs, as on Apache Kafka",
-     FIELD(target.standard_apis)},
-    {"once", 0, "VIEW",
-     "print one view and exit: overview, brokers, topics, partitions [TOPIC], groups, quorum, "
-     "events, reassignments, configs [TOPIC|BROKER], log-dirs, damage, users, acls, quotas, "
-     "certificates, "
-     "contexts, group NAME, messages "
-     "TOPIC[-PARTITION] [earliest|latest|OFFSET|-N|TIME]",
-     .parse = parse_once},
-    {"replay", 0, "FILE|last",
-     "play back recorded cluster state instead of connecting to a cluster; with --once, print the "
-     "last recorded state",
+     FIELD(target.standard_apis), .is_general = true},
+    {"replay", 0, "FILE|last", "print the last recorded state instead of connecting to a cluster",
      FIELD(replay)},
-    {"mock", 0, "FILE", "use a simulated cluster described by FILE", FIELD(mock)},
-    {"script", 0, "FILE", "run without a terminal, reading key presses from the script FILE",
-     FIELD(script)},
     {"no-history", 0, NULL,
      "do not record cluster state for later playback (by default the last hour, up to 64 MB, is "
      "kept in $XDG_STATE_HOME/barnabas/history)",
-     FIELD(no_history)},
+     FIELD(no_history), .is_general = true},
     {"redact", 0, NULL, "hash the names of topics, groups, hosts and clients in recordings",
      FIELD(redact)},
-    {"check", 0, NULL, "print the health of the cluster and report it in the exit status",
-     FIELD(check)},
-    {"wait-healthy", 0, NULL,
-     "like --check, but first wait until the cluster is healthy or --timeout expires",
-     .parse = parse_wait_healthy},
-    {"broker", 0, "BROKER",
-     "with --check or --wait-healthy: test whether this broker is safe to restart (exit status 0 "
-     "yes, 2 no, 3 unknown)",
-     .parse = parse_check_broker},
-    {"group", 0, "GROUP",
-     "with --check or --wait-healthy: test whether this group is keeping up (exit status 0 yes, 1 "
-     "no, 3 unknown)",
-     FIELD(check_group)},
+    {"wait", 0, NULL, "first wait until the check passes or --timeout expires",
+     FIELD(wait_healthy)},
+    {"details", 0, NULL, "also describe each listed object", FIELD(details)},
+    {"broker", 0, "BROKER[,...]", "the brokers to include", FIELD(brokers)},
     {"sample", 0, "SECONDS",
-     "how long --once and --check may observe groups and brokers to determine their status "
-     "(default: "
-     "15, or 80 with --group; 0 does not wait)",
+     "how long groups and brokers may be observed to determine their status (default: 15, or 80 "
+     "for group check; 0 does not wait)",
      .parse = parse_sample},
     {"dry-run", 0, NULL,
      "preview a change without making it; the broker validates new topics, partitions, settings "
@@ -211,49 +160,47 @@ static const struct option_row rows[] = {
      "name",
      .parse = parse_confirm},
     {"format", 0, "table|json|csv|raw",
-     "output format (default: table). CSV works with --once and prints raw numbers without units. "
-     "With topic consume, raw prints only the values of committed records. "
-     "The JSON format is described in console/docs/json.md",
+     "the output format (default: table). CSV has plain numbers without units, raw has only the "
+     "values of committed records, and JSON is described in console/docs/json.md",
      .parse = parse_format},
     {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
-     .parse = parse_timeout},
+     .parse = parse_timeout, .is_general = true},
     {"interval", 0, "SECONDS", "refresh interval (default: 2)", .parse = parse_interval},
     {"theme", 0, "dark|light|colour-blind", "the colours of the console (default: dark)",
      .parse = parse_theme},
     {"no-mouse", 0, NULL, "leave the mouse to the terminal, so that it selects text",
      .parse = parse_no_mouse},
-    {"version", 0, NULL, "print the version and exit", FIELD(version)},
-    {"help", 'h', "[=man]", "print this help, or the manual page, and exit", .parse = parse_help},
-    {"partitions", 'p', "COUNT", "the number of partitions", FIELD(new_topic.partitions),
-     .commands = "topic create"},
+    {"version", 0, NULL, "print the version and exit", FIELD(version), .is_general = true},
+    {"help", 'h', "[=man]", "print help, or the manual page, and exit", .parse = parse_help,
+     .is_general = true},
+    {"partitions", 'p', "COUNT", "the number of partitions", FIELD(new_topic.partitions)},
     {"replication-factor", 'r', "COUNT", "the number of replicas of each partition",
-     FIELD(new_topic.replicas), .commands = "topic create"},
-    {"config", 0, "KEY=VALUE", "a topic setting; may be repeated", .parse = parse_config,
-     .commands = "topic create"},
+     FIELD(new_topic.replicas)},
+    {"config", 0, "KEY=VALUE", "a topic setting; may be repeated", .parse = parse_config},
     {"new-password-file", 0, "FILE", "read the password to set from the first line of FILE",
-     FIELD(new_password_file), .commands = "user create|user password"},
+     FIELD(new_password_file)},
     {"from", 0, "FROM", "where to start in each partition (default: earliest): " POSITION_USAGE,
-     FIELD(records.from), .commands = "topic consume"},
-    {"to", 0, "END", "the last offset or time to include (default: latest)", FIELD(records.to),
-     .commands = "topic consume"},
-    {"partition", 'p', "NUMBER", "use only this partition", FIELD(records.partition),
-     .commands = "topic consume|topic produce"},
-    {"key", 'k', "KEY", "the whole key to search for or to produce", FIELD(records.key),
-     .commands = "topic consume|topic produce"},
+     FIELD(records.from)},
+    {"to", 0, "END", "the last offset or time to include (default: latest)", FIELD(records.to)},
+    {"partition", 'p', "NUMBER", "use only this partition", FIELD(records.partition)},
+    {"key", 'k', "KEY", "the whole key to search for or to produce", FIELD(records.key)},
     {"value", 0, "TEXT", "text to search for in the value, or the value to produce",
-     FIELD(records.value), .commands = "topic consume|topic produce"},
+     FIELD(records.value)},
     {"header", 'H', "NAME[=VALUE]", "a header to search for or to produce; may be repeated",
-     .parse = parse_header, .commands = "topic consume|topic produce"},
+     .parse = parse_header},
     {"follow", 'f', NULL, "keep printing new records; --from defaults to -10",
-     FIELD(records.follow), .commands = "topic consume"},
-    {"limit", 'n', "COUNT", "stop after printing this many records", .parse = parse_limit,
-     .commands = "topic consume"},
+     FIELD(records.follow)},
+    {"limit", 'n', "COUNT", "stop after printing this many records", .parse = parse_limit},
     {"committed", 0, NULL, "omit aborted and uncommitted records instead of marking them",
-     FIELD(records.committed), .commands = "topic consume"},
+     FIELD(records.committed)},
     {"key-separator", 0, "TEXT", "split each record into key and value at the first TEXT",
-     FIELD(records.key_separator), .commands = "topic produce"},
+     FIELD(records.key_separator)},
     {"tombstone", 0, NULL, "produce a null value, which deletes --key from a compacted topic",
-     FIELD(records.tombstone), .commands = "topic produce"},
+     FIELD(records.tombstone)},
+    {"once", 0, "VIEW", .is_alias = true},
+    {"check", 0, NULL, .is_alias = true},
+    {"wait-healthy", 0, NULL, .is_alias = true},
+    {"group", 0, "GROUP", .is_alias = true},
     {.name = NULL},
 };
 /* getopt_long returns FIRST_LONG_OPTION + i for the long form of rows[i]. */
@@ -264,16 +211,19 @@ const struct option_row *options_table(void)
     return rows;
 }
 
-bool option_belongs_to(const struct option_row *row, const struct command *command)
+bool option_applies(const struct option_row *row, const struct command *command)
 {
-    for (const char *name = row->commands; command != NULL && name != NULL && *name != '\0';) {
-        size_t size = strcspn(name, "|");
-        if (strncmp(command->name, name, size) == 0 && strcspn(command->name + size, " ") == 0) {
-            return true;
-        }
-        name += size + (name[size] == '|');
+    /* What a command implies unless its row names a function of its own. */
+    const char *implied = command->run != NULL         ? NULL
+                          : command->view != NULL      ? "sample replay"
+                          : command_is_action(command) ? "dry-run confirm"
+                                                       : NULL;
+    if (command->access == COMMAND_STANDALONE) {
+        return row->parse == parse_help;
     }
-    return false;
+    return row->is_general || (row->parse == parse_format && !command->opens_console) ||
+           command_list_contains(command->options, row->name) ||
+           command_list_contains(implied, row->name);
 }
 
 bool options_is_operand(const char *word)
@@ -310,10 +260,42 @@ static const char *store_option(struct options *o, const struct option_row *row,
     return value[0] == '\0' ? row->value : NULL;
 }
 
-/* Parses the option at argv[1] and leaves optind at the argument after it. Sets the option's
- * element of `seen`. If options share a letter, that of `command` (which may be NULL) is used. */
-static enum err parse_option(int argc, char **argv, const struct command *command,
-                             struct options *o, bool seen[OPTION_COUNT], struct err_text *text)
+struct given_option {
+    const struct option_row *row; /* NULL once the option has become part of an alias. */
+    const char *value;            /* "" for a flag. */
+    bool by_letter;
+};
+
+/* The command line, split into options and other words. */
+struct arguments {
+    struct given_option options[MAX_GIVEN_OPTIONS + 1]; /* An alias may add one. */
+    int option_count;
+    const char *words[COMMANDS_MAX_WORDS + 3]; /* An alias may add three. */
+    int word_count;
+};
+
+static void report_unknown_option(const char *word, struct err_text *text)
+{
+    char name[TEXT_MAX] = "";
+    const char *nearest = NULL;
+    int fewest = INT_MAX;
+    text_add(name, "%.*s", (int)strcspn(word, "="), word);
+    for (const struct option_row *row = rows; row->name != NULL; row++) {
+        int count = row->is_alias ? -1 : command_typo_count(name + strspn(name, "-"), row->name);
+        if (count >= 0 && count < fewest) {
+            fewest = count;
+            nearest = row->name;
+        }
+    }
+    if (nearest == NULL) {
+        err_set(text, "unknown option %.80s; see --help", name);
+    } else {
+        err_set(text, "unknown option %.80s; did you mean --%s?", name, nearest);
+    }
+}
+
+/* Reads the option at argv[1] and leaves optind at the argument after it. */
+static enum err read_option(int argc, char **argv, struct given_option *out, struct err_text *text)
 {
     char letters[TEXT_MAX] = "+:";
     struct option long_options[OPTION_COUNT + 1] = {{0}};
@@ -329,39 +311,153 @@ static enum err parse_option(int argc, char **argv, const struct command *comman
     optind = 0; /* Resets the internal state of getopt_long. */
     int result = getopt_long(argc, argv, letters, long_options, NULL);
     int code = result == '?' || result == ':' ? optopt : result;
-    const struct option_row *row = NULL;
-    for (int i = 0; i < OPTION_COUNT; i++) {
-        if (code == FIRST_LONG_OPTION + i || (code != 0 && code == rows[i].letter &&
-                                              (row == NULL || !option_belongs_to(row, command)))) {
-            row = &rows[i];
-        }
+    const struct option_row *row = rows;
+    while (row->name != NULL && code != FIRST_LONG_OPTION + (row - rows) &&
+           (code == 0 || code != row->letter)) {
+        row++;
     }
-    if (row == NULL) {
-        err_set(text, "unknown option %.80s; see --help", argv[1]);
+    if (row->name == NULL || (optind < 2 && result != '?')) {
+        report_unknown_option(argv[1], text);
     } else if (result == '?') {
         err_set(text, "--%s takes no value", row->name);
     } else if (result == ':') {
         err_set(text, "--%s needs a value: %s", row->name, row->value);
     } else {
-        seen[row - rows] = true;
-        const char *value = optarg == NULL ? "" : optarg;
-        const char *expected = store_option(o, row, value);
-        if (expected == NULL) {
-            return ERR_NONE;
-        }
-        err_set(text, "--%s %.80s: expected %s", row->name, value, expected);
+        *out = (struct given_option){row, optarg == NULL ? "" : optarg, code < FIRST_LONG_OPTION};
+        return ERR_NONE;
     }
     return ERR_INVALID;
 }
 
-static enum err report_unknown_command(const char *word, struct err_text *text)
+/* Reports the first error, but reads on, because the command decides the exit status. */
+static enum err split_arguments(int argc, char **argv, struct arguments *out, struct err_text *text)
 {
+    bool options_ended = false;
+    enum err e = ERR_NONE;
+    /* Collect positional arguments by hand, because getopt_long would mistake a negative number
+     * (such as the offset shift -20) for an option. */
+    for (int i = 1; i < argc; i++) {
+        struct err_text *first_error = e == ERR_NONE ? text : NULL;
+        if (out->option_count == MAX_GIVEN_OPTIONS ||
+            (out->word_count == OPTIONS_MAX_WORDS &&
+             (options_ended || options_is_operand(argv[i])))) {
+            err_set(first_error,
+                    "too many arguments: a command has at most %d words and %d options",
+                    OPTIONS_MAX_WORDS, MAX_GIVEN_OPTIONS);
+            return ERR_INVALID;
+        }
+        if (options_ended || options_is_operand(argv[i])) {
+            out->words[out->word_count++] = argv[i];
+        } else if (strcmp(argv[i], "--") == 0) {
+            options_ended = true;
+        } else if (read_option(argc - i + 1, argv + i - 1, &out->options[out->option_count],
+                               first_error) == ERR_NONE) {
+            out->option_count++;
+            i += optind - 2;
+        } else {
+            e = ERR_INVALID;
+        }
+    }
+    return e;
+}
+
+/* If `word`, such as "--once", was given, moves it and its value in front of the other words. */
+static bool move_to_words(struct arguments *a, const char *word)
+{
+    for (struct given_option *g = a->options; g < a->options + a->option_count; g++) {
+        if (g->row != NULL && strcmp(g->row->name, word + 2) == 0) {
+            int added = g->row->value == NULL ? 1 : 2;
+            memmove(a->words + added, a->words, (size_t)a->word_count * sizeof *a->words);
+            a->words[added - 1] = g->value;
+            a->words[0] = word;
+            a->word_count += added;
+            g->row = NULL;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_option(const struct arguments *a, const char *name)
+{
+    for (const struct given_option *g = a->options; g < a->options + a->option_count; g++) {
+        if (g->row != NULL && strcmp(g->row->name, name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Finds the command, also if it is spelled with options. Returns false if there is none. */
+static bool resolve_command(struct arguments *a, struct command_call *call)
+{
+    if (a->word_count == 0 && (has_option(a, "check") || has_option(a, "wait-healthy"))) {
+        if (!move_to_words(a, "--broker")) {
+            move_to_words(a, "--group");
+        }
+        if (!move_to_words(a, "--wait-healthy")) {
+            move_to_words(a, "--check");
+        }
+    } else if (move_to_words(a, "--once")) {
+        if (command_resolve(&command_table, a->words, a->word_count, call)) {
+            return true;
+        }
+        memmove(a->words, a->words + 1, (size_t)--a->word_count * sizeof *a->words);
+        /* --once only prints, so it must not start a change. */
+        return command_resolve(&command_table, a->words, a->word_count, call) &&
+               (call->command->view != NULL || call->command->run != NULL) &&
+               call->command->access == COMMAND_READS && call->count == a->word_count - 1;
+    } else if (a->word_count == 0 && !move_to_words(a, "--replay")) {
+        *call = (struct command_call){.command = &command_table_default};
+        return true;
+    }
+    return command_resolve(&command_table, a->words, a->word_count, call) &&
+           command_is_available(call->command, COMMAND_IN_SHELL);
+}
+
+static void report_unknown_command(const struct arguments *a, struct err_text *text)
+{
+    const char *word = a->words[0];
     if (strchr(word, ':') != NULL) {
         err_set(text, "unknown command %.80s; to connect to a broker, use -b %.80s", word, word);
     } else {
-        err_set(text, "unknown command %.80s; see --help", word);
+        command_explain_unknown(&command_table, COMMAND_IN_SHELL, a->words, a->word_count, text);
     }
-    return ERR_INVALID;
+}
+
+/* Returns the row that `g` means for the command, because options may share a letter. */
+static const struct option_row *row_for(const struct given_option *g, const struct command *c)
+{
+    for (const struct option_row *row = rows; g->by_letter && row->name != NULL; row++) {
+        if (row->letter == g->row->letter && option_applies(row, c)) {
+            return row;
+        }
+    }
+    return g->row;
+}
+
+/* Stores the options that `c` accepts, and reports the first that it would have to ignore. */
+static enum err store_options(struct options *o, const struct arguments *a, const struct command *c,
+                              struct err_text *text)
+{
+    for (const struct given_option *g = a->options; g < a->options + a->option_count; g++) {
+        const struct option_row *row = g->row == NULL ? NULL : row_for(g, c);
+        if (row != NULL && !option_applies(row, c)) {
+            if (c->name[0] == '\0') {
+                err_set(text, "--%s needs a command; see --help", row->name);
+            } else {
+                err_set(text, "--%s does not apply to %s; see barnabas %s --help", row->name,
+                        c->name, c->name);
+            }
+            return ERR_INVALID;
+        }
+        const char *expected = row == NULL ? NULL : store_option(o, row, g->value);
+        if (expected != NULL) {
+            err_set(text, "--%s %.80s: expected %s", row->name, g->value, expected);
+            return ERR_INVALID;
+        }
+    }
+    return ERR_NONE;
 }
 
 static void set_words(struct options *o, const char *const words[], int count)
@@ -372,34 +468,12 @@ static void set_words(struct options *o, const char *const words[], int count)
     o->word_count = count;
 }
 
-/* Returns the shell command that `words` starts with, or NULL. */
-static const struct command *find_command(const char *const words[], int count)
+enum err options_merge_new_topic(struct options *o, struct err_text *text)
 {
-    const struct command *c =
-        count == 0 ? NULL : commands_find(words[0], count > 1 ? words[1] : "");
-    return c != NULL && commands_in_shell(c) ? c : NULL;
-}
-
-/* Returns true if `word`, such as "topic", is the first word of a shell command. */
-static bool starts_command(const char *word)
-{
-    int count = 0;
-    const struct command *table = commands_table(&count);
-    for (int i = 0; i < count; i++) {
-        if (commands_in_shell(&table[i]) && commands_starts_with(&table[i], word)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Rewrites the options of "topic create" as the positional arguments that the prompt also uses. */
-static enum err merge_new_topic_options(struct options *o, struct err_text *text)
-{
-    const char *words[2 * OPTIONS_MAX_WORDS + 2] = {o->words[0], o->words[1]};
+    const char *words[2 * OPTIONS_MAX_WORDS + 2] = {o->words[0]};
     const char *counts[] = {o->new_topic.partitions, o->new_topic.replicas};
-    int count = 2;
-    int next = 2;
+    int count = 1;
+    int next = 1;
     for (int i = 0; i < 2; i++) {
         bool positional = next < o->word_count && strchr(o->words[next], '=') == NULL;
         if (positional && counts[i] != NULL) {
@@ -416,103 +490,93 @@ static enum err merge_new_topic_options(struct options *o, struct err_text *text
         words[count++] = o->new_topic.configs[i];
     }
     if (count >= OPTIONS_MAX_WORDS) {
-        err_set(text, "topic create: too many settings; add the others with `config topic`");
+        err_set(text, "topic create: too many settings; add the others with topic alter-config");
         return ERR_INVALID;
     }
     set_words(o, words, count);
     return ERR_NONE;
 }
 
-/* Parses the non-option arguments: a command, a view, or the arguments of the --once view. */
-static enum err parse_operands(struct options *o, const char *const words[], int count,
-                               struct err_text *text)
+enum err options_take_replay_argument(struct options *o, struct err_text *text)
 {
-    set_words(o, words, count);
-    if (count == 0 || o->once) {
-        return ERR_NONE;
-    }
-    const struct command *c = find_command(words, count);
-    set_words(o, words + 1, count - 1);
-    if (!starts_command(words[0])) {
-        /* The name of a view is short for --once VIEW. */
-        return parse_once(o, words[0]) == NULL ? ERR_NONE : report_unknown_command(words[0], text);
-    }
-    o->name = words[0];
-    if (o->help) {
-        return ERR_NONE;
-    }
-    if (c == NULL || o->word_count < c->min_args || o->word_count > c->max_args) {
-        commands_usage(words[0], o->words[0], text);
-        return ERR_INVALID;
-    }
-    if (c->id == COMMAND_SHOW) {
-        parse_once(o, c->view);
-        set_words(o, words + 2, count - 2);
-        return ERR_NONE;
-    }
-    o->command = c->id;
-    return c == commands_find("topic", "create") ? merge_new_topic_options(o, text) : ERR_NONE;
+    (void)text;
+    o->replay = o->words[0];
+    return ERR_NONE;
 }
 
-/* Rejects options that the command `c`, which may be NULL, would otherwise ignore. */
-static enum err check_options_apply(const struct options *o, const struct command *c,
-                                    const bool seen[OPTION_COUNT], struct err_text *text)
+enum err options_require_dry_run_for_csv(struct options *o, struct err_text *text)
 {
-    for (int i = 0; i < OPTION_COUNT; i++) {
-        if (seen[i] && rows[i].commands != NULL && !option_belongs_to(&rows[i], c)) {
-            err_set(text, "--%s applies only to: %s", rows[i].name, rows[i].commands);
-            return ERR_INVALID;
+    err_set(text, "%s: --format csv requires --dry-run", o->command->name);
+    return o->format == FORMAT_CSV && !o->dry_run ? ERR_INVALID : ERR_NONE;
+}
+
+bool options_format_applies(enum output_format format, const struct command *c)
+{
+    return format == FORMAT_TABLE || format == FORMAT_JSON ||
+           (format == FORMAT_CSV && c->view != NULL) ||
+           command_list_contains(c->formats, format_names[format]);
+}
+
+static enum err prepare_command(struct options *o, struct err_text *text)
+{
+    const struct command *c = o->command;
+    if (!command_check_count(c, o->word_count, text)) {
+        return ERR_INVALID;
+    }
+    if (!options_format_applies(o->format, c)) {
+        err_set(text, "--format %s does not apply to %s; use table or json",
+                format_names[o->format], c->name);
+        return ERR_INVALID;
+    }
+    o->view = c->view == NULL ? VIEW_OVERVIEW : view_id_of(c->view);
+    enum err e = c->prepare == NULL ? ERR_NONE : c->prepare(o, text);
+    o->sample_ms = o->sample_ms < 0 ? DEFAULT_SAMPLE_MS : o->sample_ms;
+    return e;
+}
+
+static void add_flag(struct arguments *a, const char *name)
+{
+    for (const struct option_row *row = rows; name != NULL && row->name != NULL; row++) {
+        if (strcmp(row->name, name) == 0) {
+            a->options[a->option_count++] = (struct given_option){row, "", false};
         }
     }
-    int subjects = (o->check_broker != MODEL_NO_BROKER) + (o->check_group != NULL);
-    if (subjects > (o->check ? 1 : 0)) {
-        err_set(text,
-                "--broker and --group require --check or --wait-healthy, and exclude each other");
-        return ERR_INVALID;
-    }
-    if (o->dry_run && (o->command == COMMAND_NONE || o->command == COMMAND_FORGET ||
-                       o->command == COMMAND_MUTE || o->command == COMMAND_UNMUTE)) {
-        err_set(text, "--dry-run requires a command that changes the cluster; see --help");
-        return ERR_INVALID;
-    }
-    return ERR_NONE;
+}
+
+/* Returns true if the words select a page of help that is not a command's. */
+static bool names_help_page(const struct arguments *a)
+{
+    return a->word_count == 1 && (command_noun_named(&command_table, a->words[0]) != NULL ||
+                                  strcmp(a->words[0], OPTIONS_HELP_PAGE) == 0);
 }
 
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text)
 {
     *out = (struct options){
         .timeout_ms = 5000, .interval_ms = 2000, .sample_ms = -1, .check_broker = MODEL_NO_BROKER};
-    const char *words[COMMANDS_MAX_WORDS] = {NULL};
-    bool seen[OPTION_COUNT] = {false};
-    bool options_ended = false;
-    int count = 0;
-    /* Collect positional arguments by hand, because getopt_long would mistake a negative number
-     * (such as the offset shift -20) for an option. */
-    for (int i = 1; i < argc; i++) {
-        if (!options_ended && strcmp(argv[i], "--") == 0) {
-            options_ended = true;
-        } else if (!options_ended && !options_is_operand(argv[i])) {
-            if (parse_option(argc - i + 1, argv + i - 1, find_command(words, count), out, seen,
-                             text) != ERR_NONE) {
-                return ERR_INVALID;
-            }
-            i += optind - 2;
-        } else if (count == 0 && !out->once && strcmp(argv[i], "help") == 0) {
-            out->help = true;
-        } else if (count < OPTIONS_MAX_WORDS) {
-            words[count++] = argv[i];
-        } else {
-            err_set(text, "too many arguments: a command has at most %d words", OPTIONS_MAX_WORDS);
-            return ERR_INVALID;
-        }
+    struct arguments a = {0};
+    struct command_call call = {0};
+    enum err e = split_arguments(argc, argv, &a, text);
+    if (a.word_count > 0 && strcmp(a.words[0], "help") == 0 && !has_option(&a, "once")) {
+        memmove(a.words, a.words + 1, (size_t)--a.word_count * sizeof *a.words);
+        out->help = true;
     }
-    if (out->sample_ms < 0) {
-        out->sample_ms = out->check_group == NULL ? DEFAULT_SAMPLE_MS : GROUP_SAMPLE_MS;
+    out->help = out->help || has_option(&a, "help");
+    if (e == ERR_NONE && out->help && names_help_page(&a)) {
+        set_words(out, a.words, 1);
+        return ERR_NONE;
     }
-    enum err e = parse_operands(out, words, count, text);
-    return e != ERR_NONE || out->help
-               ? e
-               : check_options_apply(out, find_command(words, count), seen, text);
+    out->check = has_option(&a, "check") || has_option(&a, "wait-healthy");
+    if (!resolve_command(&a, &call)) {
+        report_unknown_command(&a, e == ERR_NONE ? text : NULL);
+        return ERR_INVALID;
+    }
+    out->command = call.command;
+    out->check = out->check || call.command->is_check;
+    set_words(out, call.words, call.count);
+    add_flag(&a, call.option);
+    e = e != ERR_NONE ? e : store_options(out, &a, call.command, text);
+    return e != ERR_NONE || out->help || out->version ? e : prepare_command(out, text);
 }
 
 static enum err apply_display_setting(void *ctx, const struct ini_entry *e, struct err_text *text)

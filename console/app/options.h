@@ -9,12 +9,15 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "console/cluster/config/cluster_context.h"
-#include "console/model/command_table.h"
+#include "console/model/command.h"
 #include "console/ui/ui.h"
 
 enum output_format { FORMAT_TABLE, FORMAT_JSON, FORMAT_CSV, FORMAT_RAW };
 
 enum { OPTIONS_MAX_WORDS = COMMANDS_MAX_WORDS - 1, OPTIONS_MAX_CONFIRM = 2 };
+
+/* "barnabas help options" lists the general options. */
+#define OPTIONS_HELP_PAGE "options"
 
 /* The options of "topic consume" and "topic produce". Strings are NULL unless given. */
 struct record_options {
@@ -30,12 +33,14 @@ struct record_options {
     bool follow;
     bool committed;
     bool tombstone;
+    bool tail; /* The command is "topic tail". */
 };
 
 struct options {
-    enum command_id command;
-    const char *name; /* The first word of the command. */
-    /* Arguments of the command or view; unused entries are "". */
+    /* The command to run. With `help`, it is NULL if words[0] is a noun or
+     * OPTIONS_HELP_PAGE. */
+    const struct command *command;
+    /* The arguments after the command's name; unused entries are "". */
     const char *words[OPTIONS_MAX_WORDS];
     int word_count;
     /* The options of "topic create". The parser merges them into `words`. */
@@ -50,22 +55,19 @@ struct options {
     bool dry_run;
     struct target target;
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */
-    bool once;
-    bool check;
-    int32_t check_broker;    /* --broker, or MODEL_NO_BROKER. */
-    const char *check_group; /* --group, or NULL. */
+    bool details;                             /* A view also prints the details of its objects. */
+    bool check;                               /* The command's `is_check`. */
+    int32_t check_broker;    /* The subject of "broker check", or MODEL_NO_BROKER. */
+    const char *check_group; /* The subject of "group check", or NULL. */
+    const char *brokers;     /* --broker, or NULL. */
     int64_t sample_ms;       /* --sample: the longest time to observe groups. */
     /* --replay: the path of recorded cluster history, or "last" for the newest. NULL if not
      * given. */
     const char *replay;
-    const char *mock; /* Path of a mock cluster description, or NULL. */
-    /* Path of a script of key presses (--script), or NULL to read from the terminal. */
-    const char *script;
     bool no_history; /* --no-history: do not save poll results to disk for later playback. */
     bool redact;     /* --redact: hash topic, group, host and client names in the saved history. */
-    /* --wait-healthy: wait for the cluster to become healthy. Also sets `check`. */
-    bool wait_healthy;
-    enum view_id view; /* The view that --once prints. */
+    bool wait_healthy; /* --wait */
+    enum view_id view; /* The command's view, if it has one. */
     enum output_format format;
     int64_t timeout_ms;
     int64_t interval_ms;
@@ -79,8 +81,16 @@ struct options {
 };
 
 /* Parses the command line. Strings in `out` point into `argv`. On failure, returns ERR_INVALID with
- * a message that names the offending argument. */
+ * a message that names the offending argument; out->check and the connection options are set even
+ * then. */
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text);
+
+/* Functions for a command's `prepare`. */
+/* Rewrites the options of "topic create" as the positional arguments that the prompt also uses. */
+enum err options_merge_new_topic(struct options *o, struct err_text *text);
+/* Treats the command's argument as the value of --replay. */
+enum err options_take_replay_argument(struct options *o, struct err_text *text);
+enum err options_require_dry_run_for_csv(struct options *o, struct err_text *text);
 
 /* Reads the display settings that no option has set from console.ini. Returns ERR_INVALID, with the
  * line in `text`, if one has an unknown value. */
@@ -100,14 +110,15 @@ struct option_row {
      * documentation is used as the option's help text. */
     const char *setting;
     size_t field_offset;
-    /* The commands that accept the option, such as "drain|topic create"; NULL for all. */
-    const char *commands;
+    bool is_general; /* Every command accepts it. Any other option is listed in a command's row. */
+    bool is_alias;   /* It is part of a spelling in command_aliases.c, and help omits it. */
 };
 
 /* Returns all options. The last row's name is NULL. */
 const struct option_row *options_table(void);
-/* Returns true if row->commands lists `command`, which may be NULL. */
-bool option_belongs_to(const struct option_row *row, const struct command *command);
+/* Returns true if `command` accepts the option. */
+bool option_applies(const struct option_row *row, const struct command *command);
+bool options_format_applies(enum output_format format, const struct command *c);
 /* Returns true if `word` is a positional argument, which includes negative numbers. */
 bool options_is_operand(const char *word);
 

@@ -16,6 +16,7 @@
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"
 #include "console/model/freshness.h"
+#include "console/ui/views/command_target.h"
 #include "console/ui/views/security.h"
 #include "console/model/transactions.h"
 
@@ -76,10 +77,16 @@ static void print_errors(const struct model *m, unsigned parts, FILE *out)
     }
 }
 
-/* Returns true for the command `topic describe TOPIC`. */
+enum err print_view_prepare_details(struct options *o, struct err_text *text)
+{
+    (void)text;
+    o->details = true;
+    return ERR_NONE;
+}
+
 static bool describes_topic(const struct options *o)
 {
-    return o->name != NULL && o->view == VIEW_PARTITIONS && o->word_count > 0;
+    return o->details && o->view == VIEW_PARTITIONS;
 }
 
 static void print_overrides(const struct model_settings *s, FILE *to)
@@ -120,8 +127,7 @@ static void print_model(const struct model *m, const struct view_target *target,
         print_overrides(model_find_settings(m, target->topic, MODEL_NO_BROKER), to);
     }
     print_view(m, target, to);
-    /* `--once groups` also describes every group, but the command `group list` does not. */
-    for (int i = 0; o->name == NULL && target->id == VIEW_GROUPS && i < m->group_count; i++) {
+    for (int i = 0; o->details && target->id == VIEW_GROUPS && i < m->group_count; i++) {
         struct view_target group = {
             .id = VIEW_GROUP, .group = m->groups[i].group, .broker = MODEL_NO_BROKER};
         fprintf(to, "\ngroup %s\n", text_sanitize(m->groups[i].group, safe));
@@ -164,8 +170,8 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     if (m->quorum.unanswered_ms != 0) {
         return m->quorum.lost ? 0 : o->timeout_ms;
     }
-    bool shows_status = o->check || o->wait_healthy || o->view == VIEW_OVERVIEW ||
-                        o->view == VIEW_GROUPS || o->view == VIEW_GROUP || o->view == VIEW_EVENTS;
+    bool shows_status = o->check || o->view == VIEW_OVERVIEW || o->view == VIEW_GROUPS ||
+                        o->view == VIEW_GROUP || o->view == VIEW_EVENTS;
     bool lists_transactions = m->parts[MODEL_TRANSACTIONS].read_ms != 0;
     if ((shows_status || lists_transactions) && transactions_count(m, TRANSACTION_SUSPECT) > 0) {
         return o->sample_ms;
@@ -179,7 +185,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
             continue;
         }
         if ((group == NULL || strcmp(group, g->group) == 0) &&
-            needs_samples(m, g, group != NULL && o->once)) {
+            needs_samples(m, g, group != NULL && !o->check)) {
             return o->sample_ms;
         }
         /* The cluster's health lists a group without members only if its lag grows. */
@@ -327,73 +333,6 @@ static int load_last_snapshot(const struct options *options, const struct model 
     return *m == NULL ? 2 : 0;
 }
 
-/* Parses the arguments after the view name. Returns false with a message in `text` if they are
- * invalid. */
-static bool parse_target(const struct options *o, struct view_target *target,
-                         char command[SECURITY_LINE_BYTES], struct err_text *text)
-{
-    const char *word = o->word_count > 0 ? o->words[0] : NULL;
-    char *end = NULL;
-    *target = (struct view_target){.id = o->view, .broker = MODEL_NO_BROKER};
-    if (o->view == VIEW_ACLS || o->view == VIEW_QUOTAS || o->view == VIEW_EXPLAIN) {
-        const char *words[OPTIONS_MAX_WORDS + 2] = {o->view == VIEW_QUOTAS ? "quota" : "acl",
-                                                    o->view == VIEW_EXPLAIN ? "explain" : "list"};
-        memcpy(words + 2, o->words, sizeof o->words);
-        target->command = command;
-        return security_view_command(words, o->word_count + 2, command, text);
-    }
-    if (o->view == VIEW_TRANSACTION) {
-        err_set(text, "usage: transaction describe TXN");
-        target->transaction = word;
-        return o->word_count == 1;
-    }
-    if (o->view == VIEW_GROUP) {
-        err_set(text, "usage: --once group NAME");
-        target->group = word;
-        return o->word_count == 1;
-    }
-    if (word != NULL && o->view == VIEW_CONFIGS && word[0] >= '0' && word[0] <= '9') {
-        long long id = strtoll(word, &end, 10);
-        target->broker = *end == '\0' && id <= INT32_MAX ? (int32_t)id : MODEL_NO_BROKER;
-    }
-    if (target->broker == MODEL_NO_BROKER) {
-        target->topic = word;
-    }
-    err_set(text, "too many arguments for --once %s", view_ops_of(o->view)->name);
-    return word == NULL ||
-           (o->word_count == 1 && (o->view == VIEW_CONFIGS || o->view == VIEW_PARTITIONS));
-}
-
-/* Checks that the named topic, group or broker exists, since an empty table would look like
- * success. */
-static bool target_exists(const struct model *m, const struct view_target *target,
-                          struct err_text *text)
-{
-    const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
-    if (target->topic != NULL && (t == NULL || t->error != NULL)) {
-        err_set(text, "topic %.249s: %s", target->topic, t == NULL ? "not found" : t->error);
-        return false;
-    }
-    if (target->group != NULL && model_find_group(m, target->group) == NULL) {
-        bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
-        err_set(text, "group %.255s: %s", target->group,
-                listed ? "not found" : "not all groups could be listed");
-        return false;
-    }
-    if (target->transaction != NULL && transaction_find(m, target->transaction) == NULL) {
-        err_set(text, "transaction %.255s: %s", target->transaction,
-                m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
-                    ? "not found"
-                    : "not all transactions could be listed");
-        return false;
-    }
-    if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
-        err_set(text, "broker %d: not found", (int)target->broker);
-        return false;
-    }
-    return true;
-}
-
 /* An empty list must not pass for "none exist" when the list could not be read. */
 static int security_status(const struct model *m, const struct view_target *target)
 {
@@ -410,7 +349,7 @@ static int print_snapshot(const struct options *o, const struct model *m,
                           struct view_target *target)
 {
     struct err_text text;
-    if (!target_exists(m, target, &text)) {
+    if (!command_target_exists(target, m, &text)) {
         char safe[TEXT_MAX];
         fprintf(stderr, "barnabas: %s\n", text_sanitize(text.text, safe));
         return 3;
@@ -454,7 +393,7 @@ static void on_contexts_timeout(uv_timer_t *timer)
     uv_stop(&r->loop);
 }
 
-static int print_contexts(const struct options *o)
+int print_contexts_run(const struct options *o)
 {
     struct context_poll r;
     uv_loop_init(&r.loop);
@@ -484,22 +423,20 @@ static int print_contexts(const struct options *o)
     return fflush(stdout) == 0 ? 0 : 1;
 }
 
-int print_snapshot_run(const struct options *options)
+int print_view_run(const struct options *options)
 {
-    if (options->view == VIEW_CONTEXTS) {
-        return print_contexts(options);
-    }
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];
-    char command[SECURITY_LINE_BYTES];
-    struct view_target target;
+    struct command_target parsed;
     struct err_text text;
     unsigned parts =
         view_ops_of(options->view)->parts | (describes_topic(options) ? 1u << MODEL_SETTINGS : 0);
-    if (!parse_target(options, &target, command, &text)) {
+    if (!command_target_parse(&parsed, options->command, options->words, options->word_count,
+                              &text)) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         return 2;
     }
+    struct view_target target = parsed.view;
     struct poll_scope scope = {.everything = target.id != VIEW_GROUP, .parts = parts};
     if (target.id == VIEW_GROUP && options->replay == NULL) {
         poll_scope_add_group(&scope, target.group);

@@ -1,4 +1,5 @@
-/* Implements --once: polls the cluster once and prints one view, such as the list of topics. */
+/* Implements the list and describe commands: polls the cluster once and prints one view, such as
+ * the list of topics. */
 #ifndef CONSOLE_APP_PRINT_VIEW_ONCE_H
 #define CONSOLE_APP_PRINT_VIEW_ONCE_H
 
@@ -9,7 +10,11 @@ enum { ONCE_ERROR_BYTES = 700 };
 
 /* Returns the exit status: 0 on success, 1 if the output cannot be written, 2 for invalid
  * arguments, or 3 if the cluster did not respond in time or the named object does not exist. */
-int print_snapshot_run(const struct options *o);
+int print_view_run(const struct options *o);
+/* Prints the health of every cluster in console.ini. Returns 0, or 1 if writing fails. */
+int print_contexts_run(const struct options *o);
+/* Makes a view of one topic include its config overrides. Never fails. */
+enum err print_view_prepare_details(struct options *o, struct err_text *text);
 
 /* Returns how long polling should last in total, given the latest result. 0 ends it at once. */
 typedef int64_t once_duration(const struct options *o, const struct model *m);

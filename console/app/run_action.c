@@ -63,15 +63,12 @@ static bool takes_entry_id(enum command_id command)
 
 static enum err parse_spec(const struct options *o, struct action_spec *spec, struct err_text *text)
 {
-    const char *words[OPTIONS_MAX_WORDS + 1] = {o->name};
-    memcpy(words + 1, o->words, sizeof o->words);
-    if (takes_entry_id(o->command)) {
+    if (takes_entry_id(o->command->id)) {
         /* Undo and resume have no arguments to parse here; their parameters come from the action
          * journal. */
         return ERR_NONE;
     }
-    return action_spec_parse(spec, commands_find(o->name, o->words[0]), words, o->word_count + 1,
-                             clock_ms(), text);
+    return action_spec_parse(spec, o->command, o->words, o->word_count, clock_ms(), text);
 }
 
 static void build_poll_scope(const struct action_run *p, struct poll_scope *want)
@@ -86,7 +83,7 @@ static void build_poll_scope(const struct action_run *p, struct poll_scope *want
         return;
     }
     poll_scope_add_log_dirs(spec, want);
-    if (o->command == COMMAND_RESET) {
+    if (o->command->id == COMMAND_RESET) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
         poll_scope_add_group(want, o->words[0]);
         poll_scope_add_entry(spec->selection, want);
@@ -103,11 +100,11 @@ static void build_poll_scope(const struct action_run *p, struct poll_scope *want
         want->parts |= 1u << MODEL_SETTINGS;
         poll_scope_add_settings(want, spec->topic, spec->broker);
     } else if (spec->id == ACTION_GROUP_DELETE ||
-               (o->command == COMMAND_UNDO && spec->id == ACTION_RESET)) {
+               (o->command->id == COMMAND_UNDO && spec->id == ACTION_RESET)) {
         want->parts |= 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS;
         poll_scope_add_group(want, spec->group);
         poll_scope_add_entry(spec->entry, want);
-    } else if (o->command == COMMAND_REASSIGN || o->command == COMMAND_REBALANCE ||
+    } else if (o->command->id == COMMAND_REASSIGN || o->command->id == COMMAND_REBALANCE ||
                spec->id == ACTION_TOPIC_REPLICAS || spec->id == ACTION_REPLAY) {
         want->broker_settings = !p->opened || throttle_wants_rates(&p->action);
         want->parts |= 1u << MODEL_LOG_DIRS | (want->broker_settings ? 1u << MODEL_SETTINGS : 0);
@@ -120,7 +117,7 @@ static enum err load_entry(struct action_run *p, struct err_text *text)
     struct journal_entry *entry = NULL;
     enum err e = journal_load(p->journal, p->options->words[0], &entry, text);
     if (e == ERR_NONE) {
-        e = action_spec_replay(&p->spec, entry, p->options->command == COMMAND_UNDO, text);
+        e = action_spec_replay(&p->spec, entry, p->options->command->id == COMMAND_UNDO, text);
         if (e != ERR_NONE) {
             journal_entry_free(entry);
         }
@@ -229,7 +226,7 @@ static void on_validated(void *ctx, const struct action_response *response)
 /* Plans the action once the cluster has been polled, and starts it unless this is a dry run. */
 static void open_action(struct action_run *p)
 {
-    bool finds = p->options->command == COMMAND_RESTORE && p->spec.entry == NULL;
+    bool finds = p->options->command->id == COMMAND_RESTORE && p->spec.entry == NULL;
     struct target target = target_for_cluster(&p->options->target, p->model->cluster_id);
     p->opened = true;
     if (target.read_only && !p->options->dry_run) {
@@ -483,7 +480,7 @@ static int report(const struct action_run *p)
 static int run_journal_command(const struct options *o, struct journal *journal)
 {
     struct err_text text;
-    if (o->command == COMMAND_PLANS) {
+    if (o->command->id == COMMAND_PLANS) {
         journal_print(journal, o->format == FORMAT_JSON, stdout);
         return fflush(stdout) == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
     }
@@ -554,7 +551,7 @@ static int run(struct action_run *p)
     if (parse_spec(o, &p->spec, &text) != ERR_NONE || !read_password(p, &text)) {
         return report_failure(o, RUN_ACTION_USAGE, text.text);
     }
-    if (takes_entry_id(o->command) && load_entry(p, &text) != ERR_NONE) {
+    if (takes_entry_id(o->command->id) && load_entry(p, &text) != ERR_NONE) {
         return report_failure(o, RUN_ACTION_FAILED, text.text);
     }
     uv_loop_init(&p->loop);
@@ -589,7 +586,7 @@ int run_action(const struct options *o)
     memset(&p, 0, sizeof p);
     p.options = o;
     p.journal = journal_new();
-    bool offline = o->command == COMMAND_PLANS || o->command == COMMAND_FORGET;
+    bool offline = o->command->id == COMMAND_PLANS || o->command->id == COMMAND_FORGET;
     int status = offline ? run_journal_command(o, p.journal) : run(&p);
     password_free(p.password);
     journal_free(p.journal);

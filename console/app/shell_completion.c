@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "console/app/command_table.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/model/command_completion.h"
@@ -35,8 +36,9 @@ static const char zsh_script[] =
     "(( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }\n"
     "if [ \"${funcstack[1]}\" = _barnabas ]; then _barnabas; else compdef _barnabas barnabas; fi\n";
 
-int shell_completion_print_script(const char *shell)
+int shell_completion_run(const struct options *o)
 {
+    const char *shell = o->words[0];
     if (strcmp(shell, "bash") != 0 && strcmp(shell, "zsh") != 0) {
         fprintf(stderr, "barnabas: no completion for the shell %s; choose bash or zsh\n", shell);
         return 2;
@@ -104,18 +106,12 @@ static void print_word(void *ctx, const char *word)
     puts(word);
 }
 
-static void offer_views(const struct completion *c)
-{
-    for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
-        completion_offer(c, view_ops_of((enum view_id)i)->name);
-    }
-}
-
 static void offer_options(const struct completion *c, const struct typed_line *line)
 {
-    const struct command *command = commands_find(line->operands[0], line->operands[1]);
+    struct command_call call = {.command = &command_table_default};
+    command_resolve(&command_table, line->operands, line->operand_count, &call);
     for (const struct option_row *row = options_table(); row->name != NULL; row++) {
-        if (row->commands == NULL || option_belongs_to(row, command)) {
+        if (option_applies(row, call.command)) {
             char word[80];
             snprintf(word, sizeof word, "--%s", row->name);
             completion_offer(c, word);
@@ -125,9 +121,7 @@ static void offer_options(const struct completion *c, const struct typed_line *l
 
 static void offer_option_value(const struct completion *c, const struct option_row *row)
 {
-    if (strcmp(row->value, "VIEW") == 0) {
-        offer_views(c);
-    } else if (strcmp(row->name, "context") == 0) {
+    if (strcmp(row->name, "context") == 0) {
         char names[MAX_CONTEXTS][CONTEXT_NAME_BYTES];
         for (int i = 0, count = context_names(names, MAX_CONTEXTS); i < count; i++) {
             completion_offer(c, names[i]);
@@ -146,7 +140,8 @@ int shell_completion_print_candidates(char *text)
             add_word(&line, word);
         }
     }
-    const struct completion c = {text, commands_in_shell, poll_names, print_word, &line};
+    const struct completion c = {text,       &command_table, COMMAND_IN_SHELL,
+                                 poll_names, print_word,     &line};
     if (line.pending != NULL && strstr(line.pending->value, "FILE") != NULL) {
         return 1;
     }

@@ -44,7 +44,7 @@ static void print_notice(const char *text)
  * the whole name takes precedence. */
 static bool names_partition(const struct options *o, const char *name, const char *topic)
 {
-    if (name[strlen(topic)] != '-' || o->replay != NULL) {
+    if (name[strlen(topic)] != '-') {
         return true;
     }
     return o->records.partition == NULL &&
@@ -56,7 +56,7 @@ bool topic_parse_operand(const struct options *o, struct query *q, struct err_te
 {
     char topic[TEXT_MAX];
     int32_t partition = ANY_PARTITION;
-    const char *name = o->words[o->once ? 0 : 1];
+    const char *name = o->words[0];
     bool split = text_parse_partition(name, topic, sizeof topic, &partition) &&
                  names_partition(o, name, topic);
     query_init(q, split ? topic : name, split ? partition : ANY_PARTITION);
@@ -69,18 +69,12 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
 {
     const struct record_options *r = &o->records;
     bool valid = topic_parse_operand(o, q, error);
-    if (o->once) {
-        err_set(error, "%s",
-                o->replay != NULL
-                    ? "cannot show messages with --replay: recordings do not contain message data"
-                    : "usage: --once messages TOPIC[-PARTITION] [FROM]; FROM is " POSITION_USAGE);
-        return o->replay == NULL && o->word_count >= 1 && o->word_count <= 2 &&
-               position_parse_browsing(o->words[1], clock_ms(), &q->from);
+    if (r->tail) {
+        err_set(error, "%.100s: expected " POSITION_USAGE, o->words[1]);
+        return position_parse_browsing(o->words[1], clock_ms(), &q->from);
     }
-    if (o->dry_run || (r->follow && r->to != NULL)) {
-        err_set(error, "%s",
-                o->dry_run ? "--dry-run does not apply to topic consume"
-                           : "--follow cannot be combined with --to");
+    if (r->follow && r->to != NULL) {
+        err_set(error, "--follow cannot be combined with --to");
         return false;
     }
     q->follow = r->follow;
@@ -115,7 +109,7 @@ static void stop(struct consume *c)
 static void on_record(void *ctx, const struct message *m)
 {
     struct consume *c = ctx;
-    if (m->is_marker && !c->options->once) {
+    if (m->is_marker && !c->options->records.tail) {
         return;
     }
     erase_progress(c);
@@ -190,7 +184,7 @@ static int print_statement(const struct consume *c)
         return 1;
     }
     bool incomplete = r->incomplete || (!r->caught_up && !c->limit_reached);
-    if (c->options->once && !incomplete && r->counts.undecoded == 0) {
+    if (c->options->records.tail && !incomplete && r->counts.undecoded == 0) {
         return 0;
     }
     text_add(text, "%s: ",
@@ -246,13 +240,20 @@ static int scan(struct consume *c)
     return print_statement(c);
 }
 
+enum err topic_tail_prepare(struct options *o, struct err_text *text)
+{
+    (void)text;
+    o->records.tail = true;
+    return ERR_NONE;
+}
+
 int topic_consume_run(const struct options *o)
 {
     static const struct scanner_events events = {on_record, on_progress};
     struct consume c = {.options = o,
                         .output = {.to = stdout,
                                    .format = o->format,
-                                   .json_array = o->once,
+                                   .json_array = o->records.tail,
                                    .is_terminal = isatty(STDOUT_FILENO)}};
     struct err_text error;
     int status = 2;

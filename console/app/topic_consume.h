@@ -1,4 +1,4 @@
-/* Implements `topic consume` and `--once messages`. Records go to standard output, and the
+/* Implements `topic consume` and `topic tail`. Records go to standard output, and the
  * statement of what was and was not read goes to standard error. */
 #ifndef CONSOLE_APP_TOPIC_CONSUME_H
 #define CONSOLE_APP_TOPIC_CONSUME_H
@@ -9,6 +9,8 @@
  * missed, 2 for invalid arguments, or 3 if the topic was not found or the cluster did not respond.
  */
 int topic_consume_run(const struct options *o);
+/* Makes topic_consume_run() print what the messages view shows. Never fails. */
+enum err topic_tail_prepare(struct options *o, struct err_text *text);
 /* Initializes `q` from the TOPIC[:PARTITION] argument and --partition. Returns false with a message
  * if they are invalid; `q` must be freed either way. */
 bool topic_parse_operand(const struct options *o, struct query *q, struct err_text *error);

@@ -165,10 +165,10 @@ static void produce_all(struct produce *p)
     }
     if (o->records.tombstone || o->records.value != NULL) {
         add_record(p, message_text_bytes(o->records.value));
-    } else if (o->word_count == 2) {
+    } else if (o->word_count == 1) {
         produce_standard_input(p);
     }
-    for (int i = 2; i < o->word_count && !has_failed(p); i++) {
+    for (int i = 1; i < o->word_count && !has_failed(p); i++) {
         add_record(p, message_text_bytes(o->words[i]));
     }
     if (p->pending_count > 0 && !has_failed(p)) {
@@ -219,7 +219,7 @@ static int check_options(const struct options *o, struct err_text *error)
         err_set(error, "--key cannot be combined with --key-separator");
         return RUN_ACTION_USAGE;
     }
-    if (r->tombstone && (r->key == NULL || r->value != NULL || o->word_count > 2)) {
+    if (r->tombstone && (r->key == NULL || r->value != NULL || o->word_count > 1)) {
         err_set(error, "--tombstone requires --key and no value");
         return RUN_ACTION_USAGE;
     }

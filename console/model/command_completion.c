@@ -146,31 +146,31 @@ static const char *skip_words(const char *text, int count)
     return text;
 }
 
-/* Returns true if an earlier row of the table has already offered the first word of row `index`. */
-static bool is_repeated(const struct completion *c, const struct command *table, int index)
+static void offer_first_words(const struct completion *c)
 {
-    size_t size = strcspn(table[index].name, " ") + 1;
-    for (int i = 0; i < index; i++) {
-        if (c->is_available(&table[i]) && strncmp(table[i].name, table[index].name, size) == 0) {
-            return true;
+    for (const struct command_noun *n = c->grammar->nouns; n->name != NULL; n++) {
+        completion_offer(c, n->name);
+    }
+    for (const struct command *row = c->grammar->commands; row->name != NULL; row++) {
+        if (strchr(row->name, ' ') == NULL && command_is_available(row, c->where)) {
+            completion_offer(c, row->name);
         }
     }
-    return false;
 }
 
 void completion_offer_next(const struct completion *c, const char *const words[], int count)
 {
-    int size = 0;
-    const struct command *table = commands_table(&size);
-    const struct command *found = count > 1 ? commands_find(words[0], words[1]) : NULL;
-    for (int i = 0; i < size; i++) {
-        bool matches = count == 0   ? !is_repeated(c, table, i)
-                       : count == 1 ? commands_starts_with(&table[i], words[0])
-                                    : &table[i] == found;
-        if (matches && c->is_available(&table[i])) {
-            char usage[TEXT_MAX] = "";
-            text_add(usage, "%s%s", table[i].name, table[i].synopsis);
-            completion_offer_argument(c, skip_words(usage, count));
+    struct command_call call;
+    if (count == 0) {
+        offer_first_words(c);
+    } else if (count == 1 && command_noun_named(c->grammar, words[0]) != NULL) {
+        for (const struct command *row = c->grammar->commands; row->name != NULL; row++) {
+            if (command_verb(row, words[0]) != NULL && command_is_available(row, c->where)) {
+                completion_offer(c, command_verb(row, words[0]));
+            }
         }
+    } else if (command_resolve(c->grammar, words, count, &call) &&
+               command_is_available(call.command, c->where)) {
+        completion_offer_argument(c, skip_words(call.command->synopsis, call.count));
     }
 }

@@ -3,13 +3,13 @@
 #ifndef CONSOLE_MODEL_COMMAND_COMPLETION_H
 #define CONSOLE_MODEL_COMMAND_COMPLETION_H
 
-#include "console/model/command_table.h"
+#include "console/model/command.h"
 #include "console/model/model.h"
 
 struct completion {
     const char *prefix; /* The part of the word that has been typed. */
-    /* Selects the commands to offer: commands_in_shell or commands_in_prompt. */
-    bool (*is_available)(const struct command *c);
+    const struct grammar *grammar;
+    enum command_where where;
     /* Returns the snapshot that supplies names, or NULL. It is called only if names are needed. */
     const struct model *(*get_model)(void *ctx);
     /* Receives each candidate that starts with `prefix`. `word` is valid only during the call. */

@@ -566,6 +566,26 @@ static bool parse_quota(const struct parser *p)
     return at == p->count;
 }
 
+/* Lines also come from the journal, so the parser does not rely on the command table's checks. */
+static const struct {
+    enum security_kind kind;
+    const char *word;
+    enum security_verb verb;
+    int min_arguments;
+} forms[] = {
+    {SECURITY_USER, "create", SECURITY_SET, 1},
+    {SECURITY_USER, "set-password", SECURITY_PASSWORD, 1},
+    {SECURITY_USER, "delete", SECURITY_DELETE, 1},
+    {SECURITY_ACL, "list", SECURITY_LIST, 0},
+    {SECURITY_ACL, "allow", SECURITY_SET, 3},
+    {SECURITY_ACL, "deny", SECURITY_SET, 3},
+    {SECURITY_ACL, "delete", SECURITY_DELETE, 1},
+    {SECURITY_ACL, "explain", SECURITY_EXPLAIN, 3},
+    {SECURITY_QUOTA, "list", SECURITY_LIST, 0},
+    {SECURITY_QUOTA, "set", SECURITY_SET, 2},
+    {SECURITY_QUOTA, "delete", SECURITY_DELETE, 1},
+};
+
 bool security_parse_command(struct arena *arena, const char *line, struct security_command *out,
                             struct err_text *text)
 {
@@ -578,19 +598,16 @@ bool security_parse_command(struct arena *arena, const char *line, struct securi
     while (rest != NULL && p.count < COMMANDS_MAX_WORDS) {
         words[p.count++] = strsep(&rest, " ");
     }
-    const struct command *c = commands_find(noun, p.verb);
-    bool fits = c != NULL && p.count + 1 >= c->min_args && p.count + 1 <= c->max_args;
-    *out = (struct security_command){.verb = strcmp(p.verb, "list") == 0       ? SECURITY_LIST
-                                             : strcmp(p.verb, "password") == 0 ? SECURITY_PASSWORD
-                                             : strcmp(p.verb, "delete") == 0   ? SECURITY_DELETE
-                                             : strcmp(p.verb, "explain") == 0  ? SECURITY_EXPLAIN
-                                                                               : SECURITY_SET};
-    for (; fits && out->kind < SECURITY_KINDS; out->kind++) {
-        if (strcmp(noun, security_kinds[out->kind].command) == 0) {
+    for (size_t i = 0; i < sizeof forms / sizeof *forms; i++) {
+        if (strcmp(noun, security_kinds[forms[i].kind].command) == 0 &&
+            strcmp(p.verb, forms[i].word) == 0 && p.count >= forms[i].min_arguments &&
+            rest == NULL) {
+            *out = (struct security_command){.kind = forms[i].kind, .verb = forms[i].verb};
             return parsers[out->kind](&p);
         }
     }
-    commands_usage(noun, p.verb, text);
+    *out = (struct security_command){0};
+    err_set(text, "%.200s: expected a user, acl or quota command with its arguments", line);
     return false;
 }
 

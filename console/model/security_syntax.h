@@ -6,7 +6,7 @@
 #ifndef CONSOLE_MODEL_SECURITY_SYNTAX_H
 #define CONSOLE_MODEL_SECURITY_SYNTAX_H
 
-#include "console/model/command_table.h"
+#include "console/model/command.h"
 #include "console/model/security.h"
 
 enum { SECURITY_LINE_BYTES = 1024 };

@@ -445,30 +445,33 @@ static bool is_named(const struct ui *ui, enum command_id id, const char *const 
      * earliest"). On a group screen, tell these apart by checking whether the first argument is a
      * known group. */
     case COMMAND_RESET:
-        return count > 2 && (!ui_view(ui)->ops->resets ||
-                             model_find_group(ui_displayed_model(ui), words[1]) != NULL);
+        return count > 1 && (!ui_view(ui)->ops->resets ||
+                             model_find_group(ui_displayed_model(ui), words[0]) != NULL);
     case COMMAND_UNCLEAN:
     case COMMAND_REASSIGN:
     case COMMAND_LEAD:
-        return count > 1 && strpbrk(words[1], ":-/") != NULL;
+        return count > 0 && strpbrk(words[0], ":-/") != NULL;
     default:
         return true;
     }
 }
 
-static void start_command(struct ui *ui, const struct command *c, const char *words[], int count)
+static void start_command(struct ui *ui, const struct command *c, const char *const words[],
+                          int count)
 {
+    const char *named[COMMANDS_MAX_WORDS + 1];
     char name[PROMPT_MAX_BYTES];
     struct action_spec spec;
     struct err_text why;
     bool of_rows = false;
     if (!is_named(ui, c->id, words, count)) {
         if (c->id == COMMAND_RESET ? !name_group(ui, name, &of_rows)
-                                   : !name_partition(ui, words[0], name)) {
+                                   : !name_partition(ui, c->name, name)) {
             return;
         }
-        memmove(words + 2, words + 1, (size_t)(count - 1) * sizeof *words);
-        words[1] = name;
+        named[0] = name;
+        memcpy(named + 1, words, (size_t)count * sizeof *words);
+        words = named;
         count++;
     }
     if (action_spec_parse(&spec, c, words, count, ui->now_ms, &why) != ERR_NONE) {
@@ -481,10 +484,10 @@ static void start_command(struct ui *ui, const struct command *c, const char *wo
     open_action(ui, &spec);
 }
 
-void action_dialog_run_command(struct ui *ui, const struct command *c, const char *words[],
+void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
                                int count)
 {
-    const char *first = count > 1 ? words[1] : NULL;
+    const char *first = count > 0 ? words[0] : NULL;
     switch ((int)c->id) {
     case COMMAND_EVACUATE:
         queue_broker_lookup(ui, UI_LOOKUP_EVACUATE, first);
@@ -520,8 +523,7 @@ void action_dialog_run_command(struct ui *ui, const struct command *c, const cha
 /* Cancels the reassignment of the selected partition. */
 static void cancel_reassignment(struct ui *ui)
 {
-    const char *words[COMMANDS_MAX_WORDS + 1] = {"reassign", "cancel"};
-    action_dialog_run_command(ui, commands_find(words[0], ""), words, 2);
+    command_run(ui, "partition reassign cancel");
 }
 
 static void pick_leader(struct ui *ui)
@@ -569,12 +571,12 @@ static void start_dir_action(struct ui *ui, enum input input)
         prompt_dir_move(ui, row, input == INPUT_CANCEL);
     } else {
         const struct model_dir *d = row->item;
-        const char *name = input == INPUT_MOVE_DIR ? "empty-dir"
-                           : d->cordoned           ? "uncordon"
-                                                   : "cordon";
-        const char *words[COMMANDS_MAX_WORDS + 1] = {name, broker, d->path};
+        const char *name = input == INPUT_MOVE_DIR ? "broker empty-dir"
+                           : d->cordoned           ? "broker uncordon"
+                                                   : "broker cordon";
+        const char *words[] = {broker, d->path};
         snprintf(broker, sizeof broker, "%d", (int)row->id.number);
-        action_dialog_run_command(ui, commands_find(name, ""), words, 3);
+        action_dialog_run_command(ui, command_named(ui->grammar, name), words, 2);
     }
 }
 

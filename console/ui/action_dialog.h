@@ -11,9 +11,8 @@ void action_dialog_start(struct ui *ui, enum input input);
 /* Opens the prompt with a command that alters the selected configs. */
 void action_dialog_edit_config(struct ui *ui);
 /* Starts the admin action for a command typed at the prompt. If the command omits its partition or
- * group, the selected one is inserted into `words`. The array must therefore have space for one
- * more element. */
-void action_dialog_run_command(struct ui *ui, const struct command *c, const char *words[],
+ * group, the selected one is used. */
+void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
                                int count);
 /* Handles a key while the action panel is open. */
 void action_dialog_handle_key(struct ui *ui, int key);

@@ -1,13 +1,11 @@
+/* Runs a line typed at the `:` prompt: a command of the command table, or the name of a view. */
 #include "console/ui/ui_internal.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "common/base/mem.h"
 #include "console/ui/action_dialog.h"
-#include "console/ui/record_commands.h"
-#include "console/ui/views/security.h"
+#include "console/ui/views/command_target.h"
 
 void command_open_prompt(struct ui *ui, const char *text)
 {
@@ -19,41 +17,25 @@ void command_open_prompt(struct ui *ui, const char *text)
     prompt_keep_command(&ui->prompt);
 }
 
-/* Runs the command ":topic NAME", ":broker ID" or ":group NAME", which opens that object's
- * details. */
-static void open_named(struct ui *ui, const char *kind, const char *name)
+/* Opens the view of a list or describe command. Returns false and sets `why` if it cannot. */
+static bool open_view(struct ui *ui, const struct command_call *call, struct err_text *why)
 {
     const struct model *m = ui_displayed_model(ui);
-    struct view_target to = {.id = VIEW_PARTITIONS, .broker = MODEL_NO_BROKER};
-    struct err_text why;
-    char safe[TEXT_MAX];
-    char *end = NULL;
-    bool exists = false;
-    if (strcmp(kind, "group") == 0) {
-        to.id = VIEW_GROUP;
-        to.group = name;
-        exists = m != NULL && model_find_group(m, name) != NULL;
-    } else if (strcmp(kind, "transaction") == 0) {
-        to.id = VIEW_TRANSACTION;
-        to.transaction = name;
-        exists = m != NULL; /* Transactions are listed only once their view is open. */
-    } else if (strcmp(kind, "topic") == 0) {
-        to.topic = name;
-        exists = m != NULL && model_find_topic(m, name) != NULL;
-    } else {
-        long long id = strtoll(name, &end, 10);
-        to.broker = (int32_t)id;
-        exists = m != NULL && end != name && *end == '\0' && id >= 0 && id <= INT32_MAX &&
-                 model_find_broker(m, to.broker) != NULL;
+    struct command_target t;
+    if (!command_check_count(call->command, call->count, why) ||
+        !command_target_parse(&t, call->command, call->words, call->count, why)) {
+        return false;
     }
-    if (name[0] == '\0') {
-        commands_usage(kind, "", &why);
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
-    } else if (!exists) {
-        ui_set_message(ui, STYLE_WARNING, "unknown %s %s", kind, text_sanitize(name, safe));
-    } else {
-        view_stack_open_target(ui, &to);
+    if (m == NULL && call->count > 0) {
+        err_set(why, "the cluster has not responded yet");
+        return false;
     }
+    /* Transactions are listed only once their view is open. */
+    if (call->count > 0 && t.view.transaction == NULL && !command_target_exists(&t.view, m, why)) {
+        return false;
+    }
+    view_stack_open_target(ui, &t.view);
+    return true;
 }
 
 /* Opens a view with an optional filter, written as "orders" or "/orders". */
@@ -66,197 +48,107 @@ static void open_filtered(struct ui *ui, enum view_id id, const char *filter)
     }
 }
 
-/* Opens the result of "acl explain", or of a list command with arguments. */
-static void open_security(struct ui *ui, enum view_id id, const char *const words[], int count)
-{
-    char line[SECURITY_LINE_BYTES];
-    struct err_text why;
-    if (security_view_command(words, count, line, &why)) {
-        view_stack_push(ui, &(struct view_target){.id = id,
-                                                  .command = count > 2 ? line : NULL,
-                                                  .broker = MODEL_NO_BROKER});
-    } else {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
-    }
-}
-
-static void set_interval(struct ui *ui, const char *word)
-{
-    char *end = NULL;
-    double seconds = strtod(word, &end);
-    if (end == word || *end != '\0' || !(seconds > 0 && seconds <= 600)) {
-        ui_set_message(ui, STYLE_WARNING, "usage: interval SECONDS (0.5 to 600)");
-    } else {
-        ui_set_interval(ui, (int64_t)(seconds * 1000));
-    }
-}
-
-static void set_theme(struct ui *ui, const char *name)
-{
-    if (!theme_by_name(name, &ui->display.theme)) {
-        ui_set_message(ui, STYLE_WARNING, "unknown theme \"%.60s\"; choose " THEME_NAMES, name);
-    }
-}
-
-static void set_mouse(struct ui *ui, const char *word)
-{
-    if (strcmp(word, "on") != 0 && strcmp(word, "off") != 0) {
-        ui_set_message(ui, STYLE_WARNING, "usage: mouse on|off");
-        return;
-    }
-    ui->display.no_mouse = strcmp(word, "off") == 0;
-    ui_set_message(ui, STYLE_NORMAL, "the mouse is %s", word);
-}
-
-static void request_mute(struct ui *ui, const char *group, bool mutes)
-{
-    struct err_text why;
-    if (group[0] == '\0') {
-        commands_usage("group", mutes ? "mute" : "unmute", &why);
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
-    } else if (ui->model == NULL || ui->recorded != NULL) {
-        ui_set_message(ui, STYLE_WARNING, "groups can be muted only while live data is shown");
-    } else {
-        mem_free(ui->mute_group);
-        ui->mute_group = mem_strdup(group);
-        ui->mutes = mutes;
-    }
-}
-
-void command_toggle_mute(struct ui *ui)
-{
-    const struct view *v = ui_view(ui);
-    const struct row *row = v->id == VIEW_GROUPS ? table_selected(&v->table) : NULL;
-    const char *name = v->id == VIEW_GROUP ? v->scope.group : row == NULL ? NULL : row->id.name;
-    const struct model_group *g =
-        name == NULL || v->model == NULL ? NULL : model_find_group(v->model, name);
-    if (g == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "select a group in the groups view (5) to mute it");
-    } else {
-        request_mute(ui, g->group, !g->muted);
-    }
-}
-
-/* Runs a command that does not change the cluster. `word` is its name and `rest` its arguments. */
-static void run_local_command(struct ui *ui, enum command_id id, const char *word, const char *rest)
-{
-    if (record_commands_run(ui, id, rest)) {
-        return;
-    }
-    switch ((int)id) {
-    case COMMAND_OPEN:
-        open_named(ui, word, rest);
-        break;
-    case COMMAND_MUTE:
-    case COMMAND_UNMUTE:
-        rest += strcspn(rest, " ");
-        request_mute(ui, rest + strspn(rest, " "), id == COMMAND_MUTE);
-        break;
-    case COMMAND_AT:
-        snprintf(ui->at, sizeof ui->at, "%s", rest[0] == '\0' ? "?" : rest);
-        break;
-    case COMMAND_WRITE:
-        snprintf(ui->write_to, sizeof ui->write_to, "%s", rest);
-        break;
-    case COMMAND_URP:
-        view_stack_push(ui, &(struct view_target){.id = VIEW_PARTITIONS,
-                                                  .broker = MODEL_NO_BROKER,
-                                                  .reason = MODEL_REASON_OUT_OF_SYNC});
-        break;
-    case COMMAND_INTERNAL:
-        view_stack_toggle_internal(ui);
-        break;
-    case COMMAND_INTERVAL:
-        set_interval(ui, rest);
-        break;
-    case COMMAND_SORT:
-        sort_by_title(ui, rest);
-        break;
-    case COMMAND_THEME:
-        set_theme(ui, rest);
-        break;
-    case COMMAND_MOUSE:
-        set_mouse(ui, rest);
-        break;
-    case COMMAND_PAUSE:
-        ui->paused = !ui->paused;
-        break;
-    case COMMAND_REFRESH:
-        ui->refresh = true;
-        break;
-    case COMMAND_CONTEXTS:
-        view_stack_open(ui, VIEW_CONTEXTS);
-        break;
-    case COMMAND_HELP:
-        view_stack_open(ui, VIEW_HELP);
-        break;
-    case COMMAND_QUIT:
-        action_dialog_quit(ui);
-        break;
-    default:
-        break;
-    }
-}
-
-/* Expands the aliases "q" and "ctx". */
-static const char *expand_alias(const char *word)
-{
-    return strcmp(word, "q") == 0 ? "quit" : strcmp(word, "ctx") == 0 ? "contexts" : word;
-}
-
 void command_split(const char *text, struct command_words *out)
 {
     char *more = NULL;
     *out = (struct command_words){.words = {"", ""}};
     snprintf(out->copy, sizeof out->copy, "%s", text);
-    for (char *w = strtok_r(out->copy, " ", &more); w != NULL && out->count < COMMANDS_MAX_WORDS;
-         w = strtok_r(NULL, " ", &more)) {
+    for (char *w = strtok_r(out->copy, " ", &more); w != NULL; w = strtok_r(NULL, " ", &more)) {
+        if (out->count == COMMANDS_MAX_WORDS) {
+            out->is_truncated = true;
+            return;
+        }
         out->words[out->count++] = w;
     }
 }
 
+/* Returns the typed line from word number `index` on. */
+static const char *text_from(const char *text, const struct command_words *w, int index)
+{
+    return index < w->count ? text + (w->words[index] - w->copy) : "";
+}
+
+/* Returns false and sets `why` if the command cannot run. */
+static bool run_call(struct ui *ui, const struct command_call *call, bool is_truncated,
+                     struct err_text *why)
+{
+    const struct command *c = call->command;
+    char usage[TEXT_MAX];
+    if (!command_is_available(c, COMMAND_AT_PROMPT)) {
+        err_set(why, "run this command in a shell: barnabas %s", command_usage(c, usage));
+        return false;
+    }
+    if (c->prompt != NULL) {
+        /* The function checks its own arguments, because some may contain spaces. */
+        if (c->synopsis[0] == '\0' && c->options == NULL &&
+            !command_check_count(c, call->count, why)) {
+            return false;
+        }
+        c->prompt(ui, call);
+        return true;
+    }
+    for (int i = 0; i < call->count; i++) {
+        if (strncmp(call->words[i], "--", 2) == 0) {
+            err_set(why, "options work only in a shell; usage: %s", command_usage(c, usage));
+            return false;
+        }
+    }
+    if (is_truncated) {
+        err_set(why, "too many arguments: a command has at most %d words", COMMANDS_MAX_WORDS);
+        return false;
+    }
+    if (c->view != NULL) {
+        return open_view(ui, call, why);
+    }
+    action_dialog_run_command(ui, c, call->words, call->count);
+    return true;
+}
+
+/* Handles a line that is not a command. ":topic orders" is short for ":topic describe orders". */
+static bool open_or_explain(struct ui *ui, const struct command_words *w, struct err_text *why)
+{
+    const char *const words[] = {w->words[0], "describe", w->words[1]};
+    struct command_call call;
+    struct err_text missing = {""};
+    if (w->count == 2 && command_resolve(ui->grammar, words, 3, &call) && call.count == 1 &&
+        call.command->view != NULL && command_check_count(call.command, 1, why) &&
+        open_view(ui, &call, &missing)) {
+        return true;
+    }
+    if (!command_explain_unknown(ui->grammar, COMMAND_AT_PROMPT, w->words, w->count, why) &&
+        missing.text[0] != '\0') {
+        *why = missing;
+    }
+    return false;
+}
+
 void command_run(struct ui *ui, const char *text)
 {
-    struct command_words split;
-    enum view_id id;
+    struct command_words w;
+    struct command_call call;
     struct err_text why;
-    command_split(text, &split);
-    const char **words = split.words;
-    int count = split.count;
-    const char *rest = text + strspn(text, " ");
-    rest += strcspn(rest, " ");
-    rest += strspn(rest, " ");
-    const char *word = expand_alias(words[0]);
-    const struct command *c = commands_find(word, words[1]);
-    if (count == 0) {
+    char safe[TEXT_MAX];
+    enum view_id id;
+    bool ran = true;
+    command_split(text, &w);
+    if (w.count == 0) {
         return;
     }
-    if (view_by_name(word, &id)) {
-        open_filtered(ui, id, rest);
-    } else if (c != NULL && c->id == COMMAND_SHOW &&
-               (view_by_name(c->view, &id) || view_extra_by_name(c->view, &id)) &&
-               security_is_view(id)) {
-        open_security(ui, id, words, count);
-    } else if (c != NULL && c->id == COMMAND_SHOW && c->min_args == 2) {
-        open_named(ui, word, count > 2 ? words[2] : "");
-    } else if (c != NULL && c->id == COMMAND_SHOW && count == 2 && view_by_name(c->view, &id)) {
-        view_stack_open(ui, id);
-    } else if (c != NULL && !commands_in_prompt(c)) {
-        ui_set_message(ui, STYLE_WARNING, "run this command in a shell: barnabas %s%s", c->name,
-                       c->synopsis);
-    } else if (c != NULL && commands_is_action(c)) {
-        action_dialog_run_command(ui, c, words, count);
-    } else if (c != NULL) {
-        run_local_command(ui, c->id, word, rest);
-    } else if (commands_usage(word, "", &why)) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+    bool is_command = command_resolve(ui->grammar, w.words, w.count, &call);
+    int name_words = is_command ? w.count - call.count : 0;
+    if (name_words < 2 && view_by_name(w.words[0], &id)) {
+        open_filtered(ui, id, text_from(text, &w, 1));
+    } else if (is_command) {
+        call.text = text_from(text, &w, name_words);
+        ran = run_call(ui, &call, w.is_truncated, &why);
     } else {
-        char safe[TEXT_MAX];
-        ui_set_message(ui, STYLE_WARNING, "unknown command %s; press ? for a list",
-                       text_sanitize(word, safe));
+        ran = open_or_explain(ui, &w, &why);
+    }
+    if (!ran) {
+        ui_set_message(ui, STYLE_WARNING, "%s", text_sanitize(why.text, safe));
     }
     /* A rejected user command may contain a password that was typed as an argument. */
-    if (strcmp(word, "user") == 0 && count > 3 && !action_is_open(&ui->action)) {
+    if (strcmp(w.words[0], "user") == 0 && w.count > 3 && !action_is_open(&ui->action)) {
         prompt_forget(&ui->prompt);
     }
 }

@@ -47,11 +47,11 @@ static void choose(struct ui *ui, int32_t broker)
 {
     char partition[TEXT_MAX];
     char id[16];
-    const char *words[COMMANDS_MAX_WORDS + 1] = {"lead", partition, id};
+    const char *words[] = {partition, id};
     snprintf(partition, sizeof partition, "%s-%d", ui->picker.topic, (int)ui->picker.partition);
     snprintf(id, sizeof id, "%d", (int)broker);
     ui->picker.open = false;
-    action_dialog_run_command(ui, commands_find(words[0], ""), words, 3);
+    action_dialog_run_command(ui, command_named(ui->grammar, "partition lead"), words, 2);
 }
 
 void leader_picker_handle_key(struct ui *ui, int key)

@@ -26,37 +26,44 @@ static void add(void *ctx, const char *word)
  * it, and the user has not typed it. */
 static bool omits_target(const struct ui *ui, const struct command_words *w)
 {
-    const struct command *c = commands_find(w->words[0], w->words[1]);
+    struct command_call call;
     const struct view *v = ui_view(ui);
-    if (c == NULL || v->model == NULL) {
+    if (!command_resolve(ui->grammar, w->words, w->count, &call) || v->model == NULL ||
+        !command_is_action(call.command)) {
         return false;
     }
-    if (c->id == COMMAND_RESET) {
-        return v->ops->resets && model_find_group(v->model, w->words[1]) == NULL;
+    const char *synopsis = call.command->synopsis;
+    const char *first = call.count > 0 ? call.words[0] : "";
+    if (strncmp(synopsis, "GROUP TO", strlen("GROUP TO")) == 0) {
+        return v->ops->resets && model_find_group(v->model, first) == NULL;
     }
-    return (c->id == COMMAND_LEAD || c->id == COMMAND_REASSIGN) &&
-           v->ops->elects == VIEW_ELECTS_PARTITION && strpbrk(w->words[1], ":-") == NULL;
+    return strncmp(synopsis, "TOPIC-PARTITION BROKER", strlen("TOPIC-PARTITION BROKER")) == 0 &&
+           v->ops->elects == VIEW_ELECTS_PARTITION && strpbrk(first, ":-") == NULL;
 }
 
 void command_complete(const void *ctx, struct prompt_choices *choices)
 {
     struct context context = {ctx, choices};
     struct completion c = {.prefix = choices->word,
-                           .is_available = commands_in_prompt,
+                           .grammar = context.ui->grammar,
+                           .where = COMMAND_AT_PROMPT,
                            .get_model = get_model,
                            .add = add,
                            .ctx = &context};
     struct command_words w;
     command_split(choices->line, &w);
     for (int i = 0; w.count == 0 && i < VIEW_NAMED_COUNT; i++) {
-        completion_offer(&c, view_ops_of((enum view_id)i)->name);
+        const char *name = view_ops_of((enum view_id)i)->name;
+        if (command_noun_named(c.grammar, name) == NULL) {
+            completion_offer(&c, name);
+        }
     }
     bool omitted = omits_target(context.ui, &w);
     if (omitted) {
         w.words[w.count] = "";
         completion_offer_next(&c, w.words, w.count + 1);
     }
-    if (!omitted || (w.count == 1 && choices->count == 0)) {
+    if (!omitted || (w.count <= 2 && choices->count == 0)) {
         completion_offer_next(&c, w.words, w.count);
     }
 }

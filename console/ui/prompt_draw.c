@@ -45,12 +45,15 @@ static void draw_choices(const struct prompt *p, struct screen *s, int row)
     }
 }
 
-int prompt_draw(const struct prompt *p, struct screen *s, int row)
+int prompt_draw(const struct ui *ui, struct screen *s, int row)
 {
-    char usage[TEXT_MAX] = "";
+    const struct prompt *p = &ui->prompt;
+    char usage[TEXT_MAX] = "Command";
+    struct command_call call;
     struct command_words w;
     command_split(p->text, &w);
-    const struct command *c = commands_find(w.words[0], w.words[1]);
+    const struct command *c =
+        command_resolve(ui->grammar, w.words, w.count, &call) ? call.command : NULL;
     const char *help = c == NULL ? "" : c->help;
     struct area area = {.rows = MAX_HELP_ROWS, .columns = screen_columns(s)};
     int help_rows = panel_draw_text(NULL, area, STYLE_NORMAL, help);
@@ -60,7 +63,9 @@ int prompt_draw(const struct prompt *p, struct screen *s, int row)
     }
     area.rows = help_rows + 2;
     area.row = row - area.rows;
-    text_add(usage, "%s%s", c == NULL ? "Command" : c->name, c == NULL ? "" : c->synopsis);
+    if (c != NULL) {
+        command_usage(c, usage);
+    }
     struct area inside = panel_draw(s, area, (struct panel_frame){.title = usage});
     inside.rows = help_rows;
     panel_draw_text(s, inside, STYLE_NORMAL, help);

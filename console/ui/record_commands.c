@@ -50,11 +50,16 @@ static void open_messages(struct ui *ui, const char *arguments)
     text_add(name, "%.*s", (int)size, arguments);
     if (size == 0 || !position_parse_browsing(arguments + size + strspn(arguments + size, " "),
                                               ui->now_ms, &to.from)) {
-        ui_set_message(ui, STYLE_WARNING, "usage: messages TOPIC[-PARTITION] [FROM]; FROM is %s",
+        ui_set_message(ui, STYLE_WARNING, "usage: topic tail TOPIC[-PARTITION] [FROM]; FROM is %s",
                        POSITION_USAGE);
     } else if (resolve_name(ui, name, topic, &to.partition)) {
         view_stack_open_target(ui, &to);
     }
+}
+
+void record_commands_tail(struct ui *ui, const struct command_call *call)
+{
+    open_messages(ui, call->text);
 }
 
 static void restart_scan(struct view *v)
@@ -64,14 +69,14 @@ static void restart_scan(struct view *v)
     view_reload(v);
 }
 
-static void seek(struct ui *ui, const char *word)
+void record_commands_seek(struct ui *ui, const struct command_call *call)
 {
     struct view *v = ui_view(ui);
     struct position from;
     if (v->id != VIEW_MESSAGES) {
         ui_set_message(ui, STYLE_NORMAL,
                        "the :from command works only in the messages view; press t on a topic");
-    } else if (!position_parse_browsing(word, ui->now_ms, &from)) {
+    } else if (!position_parse_browsing(call->text, ui->now_ms, &from)) {
         ui_set_message(ui, STYLE_WARNING, ":from expects %s", POSITION_USAGE);
     } else {
         query_seek(&v->records->query, from);
@@ -80,8 +85,9 @@ static void seek(struct ui *ui, const char *word)
 }
 
 /* A search covers all partitions unless it names one, because clients hash keys differently. */
-static void search(struct ui *ui, const char *line)
+void record_commands_search(struct ui *ui, const struct command_call *call)
 {
+    const char *line = call->text;
     const char *topic = require_topic(ui);
     struct query query;
     struct err_text error;
@@ -89,7 +95,7 @@ static void search(struct ui *ui, const char *line)
         return;
     }
     query_init(&query, topic, ANY_PARTITION);
-    commands_usage("search", "", &error);
+    command_check_count(call->command, 0, &error);
     if (line[0] == '\0' || !query_parse(&query, line, ui->now_ms, &error)) {
         ui_set_message(ui, STYLE_WARNING, "%s", error.text);
         query_free(&query);
@@ -133,8 +139,9 @@ static void preview(struct ui *ui, const char *topic, const struct message *m)
     }
 }
 
-static void produce(struct ui *ui, const char *line)
+void record_commands_produce(struct ui *ui, const struct command_call *call)
 {
+    const char *line = call->text;
     static const char *const names[] = {"key", "header", NULL};
     char topic[ACTION_TOPIC_BYTES];
     struct arena arena = {0};
@@ -152,10 +159,9 @@ static void produce(struct ui *ui, const char *line)
         }
     }
     m.value.raw = message_text_bytes(line);
-    if (line[0] == '\0') {
-        struct err_text usage;
-        commands_usage("produce", "", &usage);
-        ui_set_message(ui, STYLE_WARNING, "%s", usage.text);
+    if (line[0] == '\0' || strncmp(line, "--", 2) == 0) {
+        ui_set_message(ui, STYLE_WARNING,
+                       "usage: produce TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE");
     } else if (resolve_name(ui, destination, topic, &m.partition)) {
         preview(ui, topic, &m);
     }
@@ -172,8 +178,9 @@ static const struct message *require_record(struct ui *ui)
     return m;
 }
 
-static void republish(struct ui *ui, const char *destination)
+void record_commands_republish(struct ui *ui, const struct command_call *call)
 {
+    const char *destination = call->text;
     char topic[ACTION_TOPIC_BYTES];
     const struct message *original = require_record(ui);
     if (original == NULL) {
@@ -206,17 +213,9 @@ static void confirm(struct ui *ui, const char *name)
     }
 }
 
-bool record_commands_run(struct ui *ui, enum command_id id, const char *arguments)
+void record_commands_confirm(struct ui *ui, const struct command_call *call)
 {
-    static void (*const handlers[])(struct ui *, const char *) = {
-        [COMMAND_MESSAGES] = open_messages, [COMMAND_FROM] = seek,
-        [COMMAND_SEARCH] = search,          [COMMAND_PRODUCE] = produce,
-        [COMMAND_REPUBLISH] = republish,    [COMMAND_CONFIRM] = confirm};
-    if (id >= sizeof handlers / sizeof *handlers || handlers[id] == NULL) {
-        return false;
-    }
-    handlers[id](ui, arguments);
-    return true;
+    confirm(ui, call->text);
 }
 
 static void prompt_for_destination(struct ui *ui, bool republishing)

@@ -4,8 +4,15 @@
 
 #include "console/ui/ui.h"
 
-/* These return false if the key or command should have its usual effect instead. */
+/* Returns false if the key should have its usual effect instead. */
 bool record_commands_handle_key(struct ui *ui, int key);
-bool record_commands_run(struct ui *ui, enum command_id id, const char *arguments);
+
+/* The command table points at these. They report errors on the message line. */
+void record_commands_tail(struct ui *ui, const struct command_call *call);
+void record_commands_seek(struct ui *ui, const struct command_call *call);
+void record_commands_search(struct ui *ui, const struct command_call *call);
+void record_commands_produce(struct ui *ui, const struct command_call *call);
+void record_commands_republish(struct ui *ui, const struct command_call *call);
+void record_commands_confirm(struct ui *ui, const struct command_call *call);
 
 #endif

@@ -490,7 +490,7 @@ static int draw_footer(struct ui *ui, struct screen *s, int top)
     }
     draw_hints(ui, s, row + 1);
     if (ui->prompt.open) {
-        return prompt_draw(&ui->prompt, s, row);
+        return prompt_draw(ui, s, row);
     }
     if (ui->sort_picker_open) {
         return sort_picker_draw(ui, s, row);

@@ -14,9 +14,10 @@
 
 enum { RESULT_DISPLAY_MS = 5000 };
 
-void ui_init(struct ui *ui, const char *bootstrap, int interval_ms)
+void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap, int interval_ms)
 {
     memset(ui, 0, sizeof *ui);
+    ui->grammar = grammar;
     ui->bootstrap = bootstrap;
     ui->interval_ms = interval_ms;
     ui->stack[0] = view_new(&(struct view_target){.id = VIEW_OVERVIEW, .broker = MODEL_NO_BROKER});

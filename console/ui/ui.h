@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "console/ui/action_panel.h"
+#include "console/model/command.h"
 #include "console/model/model.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
@@ -56,6 +57,7 @@ struct ui_display {
 };
 
 struct ui {
+    const struct grammar *grammar; /* The commands of the prompt; borrowed. */
     /* The cluster-wide views opened so far. They live until ui_free(), so that they keep their
      * cursor, filter and sort order. The stack borrows these views and owns all others. */
     struct view *screens[VIEW_NAMED_COUNT];
@@ -133,8 +135,8 @@ struct ui {
     char lookup_id[ACTION_ENTRY_ID_BYTES];
 };
 
-/* Initializes the UI with the overview screen open. `bootstrap` must outlive the UI. */
-void ui_init(struct ui *ui, const char *bootstrap, int interval_ms);
+/* Initializes the UI with the overview screen open. The arguments must outlive the UI. */
+void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap, int interval_ms);
 void ui_free(struct ui *ui);
 void ui_key(struct ui *ui, int key, int screen_rows_count);
 void ui_paste(struct ui *ui, int key);

@@ -29,6 +29,7 @@ struct command_words {
     char copy[PROMPT_MAX_BYTES + 1];
     const char *words[COMMANDS_MAX_WORDS + 1];
     int count;
+    bool is_truncated; /* The line has more words than fit. */
 };
 void command_split(const char *text, struct command_words *out);
 /* Opens the `:` prompt, prefilled with `text`. */
@@ -39,7 +40,7 @@ void command_toggle_mute(struct ui *ui);
 /* Lists the completions for the `:` prompt. `ctx` is the struct ui. */
 void command_complete(const void *ctx, struct prompt_choices *choices);
 /* Draws the open prompt on `row` and its help above. Returns the first row used. */
-int prompt_draw(const struct prompt *p, struct screen *s, int row);
+int prompt_draw(const struct ui *ui, struct screen *s, int row);
 
 /* Switches screens. Returns false if `input` is not a key of the tab bar. */
 bool tab_bar_handle_key(struct ui *ui, enum input input);

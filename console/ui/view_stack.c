@@ -50,6 +50,7 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
     v->opened_from = ui_view(ui)->ops;
     v->format = ui->format;
     v->contexts = ui->contexts;
+    v->grammar = ui->grammar;
     /* Release the previous view's cluster data only after view_new() has copied the strings in
      * `to`, because they may point into that data. */
     view_release_snapshot(ui_view(ui));

@@ -21,7 +21,7 @@
 #include "common/base/arena.h"
 #include "common/base/err.h"
 #include "console/model/model.h"
-#include "console/model/command_table.h"
+#include "console/model/command.h"
 #include "console/model/text_format.h"
 
 enum {
@@ -174,7 +174,7 @@ enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
                       struct err_text *text);
 void action_spec_free(struct action_spec *spec);
 
-/* Parses any action command except undo and resume. words[0] is the command name. Like the
+/* Parses any action command except undo and resume. `words` are its arguments. Like the
  * constructors below, returns ERR_INVALID and sets `text` if the arguments are invalid. */
 enum err action_spec_parse(struct action_spec *spec, const struct command *c,
                            const char *const words[], int count, int64_t now_ms,

@@ -72,16 +72,29 @@ static enum err parse_dir_command(struct action_spec *spec, enum command_id id,
 }
 
 enum err action_spec_parse(struct action_spec *spec, const struct command *c,
-                           const char *const words[], int count, int64_t now_ms,
+                           const char *const arguments[], int argument_count, int64_t now_ms,
                            struct err_text *text)
 {
+    char name[TEXT_MAX] = "";
+    char *verb = name;
+    const char *words[COMMANDS_MAX_WORDS + 3] = {NULL};
+    int count = 0;
+    text_add(name, "%s", c->legacy == NULL ? "-" : c->legacy);
+    while (verb != NULL) {
+        words[count++] = strsep(&verb, " ");
+    }
+    for (int i = 0; i < argument_count; i++) {
+        words[count++] = arguments[i];
+    }
     const char *first = count > 1 ? words[1] : "";
     const char *second = count > 2 ? words[2] : "";
     char rest[640];
     int32_t broker = 0;
-    if (count - 1 < c->min_args || count - 1 > c->max_args) {
-        commands_usage(words[0], first, text);
+    if (!command_check_count(c, argument_count, text)) {
         return ERR_INVALID;
+    }
+    if (c->action != NULL) {
+        return action_parse(spec, c->action, arguments, argument_count, now_ms, NULL, text);
     }
     switch ((int)c->id) {
     case COMMAND_RESET:

@@ -24,7 +24,7 @@ enum err action_spec_rebalance(struct action_spec *spec, const char *const words
         return ERR_NONE;
     }
     if (strcmp(words[0], "balance") == 0 || !number) {
-        commands_usage(words[0], "", text);
+        err_set(text, "%.300s: expected a broker id", words[1]);
         return ERR_INVALID;
     }
     spec->id = strcmp(words[0], "drain") == 0 ? ACTION_DRAIN : ACTION_SPREAD;

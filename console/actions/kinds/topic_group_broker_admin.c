@@ -103,7 +103,6 @@ enum err action_spec_resource(struct action_spec *spec, const char *const words[
         good = count == 2 && parse_number(words[1], INT32_MAX, &spec->broker);
     }
     if (!good) {
-        commands_usage(words[0], count > 1 ? words[1] : "", text);
         return ERR_INVALID;
     }
     enum err e = ERR_NONE;

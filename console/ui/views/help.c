@@ -1,5 +1,7 @@
 /* The help view, generated from the key and command tables. */
-#include "console/model/command_table.h"
+#include <string.h>
+
+#include "console/model/command.h"
 #include "console/term/key_bindings.h"
 #include "console/ui/views/view.h"
 
@@ -124,14 +126,13 @@ static void add_terms(struct table *t)
     }
 }
 
-static void add_commands(struct table *t, const char *heading, bool actions)
+static void add_commands(struct view *v, const char *heading, bool with_noun)
 {
-    int count = 0;
-    const struct command *commands = commands_table(&count);
-    add_heading(t, heading);
-    for (const struct command *c = commands; c < commands + count; c++) {
-        if (commands_in_prompt(c) && commands_is_action(c) == actions) {
-            table_add(t, (struct row){{c->name, IS_COMMAND}, c, NULL});
+    add_heading(&v->table, heading);
+    for (const struct command *c = v->grammar->commands; c->name != NULL; c++) {
+        if (command_is_available(c, COMMAND_AT_PROMPT) &&
+            (strchr(c->name, ' ') != NULL) == with_noun) {
+            table_add(&v->table, (struct row){{c->name, IS_COMMAND}, c, NULL});
         }
     }
 }
@@ -140,8 +141,8 @@ static void load(struct view *v)
 {
     add_keys(v);
     add_terms(&v->table);
-    add_commands(&v->table, "Commands", false);
-    add_commands(&v->table, "Admin commands", true);
+    add_commands(v, "Console commands", false);
+    add_commands(v, "Cluster commands", true);
 }
 
 const struct view_ops view_help = {

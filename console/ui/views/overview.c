@@ -3,6 +3,8 @@
  * among other panels.
  *
  * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
+#include <string.h>
+
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/freshness.h"
@@ -137,10 +139,12 @@ static void rank_objects(const struct view *v, struct overview *o)
 static enum view_id detail_view(enum model_reason_id id)
 {
     const char *name = health_condition_of(id)->view;
-    enum view_id view = VIEW_OVERVIEW;
-    bool exists = name == NULL || view_by_name(name, &view) || view_extra_by_name(name, &view);
-    ASSERT(exists);
-    return view;
+    int view = VIEW_OVERVIEW;
+    while (name != NULL && strcmp(view_ops_of((enum view_id)view)->name, name) != 0) {
+        view++;
+        ASSERT(view < VIEW_COUNT);
+    }
+    return (enum view_id)view;
 }
 
 static void load(struct view *v)

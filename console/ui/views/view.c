@@ -143,17 +143,14 @@ bool view_by_name(const char *name, enum view_id *id)
     return false;
 }
 
-bool view_extra_by_name(const char *name, enum view_id *id)
+enum view_id view_id_of(const struct view_ops *ops)
 {
-    static const enum view_id ids[] = {VIEW_GROUP,   VIEW_TRANSACTION, VIEW_MESSAGES,
-                                       VIEW_EXPLAIN, VIEW_DAMAGE,      VIEW_CONTEXTS};
-    for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
-        if (strcmp(views[ids[i]]->name, name) == 0) {
-            *id = ids[i];
-            return true;
-        }
+    int id = 0;
+    while (views[id] != ops) {
+        id++;
+        ASSERT(id < VIEW_COUNT);
     }
-    return false;
+    return (enum view_id)id;
 }
 
 struct view *view_new(const struct view_target *to)

@@ -99,6 +99,7 @@ struct view {
     enum record_format format;
     /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */
     const struct view_contexts *contexts;
+    const struct grammar *grammar; /* The commands that the help view lists; borrowed. */
 };
 
 /* Identifies a view to open and the topic, group or broker to show in it. Does not own its
@@ -220,9 +221,7 @@ bool view_is_specific_key(enum input input);
 const char *view_required_acls(enum model_part_id part);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
-/* Looks up "group", "transaction", "messages", "explain", "damage" or "contexts" by name. --once
- * accepts these views in addition to the cluster-wide ones. */
-bool view_extra_by_name(const char *name, enum view_id *id);
+enum view_id view_id_of(const struct view_ops *ops);
 
 /* Creates the view described by `to`, copying its strings. Free it with view_free. */
 struct view *view_new(const struct view_target *to);

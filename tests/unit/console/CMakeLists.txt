@@ -7,7 +7,7 @@ unit_test(test_console_formatting_and_prompt
 foreach(test test_console_screens test_console_overview test_console_record_views test_console_broker_safe_to_stop)
   unit_test(${test}
     SOURCES ${test}.c screen_fixture.c cluster_snapshot_fixture.c
-    USES console_ui console_views console_term console_model base)
+    USES console_app console_ui console_views console_term console_model base)
 endforeach()
 
 unit_test(test_console_health
@@ -24,11 +24,11 @@ unit_test(test_console_options
 
 unit_test(test_console_navigation
   SOURCES test_console_navigation.c screen_fixture.c cluster_snapshot_fixture.c
-  USES console_ui console_views console_term console_model base)
+  USES console_app console_ui console_views console_term console_model base)
 
 unit_test(test_console_clients
   SOURCES test_console_clients.c screen_fixture.c cluster_snapshot_fixture.c
-  USES console_ui console_views console_responses console_recording console_model base)
+  USES console_app console_ui console_views console_responses console_recording console_model base)
 
 foreach(test test_console_column_layout test_console_table)
   unit_test(${test}
@@ -44,7 +44,7 @@ endforeach()
 
 unit_test(test_console_key_bindings
   SOURCES test_console_key_bindings.c cluster_snapshot_fixture.c
-  USES console_ui console_views console_term console_model base)
+  USES console_app console_ui console_views console_term console_model base)
 
 unit_test(test_console_cluster_selection
   SOURCES test_console_cluster_selection.c
@@ -74,7 +74,9 @@ unit_test(test_console_connection
   SOURCES test_console_connection.c
   USES console_config client net base
   LINKS PkgConfig::LIBUV)
-# These tests replace the admin client with the fake in action_fixture.c.
+# These tests replace the admin client with the fake in action_fixture.c. The command table links the real
+# client too, so a test that uses the table must let the first definition win.
+set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_test(test_console_action
   SOURCES test_console_action.c action_fixture.c
   USES console_actions console_ui console_model client wire base)
@@ -98,15 +100,17 @@ unit_test(test_console_placement
   USES console_actions console_model base)
 unit_test(test_console_evacuate_leaders
   SOURCES test_console_evacuate_leaders.c action_fixture.c bulk_action_fixture.c
-  USES console_actions console_ui console_model client wire base)
+  USES console_app console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 unit_test(test_console_journal
   SOURCES test_console_journal.c action_fixture.c bulk_action_fixture.c ../../console/driver/simulated_clock.c
   USES console_app console_actions console_ui console_model client wire base
-  LINKS PkgConfig::JANSSON)
+  LINKS ${FAKE_ADMIN_CLIENT} PkgConfig::JANSSON)
 unit_test(test_console_resume_undo
   SOURCES test_console_resume_undo.c action_fixture.c bulk_action_fixture.c
-  USES console_app console_actions console_ui console_model client wire base)
+  USES console_app console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_reset_offsets
   SOURCES test_console_reset_offsets.c action_fixture.c group_fixture.c
   USES console_actions console_ui console_model client wire base)

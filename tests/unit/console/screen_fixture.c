@@ -10,6 +10,7 @@
 #include <time.h>
 #include <cmocka.h>
 
+#include "console/app/command_table.h"
 #include "console/term/screen.h"
 #include "console/model/text_format.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
@@ -83,7 +84,7 @@ int start(void **state)
 {
     (void)state;
     model = fixture_model();
-    ui_init(&ui, "127.0.0.1:9092", 2000);
+    ui_init(&ui, &command_table, "127.0.0.1:9092", 2000);
     mismatches = 0;
     return 0;
 }

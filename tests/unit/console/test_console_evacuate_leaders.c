@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/wire/kafka_error.h"
+#include "console/app/command_table.h"
 #include "console/actions/action_executor.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/action_fixture.h"
@@ -540,7 +541,7 @@ static void test_quit_warns_about_running_action(void **state)
     struct ui ui;
     struct action_spec spec;
     (void)state;
-    ui_init(&ui, "", 2000);
+    ui_init(&ui, &command_table, "", 2000);
     bulk_init(&cluster, 180);
     action_spec_evacuate(&spec, 1);
     bulk_confirm(&cluster, &ui.action, &spec);

@@ -13,6 +13,7 @@
 #include <jansson.h>
 
 #include "common/wire/kafka_error.h"
+#include "console/app/command_table.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/actions/journal/journal.h"
 #include "tests/console/driver/simulated_clock.h"
@@ -274,7 +275,7 @@ static void test_resume_prompt_waits_for_typing(void **state)
     (void)state;
     interrupt_evacuation();
     const struct model *m = bulk_snapshot(&cluster);
-    ui_init(&ui, "", 2000);
+    ui_init(&ui, &command_table, "", 2000);
     ui_key(&ui, ':', 24);
     ui_show(&ui, m);
     model_unref(m);

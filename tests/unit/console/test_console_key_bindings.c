@@ -5,6 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/app/command_table.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/ui.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
@@ -25,7 +26,7 @@ static int start(void **state)
 {
     (void)state;
     model = fixture_model();
-    ui_init(&ui, "127.0.0.1:9092", 2000);
+    ui_init(&ui, &command_table, "127.0.0.1:9092", 2000);
     return 0;
 }
 
@@ -320,9 +321,7 @@ static void test_the_help_has_every_key_and_command(void **state)
 {
     (void)state;
     int count = 0;
-    int commands = 0;
     const struct key_binding *bindings = keys_table(&count);
-    const struct command *table = commands_table(&commands);
     ui_show(&ui, model);
     for (char view = '1'; view <= '9'; view++) {
         ui_key(&ui, view, ROWS);
@@ -331,8 +330,8 @@ static void test_the_help_has_every_key_and_command(void **state)
         for (int i = 0; i < count; i++) {
             assert_true(help_lists(&bindings[i]));
         }
-        for (int i = 0; i < commands; i++) {
-            assert_int_equal(help_lists(&table[i]), commands_in_prompt(&table[i]));
+        for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+            assert_int_equal(help_lists(c), command_is_available(c, COMMAND_AT_PROMPT));
         }
         keys("?");
     }

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "console/app/command_table.h"
 #include "console/app/help_text.h"
 #include "console/model/units.h"
 #include <setjmp.h>
@@ -29,14 +30,14 @@ static enum err parse(const char *arguments)
 static void test_negative_numbers_are_operands(void **state)
 {
     (void)state;
-    assert_int_equal(parse("reset-offsets -bhost:1 readers -20 --dry-run orders --timeout=2"),
+    assert_int_equal(parse("group reset -bhost:1 readers -20 --dry-run orders --timeout=2"),
                      ERR_NONE);
     assert_string_equal(options.target.bootstrap, "host:1");
     assert_string_equal(options.words[1], "-20");
     assert_string_equal(options.words[2], "orders");
     assert_true(options.dry_run);
     assert_int_equal(options.timeout_ms, 2000);
-    assert_int_equal(parse("--once messages orders:0 -5 -c prod"), ERR_NONE);
+    assert_int_equal(parse("topic tail orders:0 -5 -c prod"), ERR_NONE);
     assert_string_equal(options.words[1], "-5");
     assert_string_equal(options.target.context, "prod");
 }
@@ -48,15 +49,33 @@ static void test_errors_name_the_option(void **state)
         {"--nonsense", "unknown option --nonsense; see --help"},
         {"-x", "unknown option -x; see --help"},
         {"-", "unknown option -; see --help"},
-        {"--check=yes", "--check takes no value"},
-        {"drain 1 --partitions 3", "--partitions applies only to: topic create"},
+        {"cluster check --wait=yes", "--wait takes no value"},
+        {"topic list --formt json", "unknown option --formt; did you mean --format?"},
+        {"broker drain 1 --partitions 3",
+         "--partitions does not apply to broker drain; see barnabas broker drain --help"},
+        {"topic list --dry-run",
+         "--dry-run does not apply to topic list; see barnabas topic list --help"},
+        {"topic delete t --replay last",
+         "--replay does not apply to topic delete; see barnabas topic delete --help"},
+        {"--format json", "--format needs a command; see --help"},
+        {"topic list --format raw", "--format raw does not apply to topic list; use table or json"},
+        {"group reset g 0 --format csv", "group reset: --format csv requires --dry-run"},
         {"topic create t 1 --partitions 3",
          "topic create: the number of partitions is given twice"},
-        {"group lst", "usage: group list|describe|delete|mute|unmute ..."},
-        {"help nonsense", "unknown command nonsense; see --help"},
         {"-c", "--context needs a value: NAME"},
-        {"--password-file", "--password-file needs a value: FILE"},
         {"--timeout -1", "--timeout -1: expected a number of seconds from 0.1 to 3600"},
+        {"topic describe", "usage: topic describe TOPIC"},
+        {"topic list orders", "usage: topic list"},
+        {"broker check one", "one: expected a broker id"},
+        {"help nonsense", "unknown command nonsense; see --help"},
+        {"group lst", "unknown command group lst; did you mean \"group list\"?"},
+        {"topc descibe t", "unknown command topc; did you mean \"topic describe\"?"},
+        {"list topics", "unknown command list; did you mean \"topic list\"?"},
+        {"reset-offset g 0", "unknown command reset-offset; did you mean \"group reset\"?"},
+        {"partiton", "unknown command partiton; did you mean \"partition list\"?"},
+        {"quota", "quota needs a verb; choose list, set, delete"},
+        {"quota raise", "unknown command quota raise; choose list, set, delete"},
+        {"kafka:9092", "unknown command kafka:9092; to connect to a broker, use -b kafka:9092"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         assert_int_equal(parse(cases[i][0]), ERR_INVALID);
@@ -64,33 +83,118 @@ static void test_errors_name_the_option(void **state)
     }
 }
 
-static void test_help_fits_80_columns(void **state)
+static void test_a_mistaken_check_is_still_a_check(void **state)
 {
     (void)state;
+    static const char *const lines[] = {"--nonsense cluster check", "broker check",
+                                        "--check --nonsense", "--check topic list",
+                                        "cluster check-migration --timeout x"};
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+        assert_int_equal(parse(lines[i]), ERR_INVALID);
+        assert_true(options.check);
+    }
+}
+
+/* Returns the number of lines of the help that `words` selects, after checking their width. */
+static int count_help_lines(const char *words)
+{
     char *help = NULL;
+    char arguments[200];
     size_t size = 0;
-    FILE *stream = open_memstream(&help, &size);
-    assert_int_equal(parse("help"), ERR_NONE);
-    help_print(&options, stream);
     int count = 0;
-    for (const struct command *c = commands_table(&count); count-- > 0; c++) {
-        char line[200];
-        if (commands_in_shell(c)) {
-            snprintf(line, sizeof line, "%s --help", c->name);
-            assert_int_equal(parse(line), ERR_NONE);
-            help_print(&options, stream);
+    FILE *stream = open_memstream(&help, &size);
+    snprintf(arguments, sizeof arguments, "%s --help", words);
+    assert_int_equal(parse(arguments), ERR_NONE);
+    help_print(&options, stream);
+    fclose(stream);
+    for (const char *line = help; *line != '\0'; line = strchr(line, '\n') + 1) {
+        assert_in_range(strcspn(line, "\n"), 0, 80);
+        count++;
+    }
+    free(help);
+    return count;
+}
+
+static void test_help_fits_the_screen(void **state)
+{
+    (void)state;
+    assert_in_range(count_help_lines(""), 1, 23);
+    count_help_lines("options");
+    for (const struct command_noun *n = command_table.nouns; n->name != NULL; n++) {
+        count_help_lines(n->name);
+    }
+    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+        if (command_is_available(c, COMMAND_IN_SHELL)) {
+            count_help_lines(c->name);
         }
+    }
+}
+
+static void test_every_row_is_well_formed(void **state)
+{
+    (void)state;
+    for (const struct command *c = command_table.commands; c->name != NULL; c++) {
+        char line[200];
+        assert_ptr_equal(command_named(&command_table, c->name), c);
+        snprintf(line, sizeof line, "%.*s", (int)strcspn(c->name, " "), c->name);
+        assert_int_equal(command_noun_named(&command_table, line) != NULL,
+                         strchr(c->name, ' ') != NULL);
         if (c->example != NULL) {
             snprintf(line, sizeof line, "%s %s", c->name, c->example);
             assert_int_equal(parse(line), ERR_NONE);
         }
+        int listed = c->options != NULL;
+        for (const char *s = c->options; s != NULL && *s != '\0'; s++) {
+            listed += *s == ' ';
+        }
+        for (const struct option_row *row = options_table(); row->name != NULL; row++) {
+            listed -= command_list_contains(c->options, row->name);
+        }
+        assert_int_equal(listed, 0);
     }
-    fclose(stream);
-    assert_non_null(strstr(help, "--bootstrap-server"));
-    for (const char *line = help; *line != '\0'; line = strchr(line, '\n') + 1) {
-        assert_in_range(strcspn(line, "\n"), 0, 80);
+}
+
+static void test_every_alias_runs_its_command(void **state)
+{
+    (void)state;
+    for (const struct command_alias *a = command_table.aliases; a->words != NULL; a++) {
+        const struct command *c = command_named(&command_table, a->command);
+        char line[200];
+        assert_non_null(c);
+        if (!command_is_available(c, COMMAND_IN_SHELL)) {
+            continue;
+        }
+        int count = a->argument == ALIAS_NUMBER;
+        while (!command_check_count(c, count, NULL)) {
+            count++;
+        }
+        const char *argument = a->argument == ALIAS_NUMBER || strncmp(c->synopsis, "BROKER", 6) == 0
+                                   ? " 1 1 1"
+                                   : " a a a";
+        snprintf(line, sizeof line, "%s%.*s", a->words, 2 * count, argument);
+        assert_int_equal(parse(line), ERR_NONE);
+        assert_ptr_equal(options.command, c);
+        assert_int_equal(options.word_count, count);
     }
-    free(help);
+}
+
+static void test_aliases_that_are_options(void **state)
+{
+    (void)state;
+    assert_int_equal(parse("--broker 3 -b h:1 --wait-healthy"), ERR_NONE);
+    assert_string_equal(options.command->name, "broker check");
+    assert_true(options.check_broker == 3 && options.wait_healthy);
+    assert_int_equal(parse("--group list --check"), ERR_NONE);
+    assert_string_equal(options.check_group, "list");
+    assert_false(options.wait_healthy);
+    assert_int_equal(parse("--once group list"), ERR_NONE);
+    assert_string_equal(options.command->name, "group describe");
+    assert_int_equal(parse("--replay last --once configs 2"), ERR_NONE);
+    assert_string_equal(options.command->name, "broker describe-config");
+    assert_string_equal(options.replay, "last");
+    assert_int_equal(parse("--check --broker 1 --group g"), ERR_INVALID);
+    assert_int_equal(parse("--check --once topics"), ERR_INVALID);
+    assert_int_equal(parse("--once drain 1"), ERR_INVALID);
 }
 
 static void test_units(void **state)
@@ -127,7 +231,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_negative_numbers_are_operands),
         cmocka_unit_test(test_errors_name_the_option),
-        cmocka_unit_test(test_help_fits_80_columns),
+        cmocka_unit_test(test_a_mistaken_check_is_still_a_check),
+        cmocka_unit_test(test_help_fits_the_screen),
+        cmocka_unit_test(test_every_row_is_well_formed),
+        cmocka_unit_test(test_every_alias_runs_its_command),
+        cmocka_unit_test(test_aliases_that_are_options),
         cmocka_unit_test(test_units),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

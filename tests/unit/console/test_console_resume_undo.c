@@ -7,6 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/app/command_table.h"
 #include "console/actions/journal/journal.h"
 #include "console/app/journal_lookup.h"
 #include "tests/unit/console/action_fixture.h"
@@ -174,13 +175,13 @@ static void test_obsolete_evacuation_is_ignored(void **state)
     (void)state;
     evacuate();
     run();
-    ui_init(&ui, "", 2000);
+    ui_init(&ui, &command_table, "", 2000);
     press_evacuate(&ui);
     assert_int_equal(ui.action.spec.id, ACTION_REPLAY);
     ui_free(&ui);
     bulk_init(&cluster, 9);
     cluster.recreated = 8; /* The topic has been recreated. */
-    ui_init(&ui, "", 2000);
+    ui_init(&ui, &command_table, "", 2000);
     press_evacuate(&ui);
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     assert_int_equal(ui.action.spec.id, ACTION_EVACUATE);

@@ -1,0 +1,237 @@
+#include "console/model/command.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/config.h"
+
+/* Returns the number of words in `name` if `words` starts with them, otherwise 0. */
+static int match_words(const char *name, const char *const words[], int count)
+{
+    int matched = 0;
+    for (; *name != '\0'; matched++) {
+        size_t size = strcspn(name, " ");
+        if (matched == count || strlen(words[matched]) != size ||
+            strncmp(words[matched], name, size) != 0) {
+            return 0;
+        }
+        name += size + (name[size] == ' ');
+    }
+    return matched;
+}
+
+static bool alias_applies(const struct command_alias *a, const char *next)
+{
+    if (a->argument == ALIAS_NUMBER) {
+        return next != NULL && next[0] != '\0' && next[strspn(next, "0123456789")] == '\0';
+    }
+    return a->argument == ALIAS_ANY || next == NULL;
+}
+
+bool command_resolve(const struct grammar *g, const char *const words[], int count,
+                     struct command_call *out)
+{
+    for (const struct command *c = g->commands; c->name != NULL; c++) {
+        int used = match_words(c->name, words, count);
+        if (used > 0) {
+            *out = (struct command_call){c, words + used, count - used, NULL, ""};
+            return true;
+        }
+    }
+    for (const struct command_alias *a = g->aliases; a->words != NULL; a++) {
+        int used = match_words(a->words, words, count);
+        if (used > 0 && alias_applies(a, used < count ? words[used] : NULL)) {
+            *out = (struct command_call){command_named(g, a->command), words + used, count - used,
+                                         a->option, ""};
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct command *command_named(const struct grammar *g, const char *name)
+{
+    for (const struct command *c = g->commands; c->name != NULL; c++) {
+        if (strcmp(c->name, name) == 0) {
+            return c;
+        }
+    }
+    return NULL;
+}
+
+const struct command_noun *command_noun_named(const struct grammar *g, const char *name)
+{
+    for (const struct command_noun *n = g->nouns; n->name != NULL; n++) {
+        if (strcmp(n->name, name) == 0) {
+            return n;
+        }
+    }
+    return NULL;
+}
+
+bool command_is_action(const struct command *c)
+{
+    return c->action != NULL || (c->id != COMMAND_NONE && c->id != COMMAND_PLANS);
+}
+
+bool command_is_available(const struct command *c, enum command_where where)
+{
+    return command_is_action(c) || c->view != NULL ||
+           (where == COMMAND_IN_SHELL ? c->run != NULL || c->opens_console : c->prompt != NULL);
+}
+
+const char *command_verb(const struct command *c, const char *noun)
+{
+    size_t size = strlen(noun);
+    return strncmp(c->name, noun, size) == 0 && c->name[size] == ' ' ? c->name + size + 1 : NULL;
+}
+
+bool command_list_contains(const char *list, const char *word)
+{
+    while (list != NULL && *list != '\0') {
+        size_t size = strcspn(list, " ");
+        if (strlen(word) == size && strncmp(list, word, size) == 0) {
+            return true;
+        }
+        list += size + (list[size] == ' ');
+    }
+    return false;
+}
+
+char *command_usage(const struct command *c, char out[TEXT_MAX])
+{
+    out[0] = '\0';
+    text_add(out, "%s%s%s", c->name, c->synopsis[0] == '\0' ? "" : " ", c->synopsis);
+    return out;
+}
+
+bool command_check_count(const struct command *c, int count, struct err_text *text)
+{
+    char usage[TEXT_MAX];
+    int min = 0;
+    int max = 0;
+    int depth = 0;
+    for (const char *s = c->synopsis; *s != '\0'; s++) {
+        depth += (*s == '[') - (*s == ']');
+        if (s == c->synopsis || s[-1] == ' ') {
+            min += depth == 0;
+            max++;
+        }
+    }
+    err_set(text, "usage: %s", command_usage(c, usage));
+    return count >= min && (count <= max || strstr(c->synopsis, "...") != NULL);
+}
+
+bool command_parse_broker(const char *word, int32_t *out, struct err_text *text)
+{
+    char *end = NULL;
+    long long id = strtoll(word, &end, 10);
+    if (word[0] < '0' || word[0] > '9' || *end != '\0' || id > INT32_MAX) {
+        err_set(text, "%.300s: expected a broker id", word);
+        return false;
+    }
+    *out = (int32_t)id;
+    return true;
+}
+
+int command_typo_count(const char *typed, const char *name)
+{
+    enum { MIN_ABBREVIATION = 3 };
+    size_t size = strlen(typed);
+    size_t distance = setting_name_distance(typed, name);
+    if (distance > 1 && size >= MIN_ABBREVIATION && strncmp(name, typed, size) == 0) {
+        return 1;
+    }
+    return distance <= (size + 1) / 3 ? (int)distance : -1;
+}
+
+/* Like command_typo_count() for a name of one or two words. The second word, or the first, may be
+ * missing from `typed`, and they may be swapped, as in "list topics". */
+static int count_mistakes(const char *const typed[2], const char *name)
+{
+    enum { MISSING_WORD = 3 };
+    char first[TEXT_MAX] = "";
+    text_add(first, "%.*s", (int)strcspn(name, " "), name);
+    const char *second = name + strlen(first);
+    if (*second++ == '\0') {
+        int count = command_typo_count(typed[0], first);
+        return count < 0 ? -1 : count + 1; /* A match of two words is more convincing. */
+    }
+    for (int i = 0; i < 2; i++) {
+        int noun = command_typo_count(typed[i], first);
+        int verb = command_typo_count(typed[1 - i], second);
+        if (noun >= 0 && verb >= 0) {
+            return noun + verb;
+        }
+    }
+    return strcmp(typed[0], second) == 0 ? MISSING_WORD : -1;
+}
+
+struct suggestion {
+    const char *name;
+    int mistakes;
+};
+
+static void consider(struct suggestion *best, const char *name, int mistakes)
+{
+    if (mistakes >= 0 && mistakes < best->mistakes) {
+        *best = (struct suggestion){name, mistakes};
+    }
+}
+
+/* Returns the name of the command or noun nearest to `typed`, or NULL. If `noun` is not NULL, only
+ * names that start with it are considered. */
+static const char *find_nearest(const struct grammar *g, enum command_where where,
+                                const char *const typed[2], const char *noun)
+{
+    struct suggestion best = {NULL, INT_MAX};
+    for (const struct command *c = g->commands; c->name != NULL; c++) {
+        if (command_is_available(c, where) && (noun == NULL || command_verb(c, noun) != NULL)) {
+            consider(&best, c->name, count_mistakes(typed, c->name));
+        }
+    }
+    for (const struct command_alias *a = g->aliases; a->words != NULL; a++) {
+        const struct command *c = command_named(g, a->command);
+        bool fits =
+            noun == NULL || (command_verb(c, noun) != NULL && strchr(a->words, ' ') != NULL);
+        if (fits && command_is_available(c, where)) {
+            consider(&best, c->name, count_mistakes(typed, a->words));
+        }
+    }
+    for (const struct command_noun *n = g->nouns; noun == NULL && n->name != NULL; n++) {
+        consider(&best, n->name, best.name == NULL ? command_typo_count(typed[0], n->name) : -1);
+    }
+    return best.name;
+}
+
+bool command_explain_unknown(const struct grammar *g, enum command_where where,
+                             const char *const words[], int count, struct err_text *text)
+{
+    const char *const typed[2] = {words[0], count > 1 ? words[1] : ""};
+    const char *noun = command_noun_named(g, words[0]) == NULL ? NULL : words[0];
+    const char *nearest = find_nearest(g, where, typed, noun);
+    char message[TEXT_MAX] = "";
+    char safe[TEXT_MAX];
+    if (noun != NULL && count == 1) {
+        text_add(message, "%s needs a verb", noun);
+    } else {
+        text_add(message, "unknown command %.60s%s%.60s", words[0], noun == NULL ? "" : " ",
+                 noun == NULL ? "" : typed[1]);
+    }
+    if (nearest != NULL) {
+        text_add(message, "; did you mean \"%s\"?", nearest);
+    } else if (noun == NULL) {
+        text_add(message, where == COMMAND_IN_SHELL ? "; see --help" : "; press ? for a list");
+    } else {
+        const char *separator = "; choose ";
+        for (const struct command *c = g->commands; c->name != NULL; c++) {
+            if (command_verb(c, noun) != NULL && command_is_available(c, where)) {
+                text_add(message, "%s%s", separator, command_verb(c, noun));
+                separator = ", ";
+            }
+        }
+    }
+    err_set(text, "%s", text_sanitize(message, safe));
+    return nearest != NULL;
+}

@@ -1,0 +1,132 @@
+#include "console/ui/prompt_commands.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/ui/action_dialog.h"
+#include "console/ui/ui_internal.h"
+
+void prompt_commands_set_interval(struct ui *ui, const struct command_call *call)
+{
+    const char *word = call->text;
+    char *end = NULL;
+    double seconds = strtod(word, &end);
+    if (end == word || *end != '\0' || !(seconds > 0 && seconds <= 600)) {
+        ui_set_message(ui, STYLE_WARNING, "usage: interval SECONDS (0.5 to 600)");
+    } else {
+        ui_set_interval(ui, (int64_t)(seconds * 1000));
+    }
+}
+
+void prompt_commands_set_theme(struct ui *ui, const struct command_call *call)
+{
+    const char *name = call->text;
+    if (!theme_by_name(name, &ui->display.theme)) {
+        ui_set_message(ui, STYLE_WARNING, "unknown theme \"%.60s\"; choose " THEME_NAMES, name);
+    }
+}
+
+void prompt_commands_set_mouse(struct ui *ui, const struct command_call *call)
+{
+    const char *word = call->text;
+    if (strcmp(word, "on") != 0 && strcmp(word, "off") != 0) {
+        ui_set_message(ui, STYLE_WARNING, "usage: mouse on|off");
+        return;
+    }
+    ui->display.no_mouse = strcmp(word, "off") == 0;
+    ui_set_message(ui, STYLE_NORMAL, "the mouse is %s", word);
+}
+
+static void request_mute(struct ui *ui, const char *group, bool mutes)
+{
+    if (group[0] == '\0') {
+        ui_set_message(ui, STYLE_WARNING, "usage: group %s GROUP", mutes ? "mute" : "unmute");
+    } else if (ui->model == NULL || ui->recorded != NULL) {
+        ui_set_message(ui, STYLE_WARNING, "groups can be muted only while live data is shown");
+    } else {
+        mem_free(ui->mute_group);
+        ui->mute_group = mem_strdup(group);
+        ui->mutes = mutes;
+    }
+}
+
+void command_toggle_mute(struct ui *ui)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = v->id == VIEW_GROUPS ? table_selected(&v->table) : NULL;
+    const char *name = v->id == VIEW_GROUP ? v->scope.group : row == NULL ? NULL : row->id.name;
+    const struct model_group *g =
+        name == NULL || v->model == NULL ? NULL : model_find_group(v->model, name);
+    if (g == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "select a group in the groups view (5) to mute it");
+    } else {
+        request_mute(ui, g->group, !g->muted);
+    }
+}
+
+void prompt_commands_mute(struct ui *ui, const struct command_call *call)
+{
+    request_mute(ui, call->text, true);
+}
+
+void prompt_commands_unmute(struct ui *ui, const struct command_call *call)
+{
+    request_mute(ui, call->text, false);
+}
+
+void prompt_commands_play_back(struct ui *ui, const struct command_call *call)
+{
+    snprintf(ui->at, sizeof ui->at, "%s", call->count == 0 ? "?" : call->text);
+}
+
+void prompt_commands_export(struct ui *ui, const struct command_call *call)
+{
+    snprintf(ui->write_to, sizeof ui->write_to, "%s", call->text);
+}
+
+void prompt_commands_show_urp(struct ui *ui, const struct command_call *call)
+{
+    (void)call;
+    view_stack_push(ui, &(struct view_target){.id = VIEW_PARTITIONS,
+                                              .broker = MODEL_NO_BROKER,
+                                              .reason = MODEL_REASON_OUT_OF_SYNC});
+}
+
+void prompt_commands_toggle_internal(struct ui *ui, const struct command_call *call)
+{
+    (void)call;
+    view_stack_toggle_internal(ui);
+}
+
+void prompt_commands_sort(struct ui *ui, const struct command_call *call)
+{
+    sort_by_title(ui, call->text);
+}
+
+void prompt_commands_pause(struct ui *ui, const struct command_call *call)
+{
+    (void)call;
+    ui->paused = !ui->paused;
+}
+
+void prompt_commands_refresh(struct ui *ui, const struct command_call *call)
+{
+    (void)call;
+    ui->refresh = true;
+}
+
+void prompt_commands_help(struct ui *ui, const struct command_call *call)
+{
+    view_stack_open(ui, VIEW_HELP);
+    if (call->count > 0) {
+        table_filter(&ui_view(ui)->table, call->text, NULL);
+    }
+}
+
+void prompt_commands_quit(struct ui *ui, const struct command_call *call)
+{
+    (void)call;
+    action_dialog_quit(ui);
+}

@@ -1,0 +1,68 @@
+#include "console/ui/views/command_target.h"
+
+#include <string.h>
+
+#include "console/model/transactions.h"
+#include "console/ui/views/security.h"
+
+static bool starts_with_placeholder(const struct command *c, const char *name)
+{
+    return strncmp(c->synopsis + (c->synopsis[0] == '['), name, strlen(name)) == 0;
+}
+
+static bool parse_security_filter(struct command_target *out, const struct command *c,
+                                  const char *const words[], int count, struct err_text *text)
+{
+    char noun[TEXT_MAX] = "";
+    text_add(noun, "%.*s", (int)strcspn(c->name, " "), c->name);
+    const char *line[COMMANDS_MAX_WORDS + 2] = {noun, command_verb(c, noun)};
+    memcpy(line + 2, words, (size_t)count * sizeof *words);
+    out->view.command = out->line;
+    return security_view_command(line, count + 2, out->line, text);
+}
+
+bool command_target_parse(struct command_target *out, const struct command *c,
+                          const char *const words[], int count, struct err_text *text)
+{
+    struct view_target *to = &out->view;
+    *to = (struct view_target){.id = view_id_of(c->view), .broker = MODEL_NO_BROKER};
+    if (count == 0) {
+        return true;
+    }
+    if (security_is_view(to->id)) {
+        return parse_security_filter(out, c, words, count, text);
+    }
+    to->topic = starts_with_placeholder(c, "TOPIC") ? words[0] : NULL;
+    to->group = starts_with_placeholder(c, "GROUP") ? words[0] : NULL;
+    to->transaction = starts_with_placeholder(c, "TXN") ? words[0] : NULL;
+    return !starts_with_placeholder(c, "BROKER") ||
+           command_parse_broker(words[0], &to->broker, text);
+}
+
+bool command_target_exists(const struct view_target *target, const struct model *m,
+                           struct err_text *text)
+{
+    const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
+    if (target->topic != NULL && (t == NULL || t->error != NULL)) {
+        err_set(text, "topic %.249s: %s", target->topic, t == NULL ? "not found" : t->error);
+        return false;
+    }
+    if (target->group != NULL && model_find_group(m, target->group) == NULL) {
+        bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
+        err_set(text, "group %.255s: %s", target->group,
+                listed ? "not found" : "not all groups could be listed");
+        return false;
+    }
+    if (target->transaction != NULL && transaction_find(m, target->transaction) == NULL) {
+        err_set(text, "transaction %.255s: %s", target->transaction,
+                m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
+                    ? "not found"
+                    : "not all transactions could be listed");
+        return false;
+    }
+    if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
+        err_set(text, "broker %d: not found", (int)target->broker);
+        return false;
+    }
+    return true;
+}

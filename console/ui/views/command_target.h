@@ -1,0 +1,22 @@
+/* Turns the arguments of a list or describe command into the view to print or open. */
+#ifndef CONSOLE_UI_VIEWS_COMMAND_TARGET_H
+#define CONSOLE_UI_VIEWS_COMMAND_TARGET_H
+
+#include "console/model/security_syntax.h"
+#include "console/ui/views/view.h"
+
+struct command_target {
+    struct view_target view; /* Points into `line` and the arguments, so do not copy the struct. */
+    char line[SECURITY_LINE_BYTES];
+};
+
+/* The first placeholder of c->synopsis (TOPIC, GROUP, TXN or BROKER) says what the first argument
+ * selects. The caller has checked `count`. Returns false and sets `text` for a bad argument. */
+bool command_target_parse(struct command_target *out, const struct command *c,
+                          const char *const words[], int count, struct err_text *text);
+/* Returns false and sets `text` if the named object is not in `m`. An empty table would look like
+ * success. */
+bool command_target_exists(const struct view_target *target, const struct model *m,
+                           struct err_text *text);
+
+#endif
