@@ -127,6 +127,11 @@ static void check_cluster_id(struct executor *executor)
     action_sent(executor->action);
 }
 
+void executor_query(struct executor *executor)
+{
+    action_query_advance(&executor->query, executor->action, executor->client, clock_ms());
+}
+
 void executor_advance(struct executor *executor)
 {
     struct err_text text;
@@ -137,7 +142,7 @@ void executor_advance(struct executor *executor)
             action_abort(executor->action, text.text);
         }
     }
-    action_query_advance(&executor->query, executor->action, executor->client, clock_ms());
+    executor_query(executor);
     journal_write_outcome(executor->journal, executor->action);
 }
 

@@ -26,6 +26,8 @@ void executor_init(struct executor *executor, struct journal *journal, struct ad
 /* Journals and sends the action's next admin request if one is ready, or journals the final status
  * if the action has ended. Call this after every event that may have changed the action's state. */
 void executor_advance(struct executor *executor);
+/* The part of executor_advance() that only reads: starts the action's query, if one is due. */
+void executor_query(struct executor *executor);
 /* Asks the broker to validate the previewed plan without applying it, and passes the result to
  * `done`. Returns false, and sends nothing, if the action's API has no ValidateOnly field. */
 bool executor_validate(struct executor *executor, admin_request_done_fn *done);

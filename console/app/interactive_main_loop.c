@@ -423,7 +423,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         e = admin_client_new(&app->loop, app->bootstrap, connection, &app->admin, text);
         /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
         ASSERT(e == ERR_NONE);
-        app->journal = journal_new();
+        app->ui.journal = app->journal = journal_new();
         executor_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
                       app);
         app->records =

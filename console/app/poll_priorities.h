@@ -9,10 +9,5 @@
 /* Returns the scope for a terminal that is `rows` lines
  * high. The caller must free the result or pass it to poll_set_scope(). */
 struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows);
-/* Extends `scope` so that the poller fetches the log offsets of every partition listed in `r`. `r`
- * may be NULL. */
-void poll_scope_add_entry(const struct journal_entry *r, struct poll_scope *scope);
-/* Requests the broker's log directories and configs, if the action concerns a log directory. */
-void poll_scope_add_log_dirs(const struct action_spec *spec, struct poll_scope *scope);
 
 #endif

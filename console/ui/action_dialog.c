@@ -36,6 +36,7 @@ static bool is_forbidden(struct ui *ui)
  * and the --command-config path. Also requests a poll if the action needs more cluster data. */
 static void apply_options(struct ui *ui)
 {
+    action_panel_update(&ui->panel, &ui->action);
     ui->action.protected_name = ui->protected_name;
     ui->action.command_config = ui->command_config;
     ui->refresh = ui->refresh || ui->action.plan.pending || ui->action.plan.copies_data;
@@ -51,7 +52,7 @@ static void open_action(struct ui *ui, struct action_spec *spec)
     }
     if ((spec->id == ACTION_THROTTLE && throttle_request_rate(&ui->action, spec->offset)) ||
         (spec->ops != NULL && spec->ops->amend != NULL && spec->ops->amend(&ui->action, spec))) {
-        ui->action.hidden = false;
+        ui->panel.hidden = false;
         action_spec_free(spec);
         return;
     }
@@ -500,7 +501,7 @@ void action_dialog_run_command(struct ui *ui, const struct command *c, const cha
         break;
     case COMMAND_RESUME:
         if (first == NULL && action_is_running(&ui->action)) {
-            ui->action.hidden = false;
+            ui->panel.hidden = false;
         } else {
             queue_entry_lookup(ui, UI_LOOKUP_RESUME, first);
         }
@@ -691,40 +692,39 @@ void action_dialog_quit(struct ui *ui)
 
 static void handle_resume_key(struct ui *ui, int key)
 {
-    struct journal_entry *entry = NULL;
-    switch (action_choose(&ui->action, key, &entry)) {
-    case ACTION_CHOICE_RESUME:
-        ui_resume_or_undo(ui, entry, false);
+    struct journal_entry *entry = ui->action.spec.entry;
+    ui->action.spec.entry = NULL;
+    action_free(&ui->action);
+    key = ui->panel.drawn ? key : 0;
+    if (key == 'r' || (key == 'b' && entry->reversible)) {
+        ui_resume_or_undo(ui, entry, key == 'b');
         return;
-    case ACTION_CHOICE_UNDO:
-        ui_resume_or_undo(ui, entry, true);
-        return;
-    case ACTION_CHOICE_FORGET:
+    }
+    if (key == 'c') {
         queue_entry_lookup(ui, UI_LOOKUP_FORGET, entry->id);
-        break;
-    case ACTION_CHOICE_LATER:
+    } else {
         ui_set_message(ui, STYLE_NORMAL, "postponed; use :resume, :undo or :forget %s", entry->id);
-        break;
     }
     journal_entry_free(entry);
 }
 
 void action_dialog_handle_key(struct ui *ui, int key)
 {
+    action_panel_update(&ui->panel, &ui->action);
     if (ui->action.state == ACTION_RESUME_PROMPT) {
         handle_resume_key(ui, key);
         return;
     }
     if (key == 't' && ui->action.plan.copies_data && action_is_running(&ui->action) &&
         copy_progress_applies(&ui->action)) {
-        ui->action.hidden = true;
+        ui->panel.hidden = true;
         command_open_prompt(ui, "throttle ");
         return;
     }
     bool changes_nothing = ui->action.state <= ACTION_CHECKING;
-    if (!action_handle_key(&ui->action, key, ui->now_ms) && changes_nothing) {
+    if (!action_panel_key(&ui->panel, &ui->action, key, ui->now_ms) && changes_nothing) {
         ui_set_message(ui, STYLE_NORMAL, "nothing was changed");
-    } else if (ui->action.hidden && copy_progress_applies(&ui->action)) {
+    } else if (ui->panel.hidden && copy_progress_applies(&ui->action)) {
         ui_set_message(ui, STYLE_NORMAL, "the %s continues; :resume shows its progress again",
                        ui->action.plan.copies_data ? "reassignment" : "move");
     }

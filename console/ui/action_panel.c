@@ -16,6 +16,7 @@ struct lines {
     struct action_line *at;
     int count;
     int rows_at;
+    const struct action_panel *panel;
 };
 
 static char *add_line(struct lines *l, const char *label, enum style style)
@@ -45,7 +46,8 @@ static bool needs_name(const struct action *a)
 
 static void add_preview(struct lines *l, const struct action *a)
 {
-    bool unseen = a->rows_seen < action_row_count(a);
+    const struct action_panel *p = l->panel;
+    bool unseen = p->rows_seen < action_row_count(a);
     if (a->replanned) {
         text_add(add_line(l, "", STYLE_WARNING),
                  "The cluster changed, so nothing was sent. Review the updated plan.");
@@ -74,8 +76,8 @@ static void add_preview(struct lines *l, const struct action *a)
     if (!a->plan.possible) {
         text_add(last, "Press %s to close. Nothing will be changed.",
                  a->spec.needs_password ? "Esc" : "any key");
-    } else if (unseen && a->confirmed_early) {
-        text_add(last, "You have seen %d of %d rows. Press End, then y to confirm.", a->rows_seen,
+    } else if (unseen && p->confirmed_early) {
+        text_add(last, "You have seen %d of %d rows. Press End, then y to confirm.", p->rows_seen,
                  action_row_count(a));
     } else if (unseen) {
         text_add(last, "Press End to see the rest, then y to confirm. Esc cancels.");
@@ -163,30 +165,32 @@ static void add_journal_commands(struct lines *l, const struct action *a)
 
 static void add_typing(struct lines *l, const struct action *a)
 {
+    const struct action_panel *p = l->panel;
     char safe[TEXT_MAX];
     const char *name = action_required_name(a);
     if (a->plan.confirm_name[0] != '\0') {
         text_add(add_line(l, "", STYLE_CRITICAL), "This cannot be undone.");
     }
-    if (a->mistyped) {
+    if (p->mistyped) {
         text_add(add_line(l, "", STYLE_WARNING), "The name does not match. Nothing was sent.");
     }
     text_add(add_line(l, "", STYLE_KEY), "Type %s and press Enter to confirm. Esc cancels.",
              text_sanitize(name, safe));
-    text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_sanitize(a->typed, safe));
+    text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_sanitize(p->typed, safe));
 }
 
-static void add_password(struct lines *l, const struct action *a)
+static void add_password(struct lines *l)
 {
-    bool repeats = a->password[0] != '\0';
-    if (a->mistyped) {
+    const struct action_panel *p = l->panel;
+    bool repeats = p->password[0] != '\0';
+    if (p->mistyped) {
         text_add(add_line(l, "", STYLE_WARNING),
                  "The passwords do not match, or are too long. Nothing was sent.");
     }
     text_add(add_line(l, "", STYLE_KEY), "%s the new password and press Enter. Esc cancels.",
              repeats ? "Repeat" : "Type");
     text_add(add_line(l, repeats ? "again" : "password", STYLE_NORMAL), "%s_",
-             a->typed[0] == '\0' ? "" : "(hidden)");
+             p->typed[0] == '\0' ? "" : "(hidden)");
 }
 
 static void add_checking(struct lines *l, const struct action *a)
@@ -215,9 +219,10 @@ static void add_outcome(struct lines *l, const struct action *a)
     text_add(add_line(l, "", STYLE_KEY), "Press any key to close.");
 }
 
-int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LINES], int *rows_at)
+int action_panel_lines(const struct action_panel *p, const struct action *a,
+                       struct action_line lines[ACTION_MAX_LINES], int *rows_at)
 {
-    struct lines l = {.at = lines};
+    struct lines l = {.at = lines, .panel = p};
     ASSERT(a->state != ACTION_CLOSED);
     text_add(add_line(&l, "", STYLE_TITLE), "%s", a->plan.title);
     switch (a->state) {
@@ -237,7 +242,7 @@ int action_lines(const struct action *a, struct action_line lines[ACTION_MAX_LIN
         break;
     case ACTION_PASSWORD:
         add_details(&l, &a->plan);
-        add_password(&l, a);
+        add_password(&l);
         break;
     case ACTION_CHECKING:
         add_details(&l, &a->plan);
@@ -268,19 +273,33 @@ int action_row_count(const struct action *a)
     return a->state == ACTION_PREVIEW && action_has_rows(a) ? a->plan.row_count : 0;
 }
 
-static bool close_action(struct action *a)
+static bool close_action(struct action_panel *p, struct action *a)
 {
-    action_erase_password(a);
-    a->state = ACTION_CLOSED;
+    explicit_bzero(p, sizeof *p);
+    action_close(a);
     return false;
 }
 
-/* If `key` is a navigation key, scrolls the list of planned changes and returns true. */
-static bool scroll(struct action *a, int key)
+bool action_panel_update(struct action_panel *p, struct action *a)
 {
-    int page = a->page > 1 ? a->page : 1;
+    if (p->preview_id != a->preview_id) {
+        explicit_bzero(p, sizeof *p);
+        p->preview_id = a->preview_id;
+    }
+    return p->hidden && a->state == ACTION_OUTCOME && !close_action(p, a);
+}
+
+bool action_panel_is_open(const struct action_panel *p, const struct action *a)
+{
+    return a->state != ACTION_CLOSED && !p->hidden;
+}
+
+/* If `key` is a navigation key, scrolls the list of planned changes and returns true. */
+static bool scroll(struct action_panel *p, const struct action *a, int key)
+{
+    int page = p->page > 1 ? p->page : 1;
     int last = action_row_count(a) - page;
-    int top = a->row_top;
+    int top = p->row_top;
     switch ((int)keys_lookup(key)) {
     case INPUT_DOWN:
         top++;
@@ -304,48 +323,49 @@ static bool scroll(struct action *a, int key)
         return false;
     }
     top = top > last ? last : top;
-    a->row_top = top < 0 ? 0 : top;
+    p->row_top = top < 0 ? 0 : top;
     return true;
 }
 
-static bool preview_key(struct action *a, int key, int64_t now_ms)
+static bool preview_key(struct action_panel *p, struct action *a, int key, int64_t now_ms)
 {
     int rows = action_row_count(a);
-    a->confirmed_early = false;
-    if (rows > 0 && scroll(a, key)) {
+    p->confirmed_early = false;
+    if (rows > 0 && scroll(p, a, key)) {
         return true;
     }
     /* The operator may start to type a name or password too early. If that closed the dialog, the
      * remaining letters would act as keys in the view behind it. */
-    if ((needs_name(a) || a->spec.needs_password) && (key != 'y' || !a->drawn) &&
+    if ((needs_name(a) || a->spec.needs_password) && (key != 'y' || !p->drawn) &&
         key != KEY_CODE_ESCAPE && key != KEY_CTRL('c')) {
         return true;
     }
-    if (key != 'y' || !a->drawn || !a->plan.possible) {
-        return close_action(a);
+    if (key != 'y' || !p->drawn || !a->plan.possible) {
+        return close_action(p, a);
     }
-    if (a->rows_seen < rows) {
-        a->confirmed_early = true;
+    if (p->rows_seen < rows) {
+        p->confirmed_early = true;
         return true;
     }
     action_confirm(a, now_ms);
     return true;
 }
 
-static bool typing_key(struct action *a, int key, int64_t now_ms)
+static bool typing_key(struct action_panel *p, struct action *a, int key, int64_t now_ms)
 {
     struct prompt prompt = {0};
-    prompt_open(&prompt, ' ', a->typed, NULL, NULL);
+    prompt_open(&prompt, ' ', p->typed, NULL, NULL);
     enum prompt_event event = prompt_key(&prompt, key);
     prompt_free(&prompt);
     switch (event) {
     case PROMPT_ACCEPTED:
-        action_submit_name(a, prompt.text, now_ms);
+        p->mistyped = !action_submit_name(a, prompt.text, now_ms);
+        p->typed[0] = '\0';
         return true;
     case PROMPT_CANCELLED:
-        return close_action(a);
+        return close_action(p, a);
     case PROMPT_EDITED:
-        snprintf(a->typed, sizeof a->typed, "%s", prompt.text);
+        snprintf(p->typed, sizeof p->typed, "%s", prompt.text);
         break;
     case PROMPT_IGNORED:
         break;
@@ -353,82 +373,83 @@ static bool typing_key(struct action *a, int key, int64_t now_ms)
     return true;
 }
 
-/* The line editor is not used, because it keeps copies of its text. */
-static bool password_key(struct action *a, int key, int64_t now_ms)
+/* Accepts the typed text as the new password or as its repetition. */
+static void submit_password(struct action_panel *p, struct action *a, int64_t now_ms)
 {
-    size_t size = strlen(a->typed);
+    bool repeated = p->password[0] != '\0';
+    p->mistyped = p->password_invalid || (repeated && strcmp(p->password, p->typed) != 0);
+    p->password_invalid = false;
+    if (repeated && !p->mistyped) {
+        action_submit_password(a, p->password, now_ms);
+    }
+    explicit_bzero(p->password, sizeof p->password);
+    if (!repeated && !p->mistyped) {
+        memcpy(p->password, p->typed, sizeof p->password);
+    }
+    explicit_bzero(p->typed, sizeof p->typed);
+}
+
+/* The line editor is not used, because it keeps copies of its text. */
+static bool password_key(struct action_panel *p, struct action *a, int key, int64_t now_ms)
+{
+    size_t size = strlen(p->typed);
     if (key == KEY_CODE_ESCAPE || key == KEY_CTRL('c')) {
-        return close_action(a);
+        return close_action(p, a);
     }
     if (key == KEY_CODE_ENTER) {
-        action_submit_password(a, now_ms);
+        submit_password(p, a, now_ms);
     } else if (key == KEY_CODE_BACKSPACE || key == KEY_CTRL('h')) {
-        while (size > 0 && (a->typed[--size] & 0xc0) == 0x80) {
+        while (size > 0 && (p->typed[--size] & 0xc0) == 0x80) {
         }
-        a->typed[size] = '\0';
+        p->typed[size] = '\0';
     } else if (key == KEY_CTRL('u')) {
-        a->typed[0] = '\0';
+        p->typed[0] = '\0';
     } else if (key >= ' ' && key < KEY_CODE_FIRST_NAMED) {
-        int added = snprintf(a->typed + size, ACTION_PASSWORD_BYTES - size, "%lc", (wint_t)key);
-        a->password_invalid |= added < 0 || size + (size_t)added >= ACTION_PASSWORD_BYTES;
+        int added = snprintf(p->typed + size, ACTION_PASSWORD_BYTES - size, "%lc", (wint_t)key);
+        p->password_invalid |= added < 0 || size + (size_t)added >= ACTION_PASSWORD_BYTES;
     }
     return true;
 }
 
-bool action_handle_key(struct action *a, int key, int64_t now_ms)
+bool action_panel_key(struct action_panel *p, struct action *a, int key, int64_t now_ms)
 {
-    ASSERT(action_is_open(a));
+    ASSERT(action_panel_is_open(p, a));
     switch (a->state) {
     case ACTION_PREVIEW:
-        return preview_key(a, key, now_ms);
+        return preview_key(p, a, key, now_ms);
     case ACTION_TYPING:
-        return typing_key(a, key, now_ms);
+        return typing_key(p, a, key, now_ms);
     case ACTION_PASSWORD:
-        return password_key(a, key, now_ms);
+        return password_key(p, a, key, now_ms);
     case ACTION_CHECKING:
         /* The operator has confirmed, but nothing has been sent yet. Ignore a second `y`; any other
          * key cancels the action. */
-        return key == 'y' ? true : close_action(a);
+        return key == 'y' ? true : close_action(p, a);
     case ACTION_READY:
     case ACTION_IN_FLIGHT:
     case ACTION_VERIFYING:
         a->stop = a->stop || (key == 's' && !batch_is_last_request(a));
-        a->hidden = key == KEY_CODE_ESCAPE || key == ':' || key == 'q' || key == KEY_CTRL('c');
-        return !a->hidden;
-    case ACTION_RESUME_PROMPT: /* Keys at the resume prompt go to action_choose() instead. */
+        p->hidden = key == KEY_CODE_ESCAPE || key == ':' || key == 'q' || key == KEY_CTRL('c');
+        return !p->hidden;
+    case ACTION_RESUME_PROMPT:
     case ACTION_OUTCOME:
     case ACTION_CLOSED:
         break;
     }
-    return close_action(a);
+    return close_action(p, a);
 }
 
-void action_mark_drawn(struct action *a, bool whole, int rows)
+void action_panel_mark_drawn(struct action_panel *p, const struct action *a, bool whole, int rows)
 {
     int count = action_row_count(a);
-    a->drawn = whole;
+    p->drawn = whole;
     if (!whole || count == 0) {
         return;
     }
     int last = count > rows ? count - rows : 0;
-    a->page = rows;
+    p->page = rows;
     /* Clamp the scroll position, in case the terminal was enlarged. */
-    a->row_top = a->row_top > last ? last : a->row_top;
-    int seen = a->row_top + rows < count ? a->row_top + rows : count;
-    a->rows_seen = seen > a->rows_seen ? seen : a->rows_seen;
-}
-
-enum action_choice action_choose(struct action *a, int key, struct journal_entry **entry)
-{
-    ASSERT(a->state == ACTION_RESUME_PROMPT);
-    bool undo = a->spec.entry->reversible;
-    enum action_choice choice = !a->drawn            ? ACTION_CHOICE_LATER
-                                : key == 'r'         ? ACTION_CHOICE_RESUME
-                                : key == 'b' && undo ? ACTION_CHOICE_UNDO
-                                : key == 'c'         ? ACTION_CHOICE_FORGET
-                                                     : ACTION_CHOICE_LATER;
-    *entry = a->spec.entry;
-    a->spec.entry = NULL;
-    action_free(a);
-    return choice;
+    p->row_top = p->row_top > last ? last : p->row_top;
+    int seen = p->row_top + rows < count ? p->row_top + rows : count;
+    p->rows_seen = seen > p->rows_seen ? seen : p->rows_seen;
 }

@@ -14,6 +14,7 @@ enum { LABEL_CELLS = 11, MIN_VISIBLE_CHANGES = 3, AMPLE_CHANGES = 20 };
 /* Drawing state of the action dialog. `s` is NULL when only measuring its height. */
 struct panel {
     struct screen *s;
+    const struct action_panel *state;
     int row;
     int columns;
     bool brief; /* Omit optional lines and truncate long ones. */
@@ -126,11 +127,11 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     char text[TEXT_MAX];
     char fitted[TEXT_MAX];
     int count = action_row_count(a);
-    int first = p->wrap ? 0 : a->row_top;
+    int first = p->wrap ? 0 : p->state->row_top;
     struct changes all =
         measure_changes(a, first, p->s == NULL ? first : MIN(first + available, count));
     for (int i = 0; i < available; i++) {
-        int row = a->row_top + i;
+        int row = p->state->row_top + i;
         /* Long entries are wrapped only if the whole list fits on screen, so the scroll position
          * can be ignored here. */
         if (p->wrap) {
@@ -148,8 +149,9 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     name_set_free(&all.names);
     if (available < count) {
         text[0] = '\0';
-        text_add(text, "rows %d to %d of %d; scroll: Down, Up, PgDn, PgUp, End", a->row_top + 1,
-                 a->row_top + available < count ? a->row_top + available : count, count);
+        text_add(
+            text, "rows %d to %d of %d; scroll: Down, Up, PgDn, PgUp, End", p->state->row_top + 1,
+            p->state->row_top + available < count ? p->state->row_top + available : count, count);
         panel_text(p, "", text, STYLE_DIM);
     }
 }
@@ -218,7 +220,7 @@ static void panel_lines(struct panel *p, const struct action *a, int available)
     struct action_line lines[ACTION_MAX_LINES];
     char fitted[TEXT_MAX];
     int rows_at = 0;
-    int count = action_lines(a, lines, &rows_at);
+    int count = action_panel_lines(p->state, a, lines, &rows_at);
     for (int i = 0; i < count; i++) {
         if (i == rows_at && a->state == ACTION_PREVIEW) {
             panel_brokers(p, &a->plan);
@@ -239,21 +241,26 @@ static void panel_lines(struct panel *p, const struct action *a, int available)
  * the width and wrapping options in `layout`. */
 static int panel_height(const struct action *a, struct panel layout, int available)
 {
-    struct panel p = {
-        .columns = layout.columns, .brief = layout.brief, .wrap = layout.wrap, .bars = layout.bars};
-    panel_lines(&p, a, available);
-    return p.row;
+    layout.s = NULL;
+    layout.row = 0;
+    panel_lines(&layout, a, available);
+    return layout.row;
 }
 
 int action_panel_draw(struct ui *ui, struct screen *s, int top)
 {
     const struct action *a = &ui->action;
+    action_panel_update(&ui->panel, &ui->action);
     int rows = screen_rows(s);
     int count = action_row_count(a);
     /* Each planned change takes at least one line, so list no more than the screen height. */
     int available = count < rows ? count : rows;
     int min_changes = available < MIN_VISIBLE_CHANGES ? available : MIN_VISIBLE_CHANGES;
-    struct panel p = {.s = s, .columns = screen_columns(s), .wrap = count < rows, .bars = rows};
+    struct panel p = {.s = s,
+                      .state = &ui->panel,
+                      .columns = screen_columns(s),
+                      .wrap = count < rows,
+                      .bars = rows};
     int height = panel_height(a, p, available);
     /* A list that has to scroll anyway gives up rows before the other lines are shortened. */
     int spare = rows - top - 1 - panel_height(a, p, 0);
@@ -276,10 +283,10 @@ int action_panel_draw(struct ui *ui, struct screen *s, int top)
     if (rows - height - 1 < 1) {
         screen_put(s, rows - 2, 0, STYLE_WARNING, "The preview does not fit in this window.");
         screen_put(s, rows - 1, 0, STYLE_WARNING, "Enlarge the window, or press Esc.");
-        action_mark_drawn(&ui->action, false, 0);
+        action_panel_mark_drawn(&ui->panel, a, false, 0);
         return rows - 2;
     }
-    action_mark_drawn(&ui->action, true, available);
+    action_panel_mark_drawn(&ui->panel, a, true, available);
     /* Measure the dialog again, because its last line may just have changed from "scroll to the
      * end" to the confirmation prompt. */
     int at = rows - panel_height(a, p, available);

@@ -148,7 +148,8 @@ void command_run(struct ui *ui, const char *text)
         ui_set_message(ui, STYLE_WARNING, "%s", text_sanitize(why.text, safe));
     }
     /* A rejected user command may contain a password that was typed as an argument. */
-    if (strcmp(w.words[0], "user") == 0 && w.count > 3 && !action_is_open(&ui->action)) {
+    if (strcmp(w.words[0], "user") == 0 && w.count > 3 &&
+        !action_panel_is_open(&ui->panel, &ui->action)) {
         prompt_forget(&ui->prompt);
     }
 }

@@ -144,10 +144,12 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     const struct model_partition *p = leader_picker_partition(ui);
     bool picking = p != NULL;
     struct view_target to;
-    if (!picking && v->id == VIEW_PARTITION && !ui->hide_details && !action_is_open(&ui->action)) {
+    if (!picking && v->id == VIEW_PARTITION && !ui->hide_details &&
+        !action_panel_is_open(&ui->panel, &ui->action)) {
         return partition_draw_details(v, s, body);
     }
-    if (!picking && (row == NULL || ui->hide_details || action_is_open(&ui->action))) {
+    if (!picking &&
+        (row == NULL || ui->hide_details || action_panel_is_open(&ui->panel, &ui->action))) {
         return 0;
     }
     if ((v->id == VIEW_USERS || v->id == VIEW_ACLS) && row != NULL) {

@@ -7,7 +7,7 @@ enum { DOUBLE_CLICK_MS = 400, PREVIEW_WHEEL_ROWS = 3 };
 static void turn_wheel(struct ui *ui, const struct screen *s, int direction)
 {
     int key = direction > 0 ? KEY_CODE_DOWN : KEY_CODE_UP;
-    if (action_is_open(&ui->action)) {
+    if (action_panel_is_open(&ui->panel, &ui->action)) {
         for (int i = 0; i < PREVIEW_WHEEL_ROWS && action_row_count(&ui->action) > 0; i++) {
             ui_key(ui, key, screen_rows(s));
         }
@@ -42,8 +42,8 @@ static void click(struct ui *ui, const struct screen *s, int row, int column)
     int64_t since_ms = ui->now_ms - ui->opened_by_click_ms;
     bool repeated = ui->opened_by_click_ms != 0 && since_ms >= 0 && since_ms < DOUBLE_CLICK_MS;
     /* A command that is being typed may apply to the selected row. */
-    if (repeated || !ui->frame_is_current || action_is_open(&ui->action) || ui->prompt.open ||
-        ui->picker.open) {
+    if (repeated || !ui->frame_is_current || action_panel_is_open(&ui->panel, &ui->action) ||
+        ui->prompt.open || ui->picker.open) {
         return;
     }
     ui->message[0] = ui->now_ms < ui->message_expiry_ms ? ui->message[0] : '\0';

@@ -485,7 +485,7 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
 static int draw_footer(struct ui *ui, struct screen *s, int top)
 {
     int row = screen_rows(s) - 2;
-    if (action_is_open(&ui->action)) {
+    if (action_panel_is_open(&ui->panel, &ui->action)) {
         return action_panel_draw(ui, s, top);
     }
     draw_hints(ui, s, row + 1);
@@ -513,7 +513,7 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
     }
     if (rows < UI_MIN_ROWS || screen_columns(s) < UI_MIN_COLUMNS) {
         draw_too_small(s);
-        action_mark_drawn(&ui->action, false, 0);
+        action_panel_mark_drawn(&ui->panel, &ui->action, false, 0);
         screen_end(s);
         return;
     }

@@ -34,6 +34,7 @@ void ui_free(struct ui *ui)
     model_unref(ui->model);
     model_unref(ui->recorded);
     action_free(&ui->action);
+    explicit_bzero(&ui->panel, sizeof ui->panel);
     mem_free(ui->copy);
     mem_free(ui->outgoing);
     memset(ui, 0, sizeof *ui);
@@ -57,8 +58,11 @@ void ui_set_message(struct ui *ui, enum style style, const char *fmt, ...)
 
 /* Reports the result of a background action. The message survives key presses for a few seconds,
  * because the user may be typing. */
-static void show_action_result(struct ui *ui)
+static void update_action_panel(struct ui *ui)
 {
+    if (!action_panel_update(&ui->panel, &ui->action)) {
+        return;
+    }
     bool done = ui->action.result == ACTION_DONE;
     ui_set_message(ui, done ? STYLE_GOOD : STYLE_WARNING, "%s", ui->action.headline);
     if (action_resumable(&ui->action)) {
@@ -82,17 +86,17 @@ static void drop_message(struct ui *ui)
 void ui_set_poll_error(struct ui *ui, const char *why)
 {
     snprintf(ui->poll_error, sizeof ui->poll_error, "%s", why);
-    if (why[0] != '\0' && !action_on_poll_error(&ui->action, why, ui->now_ms)) {
-        show_action_result(ui);
+    if (why[0] != '\0') {
+        action_on_poll_error(&ui->action, why, ui->now_ms);
+        update_action_panel(ui);
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);
 }
 
 void ui_deliver_response(struct ui *ui, const struct action_response *response)
 {
-    if (!action_on_response(&ui->action, response, ui->now_ms)) {
-        show_action_result(ui);
-    }
+    action_on_response(&ui->action, response, ui->now_ms);
+    update_action_panel(ui);
     ui->refresh = true;
 }
 
@@ -124,8 +128,9 @@ void ui_show(struct ui *ui, const struct model *m)
         view_show(ui_view(ui), m);
         prompt_refresh_choices(&ui->prompt);
     }
-    if (m->unreachable_ms == 0 && !action_on_snapshot(&ui->action, m)) {
-        show_action_result(ui);
+    if (m->unreachable_ms == 0) {
+        action_on_snapshot(&ui->action, m);
+        update_action_panel(ui);
     }
     model_unref(before);
 }
@@ -443,12 +448,12 @@ void ui_key(struct ui *ui, int key, int screen_rows_count)
     bool typing = ui->prompt.open || key == ':';
     ui->quit_warned = ui->quit_warned && (typing || key == ui->last_key);
     ui->last_key = key;
-    if (action_is_open(&ui->action)) {
+    if (action_panel_is_open(&ui->panel, &ui->action)) {
         /* An open dialog normally consumes the key. The exceptions are ':' and '/' when they close
          * the dialog: they also open their prompt. Otherwise the text typed next would trigger
          * keyboard shortcuts. */
         action_dialog_handle_key(ui, key);
-        if (action_is_open(&ui->action) || (key != ':' && key != '/')) {
+        if (action_panel_is_open(&ui->panel, &ui->action) || (key != ':' && key != '/')) {
             return;
         }
     }

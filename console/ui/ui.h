@@ -87,7 +87,9 @@ struct ui {
     struct prompt prompt;
     struct leader_picker picker;
     struct action action;
-    int64_t now_ms;                        /* Current Unix time. */
+    struct action_panel panel;
+    struct journal *journal; /* For actions that look up earlier ones; borrowed. May be NULL. */
+    int64_t now_ms;          /* Current Unix time. */
     char saved_filter[TABLE_FILTER_BYTES]; /* The filter to restore if the prompt is cancelled. */
     char message[512]; /* Text of the message line; the next key press clears it. */
     enum style message_style;

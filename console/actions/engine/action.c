@@ -21,7 +21,9 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/replication_throttle.h"
 
-const struct action_ops *action_ops_of(const struct action *a)
+static unsigned preview_count;
+
+const struct action_ops *action_spec_ops(const struct action_spec *spec)
 {
     static const struct action_ops *const table[] = {
         [ACTION_ELECT] = &action_elect,
@@ -48,11 +50,16 @@ const struct action_ops *action_ops_of(const struct action *a)
         [ACTION_THROTTLE] = &action_throttle,
         [ACTION_SKIP_DAMAGE] = &action_skip_damage,
     };
-    if (a->spec.ops != NULL) {
-        return a->spec.ops;
+    if (spec->ops != NULL) {
+        return spec->ops;
     }
-    ASSERT(a->spec.id < sizeof table / sizeof *table && table[a->spec.id] != NULL);
-    return table[a->spec.id];
+    ASSERT(spec->id < sizeof table / sizeof *table && table[spec->id] != NULL);
+    return table[spec->id];
+}
+
+const struct action_ops *action_ops_of(const struct action *a)
+{
+    return action_spec_ops(&a->spec);
 }
 
 bool action_same_text(const char *a, const char *b)
@@ -228,11 +235,8 @@ static void open_preview(struct action *a, const struct action_plan *plan)
     arena_free(&a->plan.arena);
     a->state = ACTION_PREVIEW;
     a->plan = *plan;
-    a->drawn = false;
+    a->preview_id = ++preview_count;
     a->outdated = false;
-    a->row_top = 0;
-    a->rows_seen = 0;
-    a->confirmed_early = false;
 }
 
 enum err action_open(struct action *a, const struct model *m, const char *where,
@@ -275,6 +279,7 @@ void action_offer_resume(struct action *a, struct journal_entry *entry)
     }
     action_free(a);
     a->state = ACTION_RESUME_PROMPT;
+    a->preview_id = ++preview_count;
     a->spec.entry = entry;
     text_add(a->plan.title, "Interrupted action: %s", text_sanitize(entry->title, safe));
     text_add(action_add_detail(&a->plan, "action"), "%s, by %s", entry->id,
@@ -293,14 +298,54 @@ void action_free(struct action *a)
     arena_free(&a->plan.arena);
     arena_free(&a->throttle.update.arena);
     model_unref(a->throttle.snapshot);
-    memset(a, 0, sizeof *a);
+    explicit_bzero(a, sizeof *a);
+}
+
+static void legacy_poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    if (spec->id == ACTION_MOVE_DIR || spec->directory[0] != '\0') {
+        scope->parts |= 1u << MODEL_LOG_DIRS | 1u << MODEL_SETTINGS;
+        scope->dir_contents[scope->dir_contents_count++] = spec->broker;
+    }
+    if (spec->id == ACTION_MOVE_DIR || spec->id == ACTION_CONFIG) {
+        scope->parts |= 1u << MODEL_SETTINGS;
+        poll_scope_add_settings(scope, spec->id == ACTION_CONFIG ? spec->topic : "", spec->broker);
+    } else if (spec->id == ACTION_SKIP_DAMAGE) {
+        scope->parts |= 1u << MODEL_LOG_DIRS;
+        scope->current_damage = true;
+    } else if (spec->id == ACTION_THROTTLE) {
+        scope->parts |= 1u << MODEL_SETTINGS;
+        scope->broker_settings = true;
+    } else if (spec->id == ACTION_SECURITY) {
+        scope->parts |= MODEL_SECURITY_PARTS;
+    } else if (spec->id == ACTION_ABORT_TRANSACTION) {
+        scope->parts |= 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM;
+        scope->everything = true;
+    } else if (spec->group[0] != '\0') {
+        action_poll_group(spec, scope);
+        action_poll_group(&(struct action_spec){.entry = spec->selection}, scope);
+        scope->at_ms = spec->reset_target == ACTION_TO_TIME ? spec->offset : 0;
+    } else if (spec->id == ACTION_REASSIGN || spec->id == ACTION_REPLAY ||
+               (spec->id >= ACTION_DRAIN && spec->id <= ACTION_TOPIC_REPLICAS)) {
+        action_poll_replica_sizes(spec, scope);
+    }
+}
+
+void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    if (spec->ops == NULL) {
+        legacy_poll_scope(spec, scope);
+    } else if (spec->ops->poll_scope != NULL) {
+        spec->ops->poll_scope(spec, scope);
+    }
 }
 
 void action_poll_scope(const struct action *a, struct poll_scope *scope)
 {
-    if (a->spec.ops != NULL && a->spec.ops->poll_scope != NULL) {
-        a->spec.ops->poll_scope(&a->spec, scope);
+    if (a->state == ACTION_CLOSED) {
+        return;
     }
+    action_spec_poll_scope(&a->spec, scope);
     if (throttle_wants_rates(a)) {
         scope->parts |= 1u << MODEL_SETTINGS;
         scope->broker_settings = true;
@@ -311,11 +356,6 @@ bool action_copies_locally(const struct action *a)
 {
     return a->spec.id == ACTION_MOVE_DIR ||
            (a->spec.ops != NULL && a->spec.ops->local_copy_rate != NULL);
-}
-
-bool action_is_open(const struct action *a)
-{
-    return a->state != ACTION_CLOSED && !a->hidden;
 }
 
 bool action_is_running(const struct action *a)
@@ -348,7 +388,7 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
 static void set_outcome(struct action *a, enum action_result result)
 {
     a->state = ACTION_OUTCOME;
-    action_erase_password(a);
+    explicit_bzero(a->password, sizeof a->password);
     a->result = result;
     a->headline[0] = '\0';
     a->advice[0] = '\0';
@@ -505,19 +545,7 @@ void action_abort(struct action *a, const char *why)
     }
 }
 
-/* Closes an admin action that has finished while its dialog was hidden, and returns false so that
- * the caller displays the result. In all other cases, does nothing and returns true. */
-static bool close_hidden(struct action *a)
-{
-    bool ended = a->hidden && a->state == ACTION_OUTCOME;
-    if (ended) {
-        a->hidden = false;
-        a->state = ACTION_CLOSED;
-    }
-    return !ended;
-}
-
-bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms)
+void action_on_response(struct action *a, const struct action_response *response, int64_t now_ms)
 {
     char advice[TEXT_MAX] = "";
     ASSERT(a->state == ACTION_IN_FLIGHT);
@@ -527,7 +555,7 @@ bool action_on_response(struct action *a, const struct action_response *response
                             : response->code != KAFKA_NONE ? kafka_error_name(response->code)
                                                            : NULL,
                             now_ms);
-        return close_hidden(a);
+        return;
     }
     a->response_ms = now_ms;
     a->unreadable_since_ms = 0;
@@ -552,7 +580,6 @@ bool action_on_response(struct action *a, const struct action_response *response
                         : response->code != KAFKA_NONE && response->done == 0 &&
                               !action_error_is_ambiguous(response->code);
     throttle_reconcile(a, rejected ? a->throttle.snapshot : NULL);
-    return close_hidden(a);
 }
 
 /* Returns true if the operator confirms a rule instead of a list of rows. A throttle applies to the
@@ -670,22 +697,15 @@ static void refresh_plan(struct action *a, const struct model *m)
     if (a->state < ACTION_PREVIEW || a->state > ACTION_CHECKING) {
         return;
     }
-    bool exists = build_plan(a, &now, m, &a->plan, &error);
-    if (a->state != ACTION_CHECKING) {
-        a->outdated =
-            !exists || (!a->plan.pending && !has_volatile_rows(a) && is_outdated(&a->plan, &now));
-        if (!exists && a->plan.pending) {
-            finish_not_sent(a, error.text, "Nothing was changed.");
-        }
-        /* The cluster data that the plan was waiting for has arrived, so show the full preview. */
-        if (exists && a->plan.pending && !now.pending) {
-            struct action_plan complete;
-            arena_free(&now.arena);
-            memset(&now, 0, sizeof now);
-            if (build_plan(a, &complete, m, NULL, &error)) {
-                open_preview(a, &complete);
-            }
-        }
+    bool exists = build_plan(a, &now, m, a->plan.pending ? NULL : &a->plan, &error);
+    if (a->plan.pending && exists) {
+        open_preview(a, &now);
+        return;
+    }
+    if (a->plan.pending) {
+        finish_not_sent(a, error.text, "Nothing was changed.");
+    } else if (a->state != ACTION_CHECKING) {
+        a->outdated = !exists || (!has_volatile_rows(a) && is_outdated(&a->plan, &now));
     } else if (!is_fresh(a, m, a->confirmed_ms, why)) {
         a->late = m->parts[MODEL_CLUSTER].read_ms - a->confirmed_ms >= ACTION_LATE_MS;
         if (why[0] != '\0') {
@@ -699,7 +719,7 @@ static void refresh_plan(struct action *a, const struct model *m)
     arena_free(&now.arena);
 }
 
-bool action_on_snapshot(struct action *a, const struct model *m)
+void action_on_snapshot(struct action *a, const struct model *m)
 {
     bool verifying = a->state == ACTION_VERIFYING;
     bool checking = a->state == ACTION_CHECKING;
@@ -713,10 +733,9 @@ bool action_on_snapshot(struct action *a, const struct model *m)
     if (verifying || (checking && a->state == ACTION_READY)) {
         throttle_reconcile(a, a->unreadable_since_ms == 0 ? m : NULL);
     }
-    return close_hidden(a);
 }
 
-bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms)
+void action_on_poll_error(struct action *a, const char *why, int64_t now_ms)
 {
     if (a->state == ACTION_CHECKING) {
         finish_unchecked(a, why);
@@ -724,7 +743,6 @@ bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms)
         check_progress_timeout(a, why, now_ms);
         throttle_reconcile(a, NULL);
     }
-    return close_hidden(a);
 }
 
 const char *action_required_name(const struct action *a)
@@ -746,10 +764,8 @@ static void advance_confirmation(struct action *a, int64_t now_ms)
 {
     if (action_required_name(a) != NULL) {
         a->state = ACTION_TYPING;
-        a->typed[0] = '\0';
     } else if (a->spec.needs_password && a->password[0] == '\0') {
         a->state = ACTION_PASSWORD;
-        a->typed[0] = '\0';
     } else {
         a->state = ACTION_CHECKING;
         a->confirmed_ms = now_ms;
@@ -761,7 +777,6 @@ void action_confirm(struct action *a, int64_t now_ms)
 {
     ASSERT(a->state == ACTION_PREVIEW && a->plan.possible);
     a->typed_count = 0;
-    a->mistyped = false;
     advance_confirmation(a, now_ms);
 }
 
@@ -769,32 +784,23 @@ bool action_submit_name(struct action *a, const char *name, int64_t now_ms)
 {
     const char *required = action_required_name(a);
     ASSERT(a->state == ACTION_TYPING && required != NULL);
-    a->mistyped = strcmp(required, name) != 0;
-    a->typed_count += !a->mistyped;
+    bool matches = strcmp(required, name) == 0;
+    a->typed_count += matches;
     advance_confirmation(a, now_ms);
-    return !a->mistyped;
+    return matches;
 }
 
-void action_erase_password(struct action *a)
+void action_submit_password(struct action *a, const char *password, int64_t now_ms)
+{
+    ASSERT(a->state == ACTION_PASSWORD && strlen(password) < sizeof a->password);
+    memcpy(a->password, password, strlen(password) + 1);
+    advance_confirmation(a, now_ms);
+}
+
+void action_close(struct action *a)
 {
     explicit_bzero(a->password, sizeof a->password);
-    explicit_bzero(a->typed, sizeof a->typed);
-}
-
-void action_submit_password(struct action *a, int64_t now_ms)
-{
-    ASSERT(a->state == ACTION_PASSWORD && strlen(a->typed) < sizeof a->password);
-    bool repeated = a->password[0] != '\0';
-    a->mistyped = a->password_invalid || (repeated && strcmp(a->password, a->typed) != 0);
-    a->password_invalid = false;
-    if (a->mistyped) {
-        action_erase_password(a);
-    } else if (repeated) {
-        advance_confirmation(a, now_ms);
-    } else {
-        memcpy(a->password, a->typed, sizeof a->password);
-    }
-    explicit_bzero(a->typed, sizeof a->typed);
+    a->state = ACTION_CLOSED;
 }
 
 const char *action_awaited_node(const struct action *a)

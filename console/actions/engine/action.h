@@ -236,7 +236,7 @@ enum action_state {
     ACTION_RESUME_PROMPT, /* Prompting to resume, undo or forget an interrupted action. */
     ACTION_PREVIEW,
     ACTION_TYPING, /* Waiting for the operator to confirm by typing the cluster or resource name. */
-    ACTION_PASSWORD, /* Waiting for the operator to type a new password, twice. */
+    ACTION_PASSWORD, /* Waiting for the operator to type a new password. */
     /* The operator has confirmed. Waiting for fresh metadata to check that the plan is still
      * valid. */
     ACTION_CHECKING,
@@ -492,26 +492,14 @@ struct action {
     /* If console.ini marks the cluster as protected, the cluster name that the operator must type
      * to confirm the action; otherwise NULL. The caller sets it after action_open(). */
     const char *protected_name;
-    /* The text that the operator has typed so far at the "type the name to confirm" prompt. */
-    char typed[ACTION_GROUP_BYTES + 1];
     /* The password to set. Only the request builder reads it, and it is erased afterwards. */
     char password[ACTION_PASSWORD_BYTES];
-    bool password_invalid; /* A typed character could not be stored. */
     /* How many of the required names (cluster, then resource) the operator has typed correctly. */
     int typed_count;
-    bool mistyped; /* The operator typed the wrong name at the confirmation prompt. */
-    bool drawn; /* The preview fits on screen and has been drawn, so the operator may confirm it. */
-    /* The scroll position: the index of the first planned change visible in the preview. */
-    int row_top;
-    int page; /* The number of planned changes that fit on screen at once. */
-    /* How far the operator has scrolled through the preview, as a count of planned changes. */
-    int rows_seen;
-    /* The operator pressed `y` (confirm) before scrolling to the end of the preview. */
-    bool confirmed_early;
-    bool outdated; /* The cluster has changed since the preview was built. */
+    unsigned preview_id; /* Changes with each new preview; unique within the process. */
+    bool outdated;       /* The cluster has changed since the preview was built. */
     /* The confirmed plan no longer matched the cluster, so a new plan is shown for confirmation. */
     bool replanned;
-    bool hidden;          /* The action is running in the background. */
     int64_t confirmed_ms; /* When the operator confirmed the preview. */
     /* Fresh metadata has still not arrived ACTION_LATE_MS after the operator confirmed. */
     bool late;
@@ -540,9 +528,10 @@ const char *action_required_name(const struct action *a);
 /* Checks the cluster or resource name that the operator typed as confirmation, and returns false if
  * it is wrong. The state must be ACTION_TYPING. */
 bool action_submit_name(struct action *a, const char *name, int64_t now_ms);
-/* Accepts a->typed as the new password or as its repetition. The state must be ACTION_PASSWORD. */
-void action_submit_password(struct action *a, int64_t now_ms);
-void action_erase_password(struct action *a);
+/* Copies the new password, which must fit a->password. The state must be ACTION_PASSWORD. */
+void action_submit_password(struct action *a, const char *password, int64_t now_ms);
+/* Closes the action, but keeps its result readable until action_free(). It must not be running. */
+void action_close(struct action *a);
 /* Plans the action `spec` against cluster state `m` and opens its preview. `a` must be zeroed
  * before its first use. Always takes ownership of the contents of `spec`. Returns ERR_BUSY if
  * another action is open, or ERR_NOT_FOUND if the target does not exist, with an error message in
@@ -554,8 +543,6 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
 void action_offer_resume(struct action *a, struct journal_entry *entry);
 /* Releases the action's memory and closes it. Valid in any state. */
 void action_free(struct action *a);
-/* Returns true while the action's panel is visible and receives all keys. */
-bool action_is_open(const struct action *a);
 /* Returns true from the time that the first request is ready until the outcome is known. */
 bool action_is_running(const struct action *a);
 /* Returns true if the action has started but not completed, and `resume` can continue it. */
@@ -563,14 +550,12 @@ bool action_resumable(const struct action *a);
 /* Returns true if the caller should poll the cluster now, because the action needs fresh metadata
  * to recheck its plan or to verify its result. */
 bool action_wants_snapshot(const struct action *a, int64_t now_ms);
-/* Adds the data that the open action needs to `scope`. */
+/* These add the data that an action needs to `scope`, before and after it is opened. */
+void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *scope);
 void action_poll_scope(const struct action *a, struct poll_scope *scope);
-/* Passes the latest poll result `m` to the action. Returns false if the action has just finished in
- * the background, in which case the caller must display a->headline. */
-bool action_on_snapshot(struct action *a, const struct model *m);
-/* Notifies the action that polling the cluster failed with the non-empty error `why`. Returns false
- * if this ends a background action, in which case the caller must display a->headline. */
-bool action_on_poll_error(struct action *a, const char *why, int64_t now_ms);
+void action_on_snapshot(struct action *a, const struct model *m);
+/* Notifies the action that polling the cluster failed with the non-empty error `why`. */
+void action_on_poll_error(struct action *a, const char *why, int64_t now_ms);
 /* Records that the caller has sent the next admin request. The state must be ACTION_READY. */
 void action_sent(struct action *a);
 /* Ends the action with error `why` instead of sending its next admin request. The state must be
@@ -591,10 +576,8 @@ struct action_progress action_progress(const struct action *a);
 /* Returns true if requests remain to be sent, so that quitting would leave the action
  * unfinished. */
 bool action_has_more(const struct action *a);
-/* Handles the response to the action's in-flight admin request. Returns false if the action has
- * just finished in the background, in which case the caller must display its result
- * (a->headline). */
-bool action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
+/* Handles the response to the action's in-flight admin request. */
+void action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
 
 /* Returns true if the preview of this type of action lists each changed partition or config. */
 bool action_has_rows(const struct action *a);

@@ -163,6 +163,7 @@ extern const struct action_ops action_throttle;
 extern const struct action_ops action_move_dir;
 extern const struct action_ops action_skip_damage;
 
+const struct action_ops *action_spec_ops(const struct action_spec *spec);
 const struct action_ops *action_ops_of(const struct action *a);
 /* Returns the name to display for the node that the action is waiting on, such as "the active
  * controller". */

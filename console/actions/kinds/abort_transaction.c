@@ -183,6 +183,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_abort_transaction = {
     .name = "abort-transaction",
+    .extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
     .plan = plan_abort,
     .is_fresh = is_fresh,
     .confirm_hint = "y: abort",

@@ -31,12 +31,40 @@ int sent_count;
 struct action_response last_response;
 char last_message[100];
 
-bool panel_contains(const struct action *a, const char *what)
+static struct action_panel panel;
+
+bool ends_in_background(struct action *a)
+{
+    return action_panel_update(&panel, a);
+}
+
+struct action_panel *panel_of(struct action *a)
+{
+    action_panel_update(&panel, a);
+    return &panel;
+}
+
+void action_mark_drawn(struct action *a, bool whole, int rows)
+{
+    action_panel_mark_drawn(panel_of(a), a, whole, rows);
+}
+
+bool action_handle_key(struct action *a, int key, int64_t now_ms)
+{
+    return action_panel_key(panel_of(a), a, key, now_ms);
+}
+
+bool action_is_open(struct action *a)
+{
+    return action_panel_is_open(panel_of(a), a);
+}
+
+bool panel_contains(struct action *a, const char *what)
 {
     struct action_line lines[ACTION_MAX_LINES];
     char row[TEXT_MAX];
     int rows_at = 0;
-    int count = action_lines(a, lines, &rows_at);
+    int count = action_panel_lines(panel_of(a), a, lines, &rows_at);
     bool found = false;
     for (int i = 0; i < count; i++) {
         found |= strstr(lines[i].text, what) != NULL;

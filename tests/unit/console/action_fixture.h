@@ -15,8 +15,16 @@ enum {
     LATER_MS = 5000
 };
 
+/* Returns the state of the panel that shows `a`. There is one panel, which follows the latest
+ * preview that it is asked about. */
+struct action_panel *panel_of(struct action *a);
+/* These call the corresponding functions of action_panel.h on that panel. */
+void action_mark_drawn(struct action *a, bool whole, int rows);
+bool action_handle_key(struct action *a, int key, int64_t now_ms);
+bool action_is_open(struct action *a);
+bool ends_in_background(struct action *a); /* Calls action_panel_update(). */
 /* Returns true if the action's confirmation dialog displays the text `what`. */
-bool panel_contains(const struct action *a, const char *what);
+bool panel_contains(struct action *a, const char *what);
 
 /* A temporary directory that serves as XDG_STATE_HOME. */
 extern char state_dir[64];

@@ -99,9 +99,9 @@ bool bulk_deliver_snapshot(struct cluster_state *s, struct action *a, int64_t re
 {
     s->read_ms = read_ms;
     const struct model *m = bulk_snapshot(s);
-    bool shown = action_on_snapshot(a, m);
+    action_on_snapshot(a, m);
     model_unref(m);
-    return shown;
+    return !ends_in_background(a);
 }
 
 void bulk_confirm(struct cluster_state *s, struct action *a, const struct action_spec *spec)

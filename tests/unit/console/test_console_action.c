@@ -101,7 +101,7 @@ static struct action in_flight(void)
 static struct action responded(struct action_response reply)
 {
     struct action a = in_flight();
-    assert_true(action_on_response(&a, &reply, RESPONSE_MS));
+    action_on_response(&a, &reply, RESPONSE_MS);
     assert_int_equal(a.state, ACTION_OUTCOME);
     return a;
 }
@@ -492,7 +492,8 @@ static void test_completes_in_background(void **state)
     assert_true(action_handle_key(&a, KEY_CODE_ENTER, AFTER_MS));
     assert_false(action_handle_key(&a, KEY_CODE_ESCAPE, AFTER_MS));
     assert_false(action_is_open(&a));
-    assert_false(action_on_response(&a, &(struct action_response){.why = ""}, RESPONSE_MS));
+    action_on_response(&a, &(struct action_response){.why = ""}, RESPONSE_MS);
+    assert_true(ends_in_background(&a));
     assert_string_equal(a.headline, "Elected: broker 2 leads orders-1.");
     assert_int_equal(a.state, ACTION_CLOSED);
     action_free(&a);

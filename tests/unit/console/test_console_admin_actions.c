@@ -249,7 +249,7 @@ static void test_missing_or_unread_resources(void **state)
     deliver_snapshot(defaults);
     assert_true(panel_contains(&action, "retention.ms"));
     assert_true(action.plan.possible);
-    assert_false(action.drawn);
+    assert_false(panel_of(&action)->drawn);
     action_mark_drawn(&action, true, 1);
     assert_true(panel_contains(&action, "Press y, then type the name to confirm."));
 }

@@ -152,7 +152,7 @@ static struct action in_flight;
 static void responded(void *ctx, const struct action_response *reply)
 {
     assert_ptr_equal(ctx, &in_flight);
-    assert_true(action_on_response(&in_flight, reply, RESPONSE_MS));
+    action_on_response(&in_flight, reply, RESPONSE_MS);
 }
 
 /* Delivers an ElectLeaders response for partitions a-1, a-2, b-0 and b-1, with error `code` for

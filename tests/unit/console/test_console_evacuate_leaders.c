@@ -337,10 +337,11 @@ static void test_unreachable_cluster_times_out(void **state)
     action_on_response(&action, &success, RESPONSE_MS);
     /* Esc (27) closes the dialog while the evacuation continues in the background. */
     assert_false(action_handle_key(&action, 27, RESPONSE_MS));
-    assert_true(action_on_poll_error(&action, "refused", LATER_MS));
-    assert_true(action_on_poll_error(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS));
+    action_on_poll_error(&action, "refused", LATER_MS);
+    action_on_poll_error(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS);
     assert_int_equal(action.state, ACTION_VERIFYING);
-    assert_false(action_on_poll_error(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS + 1));
+    action_on_poll_error(&action, "refused", LATER_MS + ACTION_VERIFY_TIMEOUT_MS + 1);
+    assert_true(ends_in_background(&action));
     assert_int_equal(action.state, ACTION_CLOSED);
     assert_non_null(strstr(action.headline, "to report progress: refused"));
 }
@@ -352,7 +353,7 @@ static void test_continues_after_suspend(void **state)
     const int64_t hour_ms = 3600000;
     begin(180);
     action_on_response(&action, &success, RESPONSE_MS);
-    assert_true(action_on_poll_error(&action, "connection lost", RESPONSE_MS + hour_ms));
+    action_on_poll_error(&action, "connection lost", RESPONSE_MS + hour_ms);
     assert_int_equal(action.state, ACTION_VERIFYING);
     bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS + hour_ms + 1000);
     assert_int_equal(action.state, ACTION_READY);
@@ -380,11 +381,11 @@ static void test_completes_in_background(void **state)
     (void)state;
     begin(9);
     assert_false(action_handle_key(&action, 27, RESPONSE_MS));
-    assert_true(action_on_response(&action, &success, RESPONSE_MS));
+    action_on_response(&action, &success, RESPONSE_MS);
     assert_true(bulk_deliver_snapshot(&cluster, &action, RESPONSE_MS));
     assert_int_equal(action.state, ACTION_READY);
     bulk_apply_batch(&cluster, &action);
-    assert_true(action_on_response(&action, &success, LATER_MS));
+    action_on_response(&action, &success, LATER_MS);
     assert_false(bulk_deliver_snapshot(&cluster, &action, LATER_MS));
     assert_int_equal(action.state, ACTION_CLOSED);
     assert_int_equal(action.result, ACTION_DONE);
@@ -547,7 +548,7 @@ static void test_quit_warns_about_running_action(void **state)
     bulk_confirm(&cluster, &ui.action, &spec);
     bulk_apply_batch(&cluster, &ui.action);
     ui_key(&ui, 'q', 24);
-    assert_false(action_is_open(&ui.action));
+    assert_false(action_panel_is_open(&ui.panel, &ui.action));
     ui_key(&ui, 'q', 24);
     assert_string_equal(ui.message,
                         "an action is running (0 of 60 done); quit again to interrupt it");

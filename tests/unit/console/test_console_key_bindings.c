@@ -295,7 +295,7 @@ static void test_preview_keeps_its_target(void **state)
     model_freeze(more);
     ui_show(&ui, more); /* Now orders has no partitions, and a new topic sorts before it. */
     assert_string_equal(ui.action.plan.title, "Elect the preferred leader of orders-1");
-    action_mark_drawn(&ui.action, true, 0);
+    action_panel_mark_drawn(&ui.panel, &ui.action, true, 0);
     ui.now_ms = FIXTURE_NOW_MS;
     keys("y");
     ui_show(&ui, more);

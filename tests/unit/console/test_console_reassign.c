@@ -120,7 +120,7 @@ static struct action responded(struct cluster_state s, const char *words,
     deliver_snapshot(&a, s);
     assert_int_equal(a.state, ACTION_READY);
     action_sent(&a);
-    assert_true(action_on_response(&a, &reply, RESPONSE_MS));
+    action_on_response(&a, &reply, RESPONSE_MS);
     return a;
 }
 
@@ -281,7 +281,7 @@ static void test_replacing_a_reassignment(void **state)
     assert_int_equal(a.state, ACTION_READY);
     assert_false(a.plan.rows[0].cancel_first);
     action_sent(&a);
-    assert_true(action_on_response(&a, &(struct action_response){.why = ""}, LATER_MS));
+    action_on_response(&a, &(struct action_response){.why = ""}, LATER_MS);
     assert_true(panel_contains(&a, "Reassignment started: orders-1."));
     action_free(&a);
     a = responded(s, "1,2", (struct action_response){.why = ""});

@@ -142,7 +142,7 @@ static void test_confirmation_requires_last_row(void **state)
     assert_int_equal(a.state, ACTION_PREVIEW);
     assert_true(panel_contains(&a, "You have seen 2 of 4 rows. Press End, then y to confirm."));
     assert_true(action_handle_key(&a, KEY_CODE_END, CONFIRMED_MS));
-    assert_int_equal(a.row_top, 2);
+    assert_int_equal(panel_of(&a)->row_top, 2);
     /* `y` must not confirm yet, because the last partition in the list has not been
      * displayed. */
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
@@ -150,13 +150,13 @@ static void test_confirmation_requires_last_row(void **state)
     /* The user must see every affected partition before confirming. If the window is too small to
      * draw the dialog, the count of partitions seen must not increase. */
     action_mark_drawn(&a, false, 0);
-    assert_int_equal(a.rows_seen, 2);
+    assert_int_equal(panel_of(&a)->rows_seen, 2);
     action_mark_drawn(&a, true, 2);
     assert_true(panel_contains(&a, "y: reset"));
     assert_true(action_handle_key(&a, KEY_CODE_HOME, CONFIRMED_MS));
-    assert_int_equal(a.row_top, 0);
+    assert_int_equal(panel_of(&a)->row_top, 0);
     assert_true(action_handle_key(&a, KEY_CODE_PAGE_UP, CONFIRMED_MS));
-    assert_int_equal(a.row_top, 0);
+    assert_int_equal(panel_of(&a)->row_top, 0);
     action_mark_drawn(&a, true, 2);
     assert_true(action_handle_key(&a, 'y', CONFIRMED_MS));
     assert_int_equal(a.state, ACTION_CHECKING);
@@ -172,14 +172,14 @@ static void test_scrolling(void **state)
     action_mark_drawn(&a, true, 1);
     for (int i = 1; i < 10; i++) {
         assert_true(action_handle_key(&a, i % 2 == 0 ? 'j' : KEY_CODE_PAGE_DOWN, CONFIRMED_MS));
-        assert_int_equal(a.row_top, i < 3 ? i : 3);
+        assert_int_equal(panel_of(&a)->row_top, i < 3 ? i : 3);
     }
     action_mark_drawn(&a, true, 1);
-    assert_int_equal(a.rows_seen, 4);
+    assert_int_equal(panel_of(&a)->rows_seen, 4);
     /* When the window grows to fit two partitions, the list scrolls back to fill it. */
     action_mark_drawn(&a, true, 2);
-    assert_int_equal(a.row_top, 2);
-    assert_int_equal(a.rows_seen, 4);
+    assert_int_equal(panel_of(&a)->row_top, 2);
+    assert_int_equal(panel_of(&a)->rows_seen, 4);
     assert_false(action_handle_key(&a, 'n', CONFIRMED_MS));
     action_free(&a);
 }
@@ -324,7 +324,7 @@ static void test_outcomes(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct action a = {0};
         in_flight(&a, "earliest");
-        assert_true(action_on_response(&a, &cases[i].response, RESPONSE_MS));
+        action_on_response(&a, &cases[i].response, RESPONSE_MS);
         assert_int_equal(a.result, cases[i].result);
         assert_true(panel_contains(&a, cases[i].words));
         assert_true(panel_contains(&a, cases[i].advice));
@@ -338,7 +338,7 @@ static void test_result_is_verified(void **state)
     struct action a = {0};
     struct cluster_state s = defaults;
     in_flight(&a, "53 a");
-    assert_true(action_on_response(&a, &(struct action_response){.why = ""}, RESPONSE_MS));
+    action_on_response(&a, &(struct action_response){.why = ""}, RESPONSE_MS);
     s.moved = 2;
     /* Offsets fetched before the OffsetCommit response must not count as verification. */
     s.read_ms = AFTER_MS;

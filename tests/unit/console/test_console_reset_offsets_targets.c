@@ -32,7 +32,7 @@ static void test_reset_to_timestamp(void **state)
     s.found_for_ms = NOW_MS - TWO_HOURS_MS;
     deliver_snapshot(&a, s);
     assert_true(a.plan.possible);
-    assert_false(a.drawn);
+    assert_false(panel_of(&a)->drawn);
     assert_true(panel_contains(&a, "a-0  offset 50 -> 60, new lag 40"));
     /* Partition a-1 has no record after the timestamp, so it is reset to its high watermark. */
     assert_true(panel_contains(&a, "a-1  offset 51 -> 101, new lag 0"));

@@ -219,7 +219,6 @@ static void test_completed_reassignment_changes_undo_plan(void **state)
 static void test_each_action_gets_own_entry(void **state)
 {
     char id[ACTION_ENTRY_ID_BYTES];
-    struct journal_entry *r = NULL;
     (void)state;
     evacuate();
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
@@ -228,8 +227,7 @@ static void test_each_action_gets_own_entry(void **state)
     action.state = ACTION_CLOSED;
     action_offer_resume(&action, journal_entry_new());
     journal_write_outcome(journal, &action);
-    assert_int_equal(action_choose(&action, 'q', &r), ACTION_CHOICE_LATER);
-    journal_entry_free(r);
+    action_free(&action);
     journal_write_outcome(journal, &action);
     evacuate();
     run();

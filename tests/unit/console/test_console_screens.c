@@ -212,7 +212,7 @@ static void test_too_small(void **state)
     assert_true(shows("The minimum size is 60x15"));
     /* Pretend that the confirmation dialog was displayed before the window became too small. */
     keys("4je");
-    ui.action.drawn = true;
+    ui.panel.drawn = true;
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     assert_true(shows("The minimum size is 60x15"));
     keys("y");
@@ -242,7 +242,7 @@ static void test_playback(void **state)
     keys("5G\n");
     assert_ptr_equal(ui_view(&ui)->model, old);
     keys("4gje");
-    assert_false(action_is_open(&ui.action));
+    assert_false(action_panel_is_open(&ui.panel, &ui.action));
     assert_true(shows("disabled during playback"));
     keys("]");
     assert_int_equal(ui.step, 1);
@@ -250,7 +250,7 @@ static void test_playback(void **state)
     assert_ptr_equal(ui_view(&ui)->model, model);
     assert_int_equal(ui_view(&ui)->id, VIEW_PARTITIONS);
     keys("gje");
-    assert_true(action_is_open(&ui.action));
+    assert_true(action_panel_is_open(&ui.panel, &ui.action));
     assert_int_equal(mismatches, 0);
     model_unref(old);
 }
@@ -485,7 +485,7 @@ static void test_all_changes_are_shown_if_they_fit(void **state)
     ui_show(&ui, model);
     keys("2gE");
     complete_journal_lookup();
-    ui.action.row_top = 1;
+    ui.panel.row_top = 1;
     assert_true(shows("orders-0 "));
     assert_true(shows("offsets-0  leader 1 -> 2"));
 }
@@ -507,10 +507,10 @@ static void test_oversized_preview_cannot_be_confirmed(void **state)
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     bool fits = screen_rows(screen) >= 24;
     /* Pretend that the confirmation dialog was displayed before the window became too small. */
-    ui.action.drawn = true;
+    ui.panel.drawn = true;
     assert_true(shows("y: elect") == fits);
     assert_true(shows("Enlarge the window, or press Esc.") == !fits);
-    assert_true(ui.action.drawn == fits);
+    assert_true(ui.panel.drawn == fits);
     keys("y");
     assert_int_equal(ui.action.state, fits ? ACTION_CHECKING : ACTION_CLOSED);
     model_unref(m);

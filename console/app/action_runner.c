@@ -1,0 +1,392 @@
+/* Happy path: poll the cluster, build the plan, check it again against fresh metadata, send the
+ * admin requests, and poll until the result is visible.
+ *
+ * Failure modes: the plan cannot be applied, no longer matches the cluster or is rejected
+ * (RUN_ACTION_FAILED); the cluster does not respond in time, before or after the request is sent
+ * (RUN_ACTION_UNKNOWN). */
+#include "console/app/action_runner.h"
+
+#include <signal.h>
+#include <string.h>
+#include <uv.h>
+
+#include "common/base/assert.h"
+#include "console/actions/action_executor.h"
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/replication_throttle.h"
+#include "console/app/print_action.h"
+#include "console/model/clock.h"
+
+struct runner {
+    struct action_run *run;
+    const struct options *options;
+    struct action *action;
+    struct action_spec *spec; /* NULL once the action has taken it. */
+    uv_loop_t loop;
+    uv_timer_t timeout; /* Ends the run if a poll of the cluster takes too long. */
+    uv_signal_t interrupt;
+    uv_signal_t terminate;
+    bool finished; /* The result is final, and nothing more is sent. */
+    struct poll *poll;
+    struct admin_client *client;
+    struct executor executor;
+    struct progress_printer progress;
+    const struct model *model; /* The cluster state from the latest poll. */
+    char poll_error[TEXT_MAX];
+    bool access_denied; /* The cluster rejected the console's connections. */
+    bool planned;       /* The plan is complete. */
+    bool validating;    /* A dry run has not received the result of the broker's validation. */
+    bool validated;
+    struct err_text start_error; /* The reason why the action could not start, or empty. */
+};
+
+static void set_poll_scope(struct runner *p)
+{
+    /* A change needs few objects, and the first pass of DescribeStatistics lists all. */
+    struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS,
+                               .standard_apis = true};
+    if (p->spec != NULL) {
+        action_spec_poll_scope(p->spec, &scope);
+    } else {
+        action_poll_scope(p->action, &scope);
+    }
+    poll_set_scope(p->poll, &scope);
+}
+
+static void finish(struct runner *p)
+{
+    p->finished = true;
+    executor_stop(&p->executor);
+    /* uv_stop() lets the current loop iteration finish, so callbacks must check p->finished. */
+    uv_stop(&p->loop);
+}
+
+static void on_timeout(uv_timer_t *timer)
+{
+    finish(timer->data);
+}
+
+static void on_interrupt(uv_signal_t *signal, int number)
+{
+    struct runner *p = signal->data;
+    (void)number;
+    p->run->interrupted = true;
+    finish(p);
+}
+
+static void on_response(void *ctx, const struct action_response *response)
+{
+    struct runner *p = ctx;
+    action_on_response(p->action, response, clock_ms());
+    executor_advance(&p->executor);
+    if (action_wants_snapshot(p->action, clock_ms())) {
+        bool ended = p->action->state == ACTION_OUTCOME;
+        uv_timer_start(&p->timeout, on_timeout,
+                       ended ? ACTION_WATCH_MS : (uint64_t)p->options->timeout_ms, 0);
+        poll_now(p->poll);
+    } else if (p->action->state != ACTION_IN_FLIGHT) {
+        finish(p);
+    }
+}
+
+/* Checks the --confirm values against the cluster or resource names that the action requires as
+ * confirmation. Returns false if one is missing or wrong. */
+static bool submit_names(struct runner *p)
+{
+    for (int i = 0; p->action->state == ACTION_TYPING; i++) {
+        const char *required = action_required_name(p->action);
+        const char *typed = i < OPTIONS_MAX_CONFIRM ? p->options->confirm[i] : NULL;
+        typed = p->run->confirmed ? required : typed;
+        if (typed == NULL || !action_submit_name(p->action, typed, clock_ms())) {
+            err_set(&p->start_error, "nothing was changed: this action requires --confirm %.300s",
+                    required);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void on_validated(void *ctx, const struct action_response *response)
+{
+    struct runner *p = ctx;
+    p->validating = response->error != ERR_NONE || action_error_is_ambiguous(response->code);
+    p->validated = !p->validating && response->code == KAFKA_NONE;
+    if (response->error != ERR_NONE) {
+        err_set(&p->start_error, "cannot validate the change: %s", response->why);
+    } else if (!p->validated) {
+        err_set(&p->start_error, "the change did not pass the broker's validation: %s: %s",
+                kafka_error_name(response->code),
+                response->message == NULL ? "" : response->message);
+    }
+    finish(p);
+}
+
+/* Starts the complete plan, unless it is impossible or this is a dry run. */
+static void start(struct runner *p)
+{
+    struct action *a = p->action;
+    p->planned = true;
+    if (!p->options->dry_run) {
+        executor_advance(&p->executor);
+    } else if (a->plan.possible && executor_validate(&p->executor, on_validated)) {
+        p->validating = true;
+        return;
+    }
+    if (!a->plan.possible || p->options->dry_run) {
+        finish(p);
+        return;
+    }
+    action_confirm(a, clock_ms());
+    if (!submit_names(p)) {
+        finish(p);
+        return;
+    }
+    if (a->state == ACTION_PASSWORD) {
+        action_submit_password(a, p->run->password, clock_ms());
+    }
+    /* Print the plan before executing it, because a reassignment may take hours. */
+    if (p->run->plan_to != NULL) {
+        print_plan(a, p->run->plan_to);
+        fflush(p->run->plan_to);
+        p->run->plan_printed = true;
+    }
+    poll_now(p->poll);
+}
+
+static bool open_action(struct runner *p)
+{
+    struct target target = target_for_cluster(&p->options->target, p->model->cluster_id);
+    struct action_spec *spec = p->spec;
+    if (target.read_only && !p->options->dry_run) {
+        err_set(&p->start_error,
+                "this console is read-only, because read.only is set for cluster %.60s in "
+                "console.ini; use --dry-run to preview the action",
+                p->model->cluster_id);
+        return false;
+    }
+    p->spec = NULL;
+    if (action_open(p->action, p->model, p->options->target.bootstrap, spec, &p->start_error) !=
+        ERR_NONE) {
+        return false;
+    }
+    p->start_error.text[0] = '\0';
+    p->action->command_config = p->options->target.command_config;
+    p->action->protected_name = target.is_protected ? target.context : NULL;
+    return true;
+}
+
+/* Plans the action from a complete poll. A plan may need several, until its data has arrived. The
+ * duration of a copy also depends on the throttle. */
+static void plan(struct runner *p)
+{
+    if (p->spec == NULL) {
+        action_on_snapshot(p->action, p->model);
+    } else if (!open_action(p)) {
+        finish(p);
+        return;
+    }
+    set_poll_scope(p);
+    if (p->action->state == ACTION_OUTCOME) {
+        err_set(&p->start_error, "%s", p->action->headline);
+        action_free(p->action);
+        finish(p);
+    } else if (p->action->plan.pending || throttle_awaits_rates(p->action, p->model, 1)) {
+        executor_query(&p->executor);
+    } else {
+        start(p);
+    }
+}
+
+static void advance(struct runner *p)
+{
+    struct action *a = p->action;
+    if (!p->run->quiet) {
+        print_progress(&p->progress, a, clock_ms());
+    }
+    if (a->plan.copies_data) {
+        set_poll_scope(p);
+    }
+    if (a->state == ACTION_READY) {
+        /* Stop the polling timeout; the admin request about to be sent has its own. */
+        uv_timer_stop(&p->timeout);
+    }
+    executor_advance(&p->executor);
+    /* A new preview means that the cluster changed after the plan was printed. */
+    if (a->state == ACTION_PREVIEW ||
+        (a->state == ACTION_OUTCOME && !action_wants_snapshot(a, clock_ms()))) {
+        finish(p);
+    }
+}
+
+static void on_snapshot(void *ctx, const struct model *m)
+{
+    struct runner *p = ctx;
+    if (p->finished || p->validating) {
+        return;
+    }
+    model_unref(p->model);
+    p->model = model_ref(m);
+    if (p->planned && m->unreachable_ms == 0) {
+        /* Restart the timeout after each successful poll, so that a long reassignment can
+         * finish. */
+        if (p->action->state == ACTION_VERIFYING) {
+            uv_timer_start(&p->timeout, on_timeout, (uint64_t)p->options->timeout_ms, 0);
+        }
+        action_on_snapshot(p->action, m);
+        advance(p);
+    }
+}
+
+static void on_poll_end(void *ctx, const char *why)
+{
+    struct runner *p = ctx;
+    if (p->finished) {
+        return;
+    }
+    snprintf(p->poll_error, sizeof p->poll_error, "%s", why);
+    const struct model_part *cluster = p->model != NULL ? &p->model->parts[MODEL_CLUSTER] : NULL;
+    if (why[0] == '\0' && cluster != NULL && cluster->read_ms == 0 && cluster->error != NULL) {
+        /* The node responded but provided no metadata, as happens when the bootstrap address is a
+         * controller. Retrying would not help. */
+        snprintf(p->poll_error, sizeof p->poll_error, "%s", cluster->error);
+        finish(p);
+    } else if (why[0] != '\0' && !p->planned && poll_auth_failed(p->poll)) {
+        p->access_denied = true;
+        finish(p);
+    } else if (why[0] == '\0' && p->model != NULL && !p->planned) {
+        plan(p);
+    } else if (p->planned && action_wants_snapshot(p->action, clock_ms())) {
+        poll_now(p->poll);
+    }
+}
+
+static int status_of(const struct runner *p)
+{
+    const struct action *a = p->action;
+    if ((!p->planned && p->start_error.text[0] == '\0') || p->validating) {
+        return RUN_ACTION_UNKNOWN;
+    }
+    if (p->start_error.text[0] != '\0' || (!a->plan.possible && !a->plan.already_applied) ||
+        a->replanned) {
+        return RUN_ACTION_FAILED;
+    }
+    if (p->options->dry_run || a->plan.already_applied) {
+        return RUN_ACTION_DONE;
+    }
+    if (a->state != ACTION_OUTCOME || a->result == ACTION_UNKNOWN) {
+        return RUN_ACTION_UNKNOWN;
+    }
+    return a->result == ACTION_DONE ? RUN_ACTION_DONE : RUN_ACTION_FAILED;
+}
+
+/* Returns the message to print when the command ends without a result from the cluster, as in a dry
+ * run. */
+static const char *final_message(const struct runner *p)
+{
+    const struct action *a = p->action;
+    if (p->start_error.text[0] != '\0') {
+        return p->start_error.text;
+    }
+    if (a->replanned) {
+        return "Nothing was sent: the cluster changed while the plan was being checked. Review the "
+               "updated plan and run the command again.";
+    }
+    if (!a->plan.possible) {
+        return "Nothing was changed.";
+    }
+    if (p->options->dry_run) {
+        return p->validated    ? "Dry run: nothing was changed. The broker validated the request."
+               : p->validating ? "Dry run: nothing was changed. The broker did not validate the "
+                                 "request in time."
+                               : "Dry run: nothing was changed.";
+    }
+    if (p->run->interrupted) {
+        return a->sent_count == 0 ? "Interrupted: nothing was sent."
+                                  : "Interrupted: requests already sent still take effect.";
+    }
+    if (a->state == ACTION_VERIFYING) {
+        return "The action started, but its progress could not be read from the cluster.";
+    }
+    return a->state == ACTION_OUTCOME
+               ? ""
+               : "Nothing was sent: timed out while checking the plan against the cluster.";
+}
+
+/* Sets the message of a run that ended before it had a complete plan. */
+static void explain_missing_plan(const struct runner *p, char out[TEXT_MAX])
+{
+    if (p->access_denied) {
+        text_add(out, "nothing was sent: %s", p->poll_error);
+    } else if (p->run->interrupted) {
+        text_add(out, "interrupted: nothing was sent");
+    } else {
+        text_add(out, "timed out after %g s, nothing was sent: %s",
+                 (double)p->options->timeout_ms / 1000.0,
+                 p->action->plan.pending    ? p->action->plan.notice
+                 : p->poll_error[0] != '\0' ? p->poll_error
+                                            : "no complete response from the cluster");
+    }
+}
+
+static void run_loop(struct runner *p)
+{
+    uv_timer_init(&p->loop, &p->timeout);
+    p->timeout.data = p;
+    int64_t extra_ms = action_spec_ops(p->spec)->extra_timeout_ms;
+    uv_timer_start(&p->timeout, on_timeout, (uint64_t)(p->options->timeout_ms + extra_ms), 0);
+    uv_signal_init(&p->loop, &p->interrupt);
+    p->interrupt.data = p;
+    uv_signal_start(&p->interrupt, on_interrupt, SIGINT);
+    uv_signal_init(&p->loop, &p->terminate);
+    p->terminate.data = p;
+    uv_signal_start(&p->terminate, on_interrupt, SIGTERM);
+    executor_init(&p->executor, p->run->journal, p->client, p->action, on_response, p);
+    poll_set_interval(p->poll, POLL_MIN_GAP_MS);
+    set_poll_scope(p);
+    uv_run(&p->loop, UV_RUN_DEFAULT);
+    poll_free(p->poll);
+    admin_client_free(p->client);
+    executor_free(&p->executor);
+    uv_close((uv_handle_t *)&p->timeout, NULL);
+    uv_close((uv_handle_t *)&p->interrupt, NULL);
+    uv_close((uv_handle_t *)&p->terminate, NULL);
+    uv_run(&p->loop, UV_RUN_DEFAULT);
+}
+
+int action_runner_run(struct action_run *run, struct action_spec *spec)
+{
+    static const struct poll_events events = {on_snapshot, on_poll_end};
+    const struct options *o = run->options;
+    struct runner p = {.run = run, .options = o, .action = &run->action, .spec = spec};
+    int status = RUN_ACTION_USAGE;
+    memset(&run->action, 0, sizeof run->action);
+    run->plan_printed = run->interrupted = false;
+    run->message[0] = '\0';
+    uv_loop_init(&p.loop);
+    if (poll_new(&p.loop, o->target.bootstrap, o->target.connection, POLL_STAGE_MS, o->timeout_ms,
+                 &events, &p, &p.poll, &p.start_error) == ERR_NONE) {
+        enum err e =
+            admin_client_new(&p.loop, o->target.bootstrap, o->target.connection, &p.client, NULL);
+        /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
+        ASSERT(e == ERR_NONE);
+        if (o->target.read_only || o->dry_run) {
+            admin_client_set_read_only(p.client);
+        }
+        run_loop(&p);
+        print_progress_end(&p.progress);
+        status = status_of(&p);
+    }
+    run->refused = !p.planned || p.start_error.text[0] != '\0';
+    if (!p.planned && p.start_error.text[0] == '\0') {
+        explain_missing_plan(&p, run->message);
+        action_free(p.action);
+    } else {
+        text_add(run->message, "%s", final_message(&p));
+    }
+    if (p.spec != NULL) {
+        action_spec_free(p.spec);
+    }
+    model_unref(p.model);
+    uv_loop_close(&p.loop);
+    return status;
+}
