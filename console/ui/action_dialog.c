@@ -121,13 +121,28 @@ static void add_marks(const struct ui *ui, struct action_spec *spec)
     }
 }
 
-static void elect_marked(struct ui *ui)
+/* Shows the error and returns false if `words` are not valid arguments of the command. */
+static bool parse(struct ui *ui, struct action_spec *spec, const struct command *c,
+                  const char *const words[], int count)
+{
+    struct err_text why;
+    bool valid = c->action == NULL
+                     ? action_spec_parse(spec, c, words, count, ui->now_ms, &why) == ERR_NONE
+                     : command_check_count(c, count, &why) &&
+                           action_parse(spec, c->action, words, count, ui->now_ms, ui->journal,
+                                        &why) == ERR_NONE;
+    if (!valid) {
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+    }
+    return valid;
+}
+
+static void start_named(struct ui *ui, const char *name, const char *const words[], int count)
 {
     struct action_spec spec;
-    struct err_text why;
-    action_spec_elect_many(&spec, "", MODEL_NO_BROKER, &why);
-    add_marks(ui, &spec);
-    open_action(ui, &spec);
+    if (parse(ui, &spec, command_named(ui->grammar, name), words, count)) {
+        open_action(ui, &spec);
+    }
 }
 
 static void elect(struct ui *ui)
@@ -135,8 +150,6 @@ static void elect(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct row *row = selected_row(ui);
     struct action_spec spec;
-    struct err_text why;
-    enum err e = ERR_NONE;
     bool many = marked_count(ui) > 1;
     if (v->ops->elects == VIEW_ELECTS_NONE || (row == NULL && !many) ||
         ui_displayed_model(ui) == NULL) {
@@ -150,31 +163,24 @@ static void elect(struct ui *ui)
             "an election from this view covers the whole cluster; press U to unmark rows");
         return;
     }
-    if (many) {
-        elect_marked(ui);
+    char name[PROMPT_MAX_BYTES];
+    const char *words[] = {name};
+    bool named =
+        !many && (v->ops->elects == VIEW_ELECTS_PARTITION || v->ops->elects == VIEW_ELECTS_TOPIC);
+    if (named && v->ops->elects == VIEW_ELECTS_PARTITION) {
+        snprintf(name, sizeof name, "%s:%d", row->id.name, (int)row->id.number);
+    } else if (named) {
+        words[0] = row->id.name;
+    }
+    if (!parse(ui, &spec, command_named(ui->grammar, "partition elect"), words, named)) {
         return;
     }
-    switch (v->ops->elects) {
-    case VIEW_ELECTS_PARTITION:
-        e = action_spec_elect(&spec, row->id.name, (int32_t)row->id.number, &why);
-        break;
-    case VIEW_ELECTS_TOPIC:
-        e = action_spec_elect_many(&spec, row->id.name, MODEL_NO_BROKER, &why);
-        break;
-    case VIEW_ELECTS_BROKER:
-        e = action_spec_elect_many(&spec, "", (int32_t)row->id.number, &why);
-        break;
-    case VIEW_ELECTS_ALL:
-        e = action_spec_elect_many(&spec, "", MODEL_NO_BROKER, &why);
-        break;
-    case VIEW_ELECTS_NONE:
-        UNREACHABLE("the view does not support elections");
+    if (many) {
+        add_marks(ui, &spec);
+    } else if (v->ops->elects == VIEW_ELECTS_BROKER) {
+        spec.broker = (int32_t)row->id.number;
     }
-    if (e != ERR_NONE) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
-    } else {
-        open_action(ui, &spec);
-    }
+    open_action(ui, &spec);
 }
 
 /* Opens the prompt with a reassign command that lists the current replicas. */
@@ -232,9 +238,9 @@ static void prompt_reset(struct ui *ui)
 
 void ui_evacuate(struct ui *ui, int32_t broker)
 {
-    struct action_spec spec;
-    action_spec_evacuate(&spec, broker);
-    open_action(ui, &spec);
+    char id[16];
+    snprintf(id, sizeof id, "%d", (int)broker);
+    start_named(ui, "broker evacuate", (const char *const[]){id}, 1);
 }
 
 void ui_restore(struct ui *ui, int32_t broker)
@@ -427,47 +433,38 @@ static void abort_transaction(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct row *row = v->id == VIEW_TRANSACTIONS ? selected_row(ui) : NULL;
     const char *name = row != NULL ? row->id.name : v->scope.transaction;
-    struct action_spec spec;
-    struct err_text why;
     if (name == NULL) {
         ui_set_message(ui, STYLE_NORMAL, "to abort a transaction, press T and select one");
-    } else if (action_spec_abort(&spec, name, &why) != ERR_NONE) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     } else {
-        open_action(ui, &spec);
+        start_named(ui, "transaction abort", &name, 1);
     }
 }
 
-/* Returns true if the command names its target; otherwise the selected row is the target. */
-static bool is_named(const struct ui *ui, enum command_id id, const char *const words[], int count)
+static bool takes(const struct command *c, const char *first_arguments)
 {
-    switch ((int)id) {
-    /* The reset command may omit the group ("reset earliest my-topic") or name it ("reset my-group
-     * earliest"). On a group screen, tell these apart by checking whether the first argument is a
-     * known group. */
-    case COMMAND_RESET:
-        return count > 1 && (!ui_view(ui)->ops->resets ||
-                             model_find_group(ui_displayed_model(ui), words[0]) != NULL);
-    case COMMAND_UNCLEAN:
-    case COMMAND_REASSIGN:
-    case COMMAND_LEAD:
-        return count > 0 && strpbrk(words[0], ":-/") != NULL;
-    default:
-        return true;
-    }
+    return strncmp(c->synopsis, first_arguments, strlen(first_arguments)) == 0;
 }
 
+/* Tells "earliest my-topic" from "my-group earliest": on a group screen, the first of two arguments
+ * is a group only if it exists. */
+static bool omits_group(const struct ui *ui, const char *const words[], int count)
+{
+    return count < 2 || (count == 2 && ui_view(ui)->ops->resets &&
+                         model_find_group(ui_displayed_model(ui), words[0]) == NULL);
+}
+
+/* A command that omits its partition or group applies to the selected one. */
 static void start_command(struct ui *ui, const struct command *c, const char *const words[],
                           int count)
 {
     const char *named[COMMANDS_MAX_WORDS + 1];
     char name[PROMPT_MAX_BYTES];
     struct action_spec spec;
-    struct err_text why;
     bool of_rows = false;
-    if (!is_named(ui, c->id, words, count)) {
-        if (c->id == COMMAND_RESET ? !name_group(ui, name, &of_rows)
-                                   : !name_partition(ui, c->name, name)) {
+    bool needs_group = takes(c, "GROUP TO") && omits_group(ui, words, count);
+    if (needs_group ||
+        (takes(c, "TOPIC-PARTITION") && (count == 0 || strpbrk(words[0], ":-/") == NULL))) {
+        if (needs_group ? !name_group(ui, name, &of_rows) : !name_partition(ui, c->name, name)) {
             return;
         }
         named[0] = name;
@@ -475,8 +472,7 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
         words = named;
         count++;
     }
-    if (action_spec_parse(&spec, c, words, count, ui->now_ms, &why) != ERR_NONE) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+    if (!parse(ui, &spec, c, words, count)) {
         return;
     }
     if (of_rows && spec.topic[0] == '\0' && spec.selection == NULL) {
@@ -512,7 +508,7 @@ void action_dialog_run_command(struct ui *ui, const struct command *c, const cha
     default:
         if (ui_displayed_model(ui) == NULL) {
             ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
-        } else if (c->id == COMMAND_ELECT && first == NULL && marked_count(ui) > 0) {
+        } else if (takes(c, "[TOPIC[-PARTITION]]") && first == NULL && marked_count(ui) > 0) {
             elect(ui); /* Elect leaders only for the items that the user marked in the table. */
         } else {
             start_command(ui, c, words, count);
@@ -577,7 +573,7 @@ static void start_dir_action(struct ui *ui, enum input input)
                                                    : "broker cordon";
         const char *words[] = {broker, d->path};
         snprintf(broker, sizeof broker, "%d", (int)row->id.number);
-        action_dialog_run_command(ui, command_named(ui->grammar, name), words, 2);
+        start_named(ui, name, words, 2);
     }
 }
 
@@ -590,12 +586,12 @@ static void list_or_skip_damage(struct ui *ui)
         ui_set_message(ui, STYLE_NORMAL, "select one damaged range to skip");
     } else {
         const struct damaged_range *r = row->item;
-        struct action_spec spec = {.id = ACTION_SKIP_DAMAGE,
-                                   .partition = r->partition,
-                                   .broker = MODEL_NO_BROKER,
-                                   .offset = r->first_offset};
-        snprintf(spec.topic, sizeof spec.topic, "%s", r->topic);
-        open_action(ui, &spec);
+        char partition[16];
+        char offset[24];
+        snprintf(partition, sizeof partition, "%d", (int)r->partition);
+        snprintf(offset, sizeof offset, "%lld", (long long)r->first_offset);
+        start_named(ui, "partition skip-damage", (const char *const[]){r->topic, partition, offset},
+                    3);
     }
 }
 
