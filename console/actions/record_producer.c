@@ -380,8 +380,8 @@ void record_producer_free(struct record_producer *p)
     struct err_text error;
     const char *outcome = p->result.unknown > 0    ? "unknown"
                           : p->count == 0          ? "done"
-                          : p->result.produced > 0 ? "partly"
-                                                   : "refused";
+                          : p->result.produced > 0 ? "partial"
+                                                   : "rejected";
     describe_counts(p, what);
     if (p->audited && journal_audit_produce(p->client.cluster_id, p->target->bootstrap, what,
                                             outcome, &error) != ERR_NONE) {

@@ -114,8 +114,8 @@ class Maintenance(unittest.TestCase):
         self.assertRegex(text, 'No active evacuation of broker 1 is recorded')
         self.assertEqual((status, self.assignments()), (0, before))
         lines = self.audit()
-        self.assertEqual({line['event'] for line in lines}, {'sending', 'answered'})
-        self.assertEqual({line['result'] for line in lines if line['event'] == 'answered'}, {'done'})
+        self.assertEqual({line['event'] for line in lines}, {'request', 'response'})
+        self.assertEqual({line['result'] for line in lines if line['event'] == 'response'}, {'done'})
 
     def test_the_terminal_is_lost_in_the_middle(self):
         before = self.assignments()

@@ -39,14 +39,5 @@ bool journal_entry_has_recreated_topic(const struct journal_entry *r, const stru
 
 const char *journal_status_text(const char *stored)
 {
-    static const char *const names[][2] = {{"taken back", "undone"},
-                                           {"given up", "forgotten"},
-                                           {"done in part", "partly done"},
-                                           {JOURNAL_UNDONE_EXTERNALLY, "another change"}};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        if (strcmp(stored, names[i][0]) == 0) {
-            return names[i][1];
-        }
-    }
     return stored;
 }

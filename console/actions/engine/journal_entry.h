@@ -28,8 +28,8 @@ struct journal_entry {
 };
 
 /* The marker stored in the journal when the operator undoes an action whose changes were already
- * reverted by someone else. Do not reword it: it is part of the file format. */
-#define JOURNAL_UNDONE_EXTERNALLY "what was found so"
+ * reverted by someone else. */
+#define JOURNAL_UNDONE_EXTERNALLY "another change"
 
 /* Converts an action's status from its stored form in the journal to text for display. */
 const char *journal_status_text(const char *stored);

@@ -115,10 +115,10 @@ static json_t *head_of(const struct journal *l, const struct action *a)
         }
     }
     journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    journal_set(o, "asked_at", json_text_encode(a->bootstrap));
+    journal_set(o, "bootstrap", json_text_encode(a->bootstrap));
     journal_set(o, "action", json_text_encode(action_name(a)));
-    journal_set(o, "what", json_text_encode(a->plan.title));
-    journal_set(o, "changes", changes);
+    journal_set(o, "title", json_text_encode(a->plan.title));
+    journal_set(o, "phases", changes);
     journal_set(o, "reversible", json_boolean(action_reversible(a)));
     journal_set(o, "undoes", json_text_encode(undone_id(a)));
     journal_set(o, "broker", json_integer(from != NULL ? from->broker : a->spec.broker));
@@ -151,7 +151,7 @@ static json_t *row_of(const struct action *a, int i)
         journal_set(o, "detail", json_text_encode(row->detail));
     }
     if (row->skip_reason != NULL) {
-        journal_set(o, "stays", json_text_encode(row->skip_reason));
+        journal_set(o, "skip_reason", json_text_encode(row->skip_reason));
     }
     return o;
 }
@@ -277,14 +277,14 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
     json_t *o = new_event_line("id", l->id);
     journal_set(o, "event", json_text_encode(event));
     journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    journal_set(o, "asked_at", json_text_encode(a->bootstrap));
+    journal_set(o, "bootstrap", json_text_encode(a->bootstrap));
     journal_set(o, "action", json_text_encode(action_name(a)));
-    journal_set(o, "what", json_text_encode(a->plan.title));
+    journal_set(o, "title", json_text_encode(a->plan.title));
     journal_set(o, "group",
                 a->spec.group[0] == '\0' ? json_null() : json_text_encode(a->spec.group));
-    journal_set(o, "changes_what", json_text_encode(request_name(a)));
+    journal_set(o, "phase", json_text_encode(request_name(a)));
     journal_set(o, "changes", changes_of(a, failed));
-    journal_set(o, "inverse", action_reversible(a) ? json_text_encode(inverse) : json_null());
+    journal_set(o, "undo_command", action_reversible(a) ? json_text_encode(inverse) : json_null());
     return o;
 }
 
@@ -326,7 +326,7 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
             return e;
         }
     }
-    enum err e = append_audit(l, audit_line(l, a, "sending", NULL), text);
+    enum err e = append_audit(l, audit_line(l, a, "request", NULL), text);
     if (e == ERR_NONE) {
         write_syslog(l, a, LOG_NOTICE, "sending");
     }
@@ -340,11 +340,11 @@ enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, co
     enum err e = journal_root(l->root, text);
     e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
     if (e == ERR_NONE) {
-        json_t *o = new_event_line("event", result == NULL ? "sending" : "answered");
+        json_t *o = new_event_line("event", result == NULL ? "request" : "response");
         journal_set(o, "cluster_id", json_text_encode(cluster_id));
-        journal_set(o, "asked_at", json_text_encode(bootstrap));
+        journal_set(o, "bootstrap", json_text_encode(bootstrap));
         journal_set(o, "action", json_string("produce"));
-        journal_set(o, "what", json_text_encode(what));
+        journal_set(o, "title", json_text_encode(what));
         journal_set(o, "result", json_text_encode(result));
         e = append_audit(l, o, text);
     }
@@ -363,8 +363,8 @@ static const char *result_of(const struct action_response *response)
     if (response->error == ERR_NONE) {
         return response->code == KAFKA_NONE                ? "done"
                : action_error_is_ambiguous(response->code) ? "unknown"
-               : response->done > 0                        ? "partly"
-                                                           : "refused";
+               : response->done > 0                        ? "partial"
+                                                           : "rejected";
     }
     return response->not_sent ? "not sent" : "unknown";
 }
@@ -375,7 +375,7 @@ void journal_write_response(struct journal *l, const struct action *a,
     struct err_text text;
     ASSERT(l->plan_fd >= 0);
     const char *result = result_of(response);
-    json_t *o = audit_line(l, a, "answered", response->failed);
+    json_t *o = audit_line(l, a, "response", response->failed);
     const char *why = response->error != ERR_NONE    ? response->why
                       : response->code != KAFKA_NONE ? kafka_error_name(response->code)
                                                      : NULL;
@@ -386,8 +386,8 @@ void journal_write_response(struct journal *l, const struct action *a,
         write_syslog(l, a, LOG_ERR, text.text);
     }
     write_syslog(l, a, LOG_NOTICE, result);
-    json_t *line = new_event_line("answered", l->id);
-    journal_set(line, "changes", json_text_encode(request_name(a)));
+    json_t *line = new_event_line("response", l->id);
+    journal_set(line, "phase", json_text_encode(request_name(a)));
     journal_set(line, "from", json_integer(a->batch.from));
     journal_set(line, "to", json_integer(a->batch.to));
     journal_set(line, "result", json_text_encode(result));
@@ -405,7 +405,7 @@ static void write_end(const struct journal *l, const struct action *a, const cha
     journal_set(o, "end", json_text_encode(status));
     journal_set(o, "done", json_integer(t.done));
     journal_set(o, "failed", json_integer(t.failed));
-    journal_set(o, "not_tried", json_integer(t.left));
+    journal_set(o, "not_attempted", json_integer(t.left));
     if (journal_append(l->plan_fd, o, l->id, &text) != ERR_NONE) {
         write_syslog(l, a, LOG_ERR, text.text);
     }
@@ -425,7 +425,7 @@ static void end_earlier(struct journal *l, const struct action *a, const char *i
         e = journal_append_unsynced(fd, end, id, &text);
     }
     if (e == ERR_NONE && undone_by != NULL) {
-        json_t *o = new_event_line("taken_back", id);
+        json_t *o = new_event_line("undone", id);
         journal_set(o, "undone_by", json_text_encode(undone_by));
         e = journal_append(fd, o, id, &text);
     }
@@ -445,7 +445,7 @@ void journal_write_outcome(struct journal *l, const struct action *a)
         from->undone_by[0] == '\0' && (undone_id(a) != NULL || from->status[0] == '\0') &&
         strcmp(l->last_closed_id, from->id) != 0) {
         snprintf(l->last_closed_id, sizeof l->last_closed_id, "%s", from->id);
-        end_earlier(l, a, from->id, undone_id(a) != NULL ? "taken back" : "done",
+        end_earlier(l, a, from->id, undone_id(a) != NULL ? "undone" : "done",
                     undone_id(a) != NULL ? JOURNAL_UNDONE_EXTERNALLY : NULL);
     }
     if (!ended || !is_written(l, a)) {
@@ -455,7 +455,7 @@ void journal_write_outcome(struct journal *l, const struct action *a)
     case ACTION_DONE:
         write_end(l, a, "done");
         if (l->undoes[0] != '\0') {
-            end_earlier(l, a, l->undoes, "taken back", l->id);
+            end_earlier(l, a, l->undoes, "undone", l->id);
         }
         break;
     case ACTION_NOT_SENT:
@@ -471,7 +471,7 @@ void journal_write_outcome(struct journal *l, const struct action *a)
         /* Write a final status only if the action cannot be resumed. An entry without a status is
          * later offered to the operator for resuming. */
         if (!a->plan.needs_verification || a->plan.irreversible) {
-            write_end(l, a, a->result == ACTION_PARTIAL ? "done in part" : "unknown");
+            write_end(l, a, a->result == ACTION_PARTIAL ? "partly done" : "unknown");
         }
         break;
     }
@@ -573,7 +573,7 @@ enum err journal_forget(struct journal *l, const char *id, struct err_text *text
     e = journal_reopen(l->root, r->id, &fd, text);
     if (e == ERR_NONE && r->status[0] == '\0') {
         json_t *o = new_event_line("ended", r->id);
-        journal_set(o, "end", json_text_encode("given up"));
+        journal_set(o, "end", json_text_encode("forgotten"));
         e = journal_append(fd, o, r->id, text);
     }
     if (fd >= 0) {
@@ -593,14 +593,13 @@ static void print_one(const struct journal *l, const struct journal_entry *r, FI
                                                    : "interrupted (resume, undo or forget it)";
     }
     fprintf(to, "%s  %s, by %s: %s%s\n", r->id, text_sanitize(r->title, title),
-            text_sanitize(r->user, user), r->undone_by[0] != '\0' ? "undone by " : "",
-            journal_status_text(status));
+            text_sanitize(r->user, user), r->undone_by[0] != '\0' ? "undone by " : "", status);
 }
 
 static json_t *summary_of(const struct journal *l, const struct journal_entry *r)
 {
     json_t *o = json_object();
-    const char *status = r->status[0] != '\0'                ? journal_status_text(r->status)
+    const char *status = r->status[0] != '\0'                ? r->status
                          : journal_is_locked(l->root, r->id) ? "running"
                                                              : "interrupted";
     journal_set(o, "id", json_text_encode(r->id));
@@ -610,9 +609,7 @@ static json_t *summary_of(const struct journal *l, const struct journal_entry *r
     journal_set(o, "started_ms", journal_number(r->started_ms));
     journal_set(o, "status", json_text_encode(status));
     journal_set(o, "reversible", json_boolean(r->reversible));
-    journal_set(
-        o, "undone_by",
-        json_text_encode(r->undone_by[0] == '\0' ? NULL : journal_status_text(r->undone_by)));
+    journal_set(o, "undone_by", json_text_encode(r->undone_by[0] == '\0' ? NULL : r->undone_by));
     return o;
 }
 

@@ -41,9 +41,9 @@ const char *journal_phase_name(enum action_phase phase)
 {
     static const char *const names[ACTION_PHASE_COUNT] = {
         [ACTION_PHASE_REPLICAS] = "replicas",
-        [ACTION_PHASE_LEADERS] = "leader",
-        [ACTION_PHASE_OFFSETS] = "committed",
-        [ACTION_PHASE_RESOURCE] = "object",
+        [ACTION_PHASE_LEADERS] = "leaders",
+        [ACTION_PHASE_OFFSETS] = "offsets",
+        [ACTION_PHASE_RESOURCE] = "resources",
     };
     ASSERT(phase < ACTION_PHASE_COUNT);
     return names[phase];
@@ -320,7 +320,7 @@ static void read_row(struct journal_entry *r, const json_t *o)
         .from_text = text_or_null(&r->arena, o, "from"),
         .to_text = text_or_null(&r->arena, o, "to"),
         .detail = text_or_null(&r->arena, o, "detail"),
-        .skip_reason = text_or_null(&r->arena, o, "stays"),
+        .skip_reason = text_or_null(&r->arena, o, "skip_reason"),
         .replicas = brokers_of(&r->arena, o, "replicas_before"),
         .to_replicas = brokers_of(&r->arena, o, "replicas_after"),
     };
@@ -335,7 +335,7 @@ static void read_row(struct journal_entry *r, const json_t *o)
 static int64_t read_head(struct journal_entry *r, const json_t *o)
 {
     r->kind = string_of(&r->arena, o, "action");
-    r->title = string_of(&r->arena, o, "what");
+    r->title = string_of(&r->arena, o, "title");
     r->cluster_id = string_of(&r->arena, o, "cluster_id");
     r->user = string_of(&r->arena, o, "user");
     r->group = string_of(&r->arena, o, "group");
@@ -343,7 +343,7 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->broker = id_of(number_of(o, "broker"));
     r->started_ms = number_of(o, "time_ms");
     r->reversible = json_is_true(json_object_get(o, "reversible"));
-    const json_t *changes = json_object_get(o, "changes");
+    const json_t *changes = json_object_get(o, "phases");
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *name = json_string_value(json_array_get(changes, i));
         for (int phase = 0; name != NULL && phase < ACTION_PHASE_COUNT; phase++) {
@@ -355,6 +355,41 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     bool valid = rows >= 0 && rows <= MAX_ROWS;
     r->rows = arena_array(&r->arena, valid ? (size_t)rows + 1 : 1, sizeof *r->rows);
     return valid ? rows : -1;
+}
+
+static void upgrade_value(json_t *value)
+{
+    static const char *const renamed[][2] = {{"leader", "leaders"},
+                                             {"committed", "offsets"},
+                                             {"object", "resources"},
+                                             {"taken back", "undone"},
+                                             {"given up", "forgotten"},
+                                             {"done in part", "partly done"},
+                                             {"what was found so", JOURNAL_UNDONE_EXTERNALLY}};
+    for (size_t i = 0; i < sizeof renamed / sizeof *renamed && json_is_string(value); i++) {
+        if (strcmp(json_string_value(value), renamed[i][0]) == 0) {
+            json_string_set(value, renamed[i][1]);
+        }
+    }
+}
+
+/* Translates the names and values that development versions before 0.1.0 wrote. One file can have
+ * lines of both versions, because an undo or a resume appends to it. */
+static void upgrade_line(json_t *o)
+{
+    static const char *const renamed[][2] = {
+        {"what", "title"}, {"changes", "phases"}, {"stays", "skip_reason"}};
+    for (size_t i = 0; i < sizeof renamed / sizeof *renamed; i++) {
+        json_t *value = json_object_get(o, renamed[i][0]);
+        if (value != NULL) {
+            json_object_set(o, renamed[i][1], value);
+        }
+    }
+    for (size_t i = 0; i < json_array_size(json_object_get(o, "phases")); i++) {
+        upgrade_value(json_array_get(json_object_get(o, "phases"), i));
+    }
+    upgrade_value(json_object_get(o, "end"));
+    upgrade_value(json_object_get(o, "undone_by"));
 }
 
 static void read_line(struct journal_entry *r, const json_t *o, int64_t *expected_rows,
@@ -399,6 +434,7 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
     for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
         json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
         if (o != NULL) {
+            upgrade_line(o);
             read_line(r, o, &expected_rows, &planned);
             json_decref(o);
         }

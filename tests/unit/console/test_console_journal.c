@@ -122,12 +122,13 @@ static void test_plan_is_written_before_sending(void **state)
     assert_int_equal(journal_write_request(journal, &action, &why), ERR_NONE);
     assert_true(action.entry_id[0] != '\0');
     json_t *line = line_of("audit.jsonl", true);
-    assert_word(line, "event", "sending");
+    assert_word(line, "event", "request");
     assert_word(line, "id", action.entry_id);
     assert_word(line, "ssh_connection", "192.0.2.1 50000 192.0.2.2 22");
     assert_word(line, "cluster_id", "5L6g3nShT-eMCtK--X86sw");
     assert_non_null(json_string_value(json_object_get(line, "user")));
-    assert_non_null(strstr(json_string_value(json_object_get(line, "inverse")), action.entry_id));
+    assert_non_null(
+        strstr(json_string_value(json_object_get(line, "undo_command")), action.entry_id));
     const json_t *change = json_array_get(json_object_get(line, "changes"), 0);
     assert_word(change, "topic", "orders");
     assert_int_equal(json_integer_value(json_array_get(json_object_get(change, "old"), 0)), 1);
@@ -167,8 +168,8 @@ static void test_response_is_journaled(void **state)
     action_sent(&action);
     journal_write_response(journal, &action, &partly);
     json_t *line = line_of("audit.jsonl", true);
-    assert_word(line, "event", "answered");
-    assert_word(line, "result", "partly");
+    assert_word(line, "event", "response");
+    assert_word(line, "result", "partial");
     assert_word(line, "error", "UNKNOWN_TOPIC_OR_PARTITION");
     assert_word(line, "message", "words");
     const json_t *changes = json_object_get(line, "changes");
@@ -263,7 +264,7 @@ static void test_interrupted_action_is_found(void **state)
     journal_entry_free(r);
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
-    assert_string_equal(r->status, "given up");
+    assert_string_equal(r->status, "forgotten");
     journal_entry_free(r);
 }
 
