@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/assert.h"
+#include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/config_value.h"
 #include "console/ui/ui_internal.h"
@@ -36,9 +36,9 @@ static bool is_forbidden(struct ui *ui)
  * and the --command-config path. Also requests a poll if the action needs more cluster data. */
 static void apply_options(struct ui *ui)
 {
-    action_panel_update(&ui->panel, &ui->action);
     ui->action.protected_name = ui->protected_name;
     ui->action.command_config = ui->command_config;
+    action_panel_update(&ui->panel, &ui->action);
     ui->refresh = ui->refresh || ui->action.plan.pending || ui->action.plan.copies_data;
 }
 
@@ -704,11 +704,30 @@ static void handle_resume_key(struct ui *ui, int key)
     journal_entry_free(entry);
 }
 
+static void copy_kafka_command(struct ui *ui)
+{
+    char *command = action_kafka_command(&ui->action);
+    if (strlen(command) > UI_MAX_COPY_BYTES) {
+        mem_free(command);
+        ui->panel.note =
+            "The Kafka command is too large for the clipboard. --dry-run prints it in a shell.";
+        return;
+    }
+    mem_free(ui->copy);
+    ui->copy = command;
+    ui->panel.note = "Copied the Kafka command.";
+}
+
 void action_dialog_handle_key(struct ui *ui, int key)
 {
     action_panel_update(&ui->panel, &ui->action);
     if (ui->action.state == ACTION_RESUME_PROMPT) {
         handle_resume_key(ui, key);
+        return;
+    }
+    if (keys_lookup(key) == INPUT_COPY && ui->action.state == ACTION_PREVIEW &&
+        ui->action.plan.possible) {
+        copy_kafka_command(ui);
         return;
     }
     if (key == 't' && ui->action.plan.copies_data && action_is_running(&ui->action) &&

@@ -66,11 +66,13 @@ static void add_preview(struct lines *l, const struct action *a)
                                   : " Close it and try again.");
     }
     if (a->plan.possible) {
-        char *command = action_kafka_command(a);
-        text_add(add_line(l, "Kafka CLI", STYLE_DIM), "%s",
-                 strlen(command) < TEXT_MAX ? command : "(the command is too long to display)");
-        mem_free(command);
+        snprintf(add_line(l, "Kafka CLI", STYLE_DIM), ACTION_LINE_BYTES, "%s",
+                 p->kafka_command[0] != '\0' ? p->kafka_command
+                                             : "(too long to display; press c to copy it)");
         l->at[l->count - 1].optional = true;
+    }
+    if (p->note != NULL) {
+        text_add(add_line(l, "", STYLE_NORMAL), "%s", p->note);
     }
     char *last = add_line(l, "", STYLE_KEY);
     if (!a->plan.possible) {
@@ -282,9 +284,14 @@ static bool close_action(struct action_panel *p, struct action *a)
 
 bool action_panel_update(struct action_panel *p, struct action *a)
 {
-    if (p->preview_id != a->preview_id) {
+    if (p->preview_id != a->preview_id && a->state != ACTION_CLOSED) {
         explicit_bzero(p, sizeof *p);
         p->preview_id = a->preview_id;
+        char *command = a->plan.possible ? action_kafka_command(a) : NULL;
+        if (command != NULL && strlen(command) < sizeof p->kafka_command) {
+            memcpy(p->kafka_command, command, strlen(command));
+        }
+        mem_free(command);
     }
     return p->hidden && a->state == ACTION_OUTCOME && !close_action(p, a);
 }
