@@ -230,7 +230,7 @@ start_brokers() {
 create_topics() {
     local topic
     local -x XDG_STATE_HOME=$WORK # Keeps these changes out of the operator's own journal.
-    quietly console --wait-healthy --timeout 60
+    quietly console cluster check --wait --timeout 60
     for topic in 'page-views 6 3 retention.ms=1h' 'orders 6 3' 'payments 3 3' 'stock 3 3 cleanup.policy=compact' 'invoices 1 3'; do
         quietly console topic create $topic
     done
@@ -255,12 +255,12 @@ console() { build/release/console/barnabas -b "$(addresses)" "${CONSOLE_OPTIONS[
 
 # Succeeds if every partition of "orders" has a full ISR and a committed offset, and both of its consumers have an assignment.
 is_steady() {
-    console --once partitions --format json 2>/dev/null | python3 -c '
+    console partition list --format json 2>/dev/null | python3 -c '
 import json, sys
 rows = [p for p in json.load(sys.stdin) if p["topic"] == "orders"]
 ok = len(rows) == 6 and all(p["leader"] for p in rows)
 ok = ok and all(len([r for r in p["replicas"] if r["in_sync"]]) == 3 for p in rows)
-sys.exit(0 if ok else 1)' && console --sample 0 --once groups --format json 2>/dev/null | python3 -c '
+sys.exit(0 if ok else 1)' && console --sample 0 group list --format json 2>/dev/null | python3 -c '
 import json, sys
 groups = [g for g in json.load(sys.stdin) if g["group"] == "fulfilment"]
 ok = groups and groups[0]["state"] == "Stable" and len(groups[0]["members"]) == 2
@@ -304,9 +304,9 @@ demo() {
         return
     fi
     await_steady
-    print_line; console --sample 0 --once overview || exit 1
-    print_line; console --once partitions || exit 1
-    print_line; console --sample 0 --once groups || exit 1
+    print_line; console --sample 0 cluster describe || exit 1
+    print_line; console partition list || exit 1
+    print_line; console --sample 0 group list --details || exit 1
     ! is_secure || { print_line; console acl list; }
 }
 

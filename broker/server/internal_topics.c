@@ -64,7 +64,7 @@ void internal_topics_check_replication(struct broker *broker, const struct image
             logger_warn(env_logger(broker->env),
                         "topic %s has partitions with only %d replica(s), although the cluster has "
                         "%d brokers and %s is %d. A broker failure can lose %s. Run: barnabas "
-                        "topic replicas %s %d",
+                        "topic set-replicas %s %d",
                         topics[i].name, replicas, brokers, topics[i].setting, configured,
                         topics[i].contents, topics[i].name, wanted);
         }

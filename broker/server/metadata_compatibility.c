@@ -79,7 +79,7 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
     image_each_feature(image, add_remedy, &commands);
     node_fail(broker, BROKER_EXIT_REFUSED,
               "%s has unsupported feature levels: %s. With Apache Kafka running, check the cluster "
-              "with `barnabas migration-check`, run %s, then start this node "
+              "with `barnabas cluster check-migration`, run %s, then start this node "
               "again%s. If Kafka rejects the change, copy the topics to a new cluster instead",
               source, list.text, (const char *)commands.data,
               broker->settings->voters.count == 1 &&

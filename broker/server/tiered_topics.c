@@ -103,7 +103,8 @@ bool tiered_topics_require_none(struct broker *broker, const struct image *image
                   "storage, and Kafka would delete the remote records of a log that Barnabas has "
                   "opened. Run this node with Apache Kafka. To migrate, copy the remote records "
                   "that you need, then set " TIERED_CONFIG "=false and "
-                  "remote.log.delete.on.disable=true on each topic that `barnabas migration-check` "
+                  "remote.log.delete.on.disable=true on each topic that `barnabas cluster "
+                  "check-migration` "
                   "lists, which deletes its remote records",
                   source, tiered.resources.items[0].resource_name.data,
                   count > 1 ? arena_printf(&arena, " and %d more", count - 1) : "");

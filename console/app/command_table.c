@@ -17,7 +17,7 @@
 
 const struct command command_table_default = {"", "", "open the interactive console",
                                               .opens_console = true,
-                                              .options = DISPLAY_OPTIONS " redact schema-registry"};
+                                              .options = DISPLAY_OPTIONS " redact"};
 
 static const struct command_noun nouns[] = {
     {"cluster", "health, default settings, features, balancing and restarts"},
@@ -40,7 +40,7 @@ static const struct command commands[] = {
     {"cluster describe", "", "show the cluster's health and totals", .view = &view_overview},
     {"cluster check", "",
      "print the cluster's health; exits with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)",
-     .run = health_check_run, .is_check = true, .options = "wait sample",
+     .run = health_check_run, .is_check = true, .options = "wait",
      .example = "--wait --timeout 5m"},
     {"cluster list", "", "list the clusters in console.ini with their health",
      .view = &view_contexts, .run = print_contexts_run, .formats = "csv"},
@@ -74,7 +74,7 @@ static const struct command commands[] = {
     {"broker check", "BROKER",
      "test whether a broker is safe to restart; exits with 0 (yes), 2 (no) or 3 (unknown)",
      .run = health_check_run, .prepare = health_check_prepare_broker, .is_check = true,
-     .options = "wait sample", .example = "2 --wait --timeout 5m"},
+     .options = "wait", .example = "2 --wait --timeout 5m"},
     {"broker describe-config", "BROKER", "show a broker's settings", .view = &view_configs,
      .example = "2"},
     {"broker alter-config", "BROKER KEY[=VALUE]...",
@@ -125,12 +125,12 @@ static const struct command commands[] = {
      "show the latest records and transaction markers. FROM is earliest, latest, an offset, -N for "
      "the last N, or a time such as 14:30 or 2h (ago)",
      .run = topic_consume_run, .prompt = record_commands_tail, .prepare = topic_tail_prepare,
-     .options = "schema-registry", .formats = "csv", .example = "orders-0 -5"},
+     .formats = "csv", .example = "orders-0 -5"},
     {"topic consume", "TOPIC[-PARTITION]",
      "print or search a topic's records; exits with 1 if part of the range was not read",
      .run = topic_consume_run, .prompt = record_commands_tail,
-     .options = "from to partition key value header follow limit committed schema-registry",
-     .formats = "csv raw", .example = "orders --from 2h --key 1042"},
+     .options = "from to partition key value header follow limit committed", .formats = "csv raw",
+     .example = "orders --from 2h --key 1042"},
     {"topic produce", "TOPIC[-PARTITION] [VALUE]...",
      "produce one record per argument, or else per line of standard input",
      .run = topic_produce_run, .prompt = record_commands_produce, .access = COMMAND_WRITES,
@@ -169,7 +169,7 @@ static const struct command commands[] = {
     {"group check", "GROUP",
      "test whether a group is keeping up; exits with 0 (yes), 1 (no) or 3 (unknown)",
      .run = health_check_run, .prepare = health_check_prepare_group, .is_check = true,
-     .options = "wait sample", .example = "billing"},
+     .options = "wait", .example = "billing"},
     {"group reset", "GROUP TO [TOPIC[-PARTITION]]",
      "reset a group's committed offsets. TO is earliest, latest, an offset, a shift (+N or -N), a "
      "time such as 14:30 or 2h (ago), @FILE to read offsets from a CSV file, or none to delete the "

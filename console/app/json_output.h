@@ -17,7 +17,7 @@ struct json_t *json_document(const struct model *m, const struct view_target *ta
 /* Each of these prints one JSON document followed by a newline. */
 void json_print(const struct model *m, const struct view_target *target, FILE *to);
 void json_print_contexts(const struct view_contexts *c, FILE *to);
-/* Prints the result of --check. */
+/* Prints the result of cluster check. */
 void json_print_check(const struct model *m, enum model_health health, const char *summary,
                       FILE *to);
 

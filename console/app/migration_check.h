@@ -1,4 +1,4 @@
-/* Implements `barnabas migration-check`. */
+/* Implements `barnabas cluster check-migration`. */
 #ifndef CONSOLE_APP_MIGRATION_CHECK_H
 #define CONSOLE_APP_MIGRATION_CHECK_H
 

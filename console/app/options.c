@@ -129,7 +129,7 @@ static const struct option_row rows[] = {
     {"password-file", 0, "FILE", .setting = "password.file", .is_general = true},
     {"socks5", 0, "HOST:PORT", .setting = "socks5", .is_general = true},
     {"map", 0, "FROM=TO[,...]", .setting = "map", .is_general = true},
-    {"schema-registry", 0, "URL", .setting = "schema.registry.url"},
+    {"schema-registry", 0, "URL", .setting = "schema.registry.url", .is_general = true},
     {"read-only", 0, NULL, "reject all changes to the cluster", FIELD(target.read_only),
      .is_general = true},
     {"standard-apis", 0, NULL, "poll only with Kafka's APIs, as on Apache Kafka",
@@ -147,9 +147,10 @@ static const struct option_row rows[] = {
     {"details", 0, NULL, "also describe each listed object", FIELD(details)},
     {"broker", 0, "BROKER[,...]", "the brokers to include", FIELD(brokers)},
     {"sample", 0, "SECONDS",
-     "how long groups and brokers may be observed to determine their status (default: 15, or 80 "
+     "the longest time that groups and brokers are observed to determine their status (default: "
+     "15, or 80 "
      "for group check; 0 does not wait)",
-     .parse = parse_sample},
+     .parse = parse_sample, .is_general = true},
     {"dry-run", 0, NULL,
      "preview a change without making it; the broker validates new topics, partitions, settings "
      "and quotas",
@@ -215,7 +216,7 @@ bool option_applies(const struct option_row *row, const struct command *command)
 {
     /* What a command implies unless its row names a function of its own. */
     const char *implied = command->run != NULL         ? NULL
-                          : command->view != NULL      ? "sample replay"
+                          : command->view != NULL      ? "replay"
                           : command_is_action(command) ? "dry-run confirm"
                                                        : NULL;
     if (command->access == COMMAND_STANDALONE) {

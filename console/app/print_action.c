@@ -114,7 +114,7 @@ static void print_option(const char *dashes, const char *name, const char *value
 /* Prints a command with the options that it needs to reach the same cluster. */
 static void print_command(const char *verb, const char *id, const struct target *t, FILE *to)
 {
-    fprintf(to, "To %s: barnabas %s %s", verb, verb, id);
+    fprintf(to, "To %s: barnabas change %s %s", verb, verb, id);
     if (t->context != NULL && !t->context_is_inferred) {
         print_option("-", "c", t->context, to);
     }
@@ -133,7 +133,9 @@ static void print_command(const char *verb, const char *id, const struct target 
 void print_next_commands(const struct action *a, const struct options *o, FILE *to)
 {
     if (action_is_running(a) && a->throttle.listed) {
-        fprintf(to, "The moving replicas stay throttled until you resume or run `throttle off`.\n");
+        fprintf(
+            to,
+            "The moving replicas stay throttled until you resume or run `cluster throttle off`.\n");
     }
     if (action_resumable(a)) {
         print_command("resume", a->entry_id, &o->target, to);

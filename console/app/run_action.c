@@ -95,7 +95,8 @@ static int report(const struct action_run *run, int status)
     return fflush(stdout) == 0 ? status : RUN_ACTION_UNKNOWN;
 }
 
-/* Runs `barnabas plans` or `barnabas forget`, which use only the local action journal. */
+/* Runs `barnabas change list` or `barnabas change forget`, which use only the local action journal.
+ */
 static int run_journal_command(const struct options *o, struct journal *journal)
 {
     struct err_text text;

@@ -73,7 +73,7 @@ def main():
     with contextlib.ExitStack() as stack:
         cluster = Cluster(3, 'min.insync.replicas=2', 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1')
         stack.callback(cluster.close)
-        cluster.start().command('--wait-healthy', '--timeout', '60')
+        cluster.start().command('cluster', 'check', '--wait', '--timeout', '60')
         for topic, partitions in TOPICS.items():
             cluster.command('topic', 'create', topic, str(partitions), '3')
             cluster.wait_in_sync(topic, partitions)

@@ -119,9 +119,9 @@ def capture(tour):
     cluster.broker(2).kill9()
     time.sleep(15)
     tour.show(BROKER_DOWN)
-    cluster.command('throttle', '200KB')
+    cluster.command('cluster', 'throttle', '200KB')
     tour.press('Escape', '8')
-    tour.press(':drain 2', 'Enter', terminals=tour.terminals[:1])  # Only one console can run the drain.
+    tour.press(':broker drain 2', 'Enter', terminals=tour.terminals[:1])  # Only one console can run the drain.
     time.sleep(3)
     tour.press('End', 'y', terminals=tour.terminals[:1])
     time.sleep(5)

@@ -266,10 +266,10 @@ static void check_brokers(const struct survey *s, const struct describe_cluster_
     const char *static_voters = "";
     FOR_EACH_ITEM(broker, cluster->brokers) {
         if (broker->is_fenced) {
-            migration_report_add(s->report, MIGRATION_UNCHECKED,
-                                 survey_node_name(s, broker->broker_id),
-                                 "Start the broker, or remove it with `barnabas unregister`.",
-                                 "A fenced broker cannot be read.");
+            migration_report_add(
+                s->report, MIGRATION_UNCHECKED, survey_node_name(s, broker->broker_id),
+                "Start the broker, or remove it with `barnabas broker unregister`.",
+                "A fenced broker cannot be read.");
             continue;
         }
         const char *voters = check_node(s, broker->broker_id);

@@ -131,7 +131,8 @@ void survey_topics(const struct survey *s, struct metadata_response *metadata)
             if (p->leader_id < 0 || p->offline_replicas.count > 0) {
                 migration_report_add(
                     s->report, MIGRATION_UNCHECKED, survey_name(s, "topic", topic->name),
-                    "Start or repair the brokers that `barnabas --check` names, and repeat the "
+                    "Start or repair the brokers that `barnabas cluster check` names, and repeat "
+                    "the "
                     "check.",
                     "Some replicas are offline, so their brokers and records cannot be read.");
             }

@@ -52,7 +52,7 @@ static const struct {
                    "free space, lower retention or move replicas"},
     [SLOW] = {MODEL_REASON_SLOW_BROKER, "answers in", "answer in up to",
               "check the broker's CPU, memory and network, or move its leaders away with: barnabas "
-              "evacuate BROKER"},
+              "broker evacuate BROKER"},
     [DISK_SLOW] = {MODEL_REASON_SLOW_DISK, "has a slow disk", "have slow disks",
                    "check the disk and what else writes to it, or move replicas off it"},
     [DISK_LOW] = {MODEL_REASON_DIR_FULL, "is low on disk space", "are low on disk space",
@@ -64,9 +64,9 @@ static const struct {
                      "fetch settings"},
     [EVACUATED] = {MODEL_REASON_IDLE, "leads no replicated partitions",
                    "lead no replicated partitions",
-                   "after maintenance, run: barnabas balance leaders"},
+                   "after maintenance, run: barnabas cluster balance-leaders"},
     [EMPTY] = {MODEL_REASON_IDLE, "has no replicas", "have no replicas",
-               "to use a new broker, run: barnabas spread BROKER"},
+               "to use a new broker, run: barnabas broker fill BROKER"},
 };
 
 struct diagnosis {

@@ -72,7 +72,7 @@ struct command {
     const char *legacy; /* The words that the parser of `id` expects before the arguments. */
 
     /* The long options that it accepts, separated by spaces, besides the general ones. An action
-     * also accepts --dry-run and --confirm, and a view --sample and --replay. */
+     * also accepts --dry-run and --confirm, and a view --replay. */
     const char *options;
     const char *formats; /* Values of --format besides table and json. A view also has csv. */
     /* Validates the arguments and options in the shell, and may rewrite them. May be NULL. */

@@ -1,4 +1,4 @@
-/* Decides whether the data in a snapshot is current and complete. Views, --once and --check all use
+/* Decides whether the data in a snapshot is current and complete. Views and checks all use
  * these functions, so that none of them presents old or partial data as the cluster's state. */
 #ifndef CONSOLE_MODEL_FRESHNESS_H
 #define CONSOLE_MODEL_FRESHNESS_H

@@ -115,7 +115,7 @@ static void describe_suspicion(const struct model_group *g, const struct model_o
     text_add(out->symptoms, "no commit for %s", text_age(g->waiting_ms, text));
     text_add(out->symptoms, ", and the next record of %s-%d is %s old", o->topic, (int)o->partition,
              text_age(o->lag_ms, text));
-    text_add(out->remedy, "to observe it for longer, run: barnabas --check --group GROUP");
+    text_add(out->remedy, "to observe it for longer, run: barnabas group check GROUP");
 }
 
 bool model_group_cause(const struct model_group *g, struct model_cause *out)

@@ -180,8 +180,8 @@ static void describe_few_replicas(const struct model *m, struct model_cause *out
         const struct model_topic *t = &m->topics[i];
         if (has_few_replicas(t)) {
             text_add(out->what, "%s%s", count == 0 ? "" : " and ", t->name);
-            text_add(out->remedy, "%sbarnabas topic replicas %s %d", count == 0 ? "run: " : " and ",
-                     t->name, t->advised_replicas);
+            text_add(out->remedy, "%sbarnabas topic set-replicas %s %d",
+                     count == 0 ? "run: " : " and ", t->name, t->advised_replicas);
             count++;
         }
     }
@@ -375,7 +375,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .what = "internal topics with too few replicas",
                                    .cause =
                                        "a broker failure can lose offsets or transaction state",
-                                   .advice = "add replicas with: barnabas topic replicas",
+                                   .advice = "add replicas with: barnabas topic set-replicas",
                                    .view = "topics",
                                    .of_topic = has_few_replicas,
                                    .describe = describe_few_replicas},
@@ -409,7 +409,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                            .severity = MODEL_HEALTH_OK,
                            .what = "brokers idle",
                            .cause = "a broker is new, drained or evacuated",
-                           .advice = "run `spread` or `balance leaders`",
+                           .advice = "run `broker fill` or `cluster balance-leaders`",
                            .view = "brokers",
                            .of_broker = is_idle,
                            .is_symptom = true},
@@ -425,7 +425,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                 .what = "topics throttled",
                                 .cause =
                                     "a replication throttle is set and slows follower recovery",
-                                .advice = "remove it with: barnabas throttle off",
+                                .advice = "remove it with: barnabas cluster throttle off",
                                 .view = "topics",
                                 .of_topic = is_throttled},
     [MODEL_REASON_REASSIGNING] = {.name = "moving",

@@ -2,7 +2,7 @@
  *
  * Happy path: curses draws each frame into a buffer (tty.h), which is sent without blocking. Keys
  * are read without blocking; Esc is distinguished from an escape sequence after 25 ms or $ESCDELAY.
- * Failure modes: no terminal (the error suggests --once); unknown TERM (a fallback is used); the
+ * Failure modes: no terminal (the error suggests a command); unknown TERM (a fallback is used); the
  * terminal disconnects (SCREEN_GONE); the terminal stops reading (frames are skipped). */
 #include "console/term/screen.h"
 
@@ -153,7 +153,7 @@ enum err screen_open(enum theme_palette palette, struct screen **out, struct err
     err_set(notice, "%s", "");
     if (s->tty == NULL) {
         err_set(text,
-                "no terminal available (/dev/tty: %s); use `barnabas --once overview` instead",
+                "no terminal available (/dev/tty: %s); use `barnabas cluster describe` instead",
                 strerror(errno));
         screen_close(s);
         return ERR_NOT_FOUND;
@@ -162,7 +162,7 @@ enum err screen_open(enum theme_palette palette, struct screen **out, struct err
     if (s->curses == NULL) {
         err_set(text,
                 "no terminfo entry for TERM=%.60s, xterm-256color or vt100; install ncurses-base, "
-                "or use `barnabas --once overview`",
+                "or use `barnabas cluster describe`",
                 getenv("TERM") == NULL ? "" : getenv("TERM"));
         screen_close(s);
         return ERR_UNSUPPORTED;
@@ -170,7 +170,7 @@ enum err screen_open(enum theme_palette palette, struct screen **out, struct err
     if (capability_of("cup") == NULL) {
         err_set(text,
                 "TERM=%.60s does not support cursor positioning; try TERM=vt100, or use `barnabas "
-                "--once overview`",
+                "cluster describe`",
                 getenv("TERM"));
         screen_close(s);
         return ERR_UNSUPPORTED;

@@ -186,7 +186,7 @@ static void elect(struct ui *ui)
 /* Opens the prompt with a reassign command that lists the current replicas. */
 static void prompt_reassign(struct ui *ui)
 {
-    char command[TEXT_MAX] = "reassign ";
+    char command[TEXT_MAX] = "partition reassign ";
     const struct view *v = ui_view(ui);
     const struct row *row = selected_row(ui);
     const struct model_partition *p = NULL;
@@ -232,7 +232,7 @@ static void prompt_reset(struct ui *ui)
         ui_set_message(ui, STYLE_NORMAL,
                        "to reset offsets, select a group in the groups view (press 5)");
     } else {
-        command_open_prompt(ui, "reset-offsets ");
+        command_open_prompt(ui, "group reset ");
     }
 }
 
@@ -288,8 +288,9 @@ static void queue_broker_lookup(struct ui *ui, enum ui_lookup lookup, const char
         id = row->id.number;
     }
     if (id < 0 || ui_displayed_model(ui) == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "select a broker in the brokers view, or give its id, as in :evacuate 1");
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "select a broker in the brokers view, or give its id, as in :broker evacuate 1");
         return;
     }
     ui->lookup = lookup;
@@ -326,7 +327,7 @@ static void prompt_delete(struct ui *ui)
         size = snprintf(command, sizeof command, "%s", security_row_delete_command(&arena, v, row));
         arena_free(&arena);
     } else if (v->ops->elects == VIEW_ELECTS_BROKER) {
-        size = snprintf(command, sizeof command, "unregister %d", (int)row->id.number);
+        size = snprintf(command, sizeof command, "broker unregister %d", (int)row->id.number);
     } else {
         size = snprintf(command, sizeof command, "%s delete %s", v->ops->resets ? "group" : "topic",
                         row->id.name);
@@ -363,9 +364,9 @@ void action_dialog_edit_config(struct ui *ui)
             : model_find_settings(ui_displayed_model(ui), v->scope.topic, v->scope.broker);
     int count = 0;
     if (v->scope.topic == NULL) {
-        snprintf(command, sizeof command, "config broker %d", (int)v->scope.broker);
+        snprintf(command, sizeof command, "broker alter-config %d", (int)v->scope.broker);
     } else {
-        snprintf(command, sizeof command, "config topic %s", v->scope.topic);
+        snprintf(command, sizeof command, "topic alter-config %s", v->scope.topic);
     }
     for (size_t i = 0; s != NULL && i < t->row_count; i++) {
         const struct model_setting *setting = model_find_setting(s, t->rows[i].id.name);
@@ -415,7 +416,7 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
     }
     if (group == NULL) {
         ui_set_message(ui, STYLE_NORMAL,
-                       "reset-offsets needs a group: type its id or select it in the groups view");
+                       "group reset needs a group: type its id or select it in the groups view");
         return false;
     }
     if (snprintf(name, PROMPT_MAX_BYTES, "%s", group) >= PROMPT_MAX_BYTES) {
@@ -544,14 +545,15 @@ static void prompt_dir_move(struct ui *ui, const struct row *row, bool cancels)
     const struct model_broker *b = row->owner;
     const struct model_dir *to =
         model_emptiest_dir(b, model_find_dir(b, ui_view(ui)->scope.directory), NULL);
-    if (snprintf(command, sizeof command, "move-dir %s-%d %d %s", row->id.name, (int)row->id.number,
-                 (int)b->id,
+    if (snprintf(command, sizeof command, "partition move-dir %s-%d %d %s", row->id.name,
+                 (int)row->id.number, (int)b->id,
                  cancels      ? "cancel"
                  : to != NULL ? to->path
                               : "") < (int)sizeof command) {
         command_open_prompt(ui, command);
     } else {
-        ui_set_message(ui, STYLE_WARNING, "the names are too long; run barnabas move-dir instead");
+        ui_set_message(ui, STYLE_WARNING,
+                       "the names are too long; run barnabas partition move-dir instead");
     }
 }
 
@@ -609,8 +611,9 @@ static void prompt_quota(struct ui *ui)
     enum { LIMIT_BYTES = 24 }; /* Room for what the user types. */
     const char *command = client_quota_command(&arena, c->user, c->client_id, quota.measure);
     if (c->kind == CLIENT_NODE) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "quotas do not apply to brokers; to limit replication, type :throttle");
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "quotas do not apply to brokers; to limit replication, type :cluster throttle");
     } else if (c->is_truncated || strlen(command) + LIMIT_BYTES > PROMPT_MAX_BYTES) {
         ui_set_message(ui, STYLE_WARNING,
                        "the user or the client id is too long; use barnabas quota set in a shell");
@@ -699,7 +702,9 @@ static void handle_resume_key(struct ui *ui, int key)
     if (key == 'c') {
         queue_entry_lookup(ui, UI_LOOKUP_FORGET, entry->id);
     } else {
-        ui_set_message(ui, STYLE_NORMAL, "postponed; use :resume, :undo or :forget %s", entry->id);
+        ui_set_message(ui, STYLE_NORMAL,
+                       "postponed; use :change resume, :change undo or :change forget %s",
+                       entry->id);
     }
     journal_entry_free(entry);
 }
@@ -733,14 +738,15 @@ void action_dialog_handle_key(struct ui *ui, int key)
     if (key == 't' && ui->action.plan.copies_data && action_is_running(&ui->action) &&
         copy_progress_applies(&ui->action)) {
         ui->panel.hidden = true;
-        command_open_prompt(ui, "throttle ");
+        command_open_prompt(ui, "cluster throttle ");
         return;
     }
     bool changes_nothing = ui->action.state <= ACTION_CHECKING;
     if (!action_panel_key(&ui->panel, &ui->action, key, ui->now_ms) && changes_nothing) {
         ui_set_message(ui, STYLE_NORMAL, "nothing was changed");
     } else if (ui->panel.hidden && copy_progress_applies(&ui->action)) {
-        ui_set_message(ui, STYLE_NORMAL, "the %s continues; :resume shows its progress again",
+        ui_set_message(ui, STYLE_NORMAL,
+                       "the %s continues; :change resume shows its progress again",
                        ui->action.plan.copies_data ? "reassignment" : "move");
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);

@@ -66,7 +66,8 @@ static void update_action_panel(struct ui *ui)
     bool done = ui->action.result == ACTION_DONE;
     ui_set_message(ui, done ? STYLE_GOOD : STYLE_WARNING, "%s", ui->action.headline);
     if (action_resumable(&ui->action)) {
-        ui_set_message(ui, STYLE_WARNING, "To continue, type :resume. %s", ui->action.headline);
+        ui_set_message(ui, STYLE_WARNING, "To continue, type :change resume. %s",
+                       ui->action.headline);
     }
     ui->message_expiry_ms = ui->now_ms + RESULT_DISPLAY_MS;
     ui->bell = ui->bell || !done;

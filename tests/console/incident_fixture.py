@@ -1,4 +1,4 @@
-"""Puts a real cluster into an incident, and compares the live overview with `barnabas --check`."""
+"""Puts a real cluster into an incident, and compares the live overview with `barnabas cluster check`."""
 import os
 import re
 import struct
@@ -48,7 +48,7 @@ class IncidentTest(unittest.TestCase):
             time.sleep(0.2)
 
     def expect_causes(self, severity, *causes):
-        self.expect_output(['--check'], EXIT_STATUS[severity], *['^%s +%s' % (severity, cause) for cause in causes])
+        self.expect_output(['cluster', 'check'], EXIT_STATUS[severity], *['^%s +%s' % (severity, cause) for cause in causes])
         for cause in causes:
             self.terminal.expect('%s +%s' % (severity, cause), 60)
 

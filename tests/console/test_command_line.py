@@ -36,13 +36,13 @@ class CommandLine(unittest.TestCase):
     def test_commands_that_people_guess(self):
         for line, expected in (('topics', 'orders'), ('topic list', 'orders'), ('topic describe orders', 'leader'),
                                ('group list', 'billing'), ('group describe billing', 'orders'), ('broker list', '127.0.0.1'),
-                               ('help', 'Commands:'), ('drain --help', 'Usage: barnabas drain BROKER'),
-                               ('help topic', 'topic delete')):
+                               ('help', 'barnabas NOUN VERB'), ('broker drain --help', 'Usage: barnabas broker drain BROKER'),
+                               ('help topic', '  delete TOPIC')):
             self.assertIn(expected, self.barnabas(line))
 
     def test_create_with_settings_and_units(self):
         self.barnabas('topic create compacted 3 1 cleanup.policy=compact retention.ms=14d --config retention.bytes=10GiB')
-        configs = self.barnabas('config describe compacted --format csv')
+        configs = self.barnabas('topic describe-config compacted --format csv')
         for setting in ('cleanup.policy,compact', 'retention.ms,1209600000', 'retention.bytes,10737418240'):
             self.assertIn(setting, configs)
         self.assertIn('2 partitions', self.barnabas('topic create defaults'))
@@ -51,10 +51,10 @@ class CommandLine(unittest.TestCase):
     def test_configs_have_units_and_their_true_fallback(self):
         """The defaults are those of Apache Kafka 4.4.0, whose DescribeConfigs lists no synonyms for the two durations."""
         self.barnabas('topic create units 1 1 retention.ms=14d segment.ms=90m segment.bytes=64MiB max.message.bytes=1000001')
-        configs = self.barnabas('config describe units')
+        configs = self.barnabas('topic describe-config units')
         for row in ('retention.ms +14d +7d', 'segment.ms +1h30m +7d', 'segment.bytes +64MiB +1GiB', 'max.message.bytes +1000001 +1048588'):
             self.assertRegex(configs, '\n%s +topic' % row)
-        self.assertIn('604800000 (inherited) = 7d', self.barnabas('config topic units retention.ms --dry-run'))
+        self.assertIn('604800000 (inherited) = 7d', self.barnabas('topic alter-config units retention.ms --dry-run'))
 
     def test_only_the_broker_decides_which_topics_are_internal(self):
         """Apache Kafka 4.4.0 reports IsInternal=false for this name, and kafka-topics deletes the topic."""
@@ -63,33 +63,33 @@ class CommandLine(unittest.TestCase):
         self.assertIn('Cannot delete an internal topic', self.barnabas('topic delete __consumer_offsets --confirm __consumer_offsets', 1))
 
     def test_the_broker_validates_a_dry_run(self):
-        for line in ('config topic orders cleanup.policy=banana', 'topic create new cleanup.policy=banana'):
+        for line in ('topic alter-config orders cleanup.policy=banana', 'topic create new cleanup.policy=banana'):
             self.assertIn('INVALID_CONFIG', self.barnabas(line + ' --dry-run', 1))
-        for line in ('config topic orders retention.ms=14d', 'topic create new', 'topic grow orders 5'):
+        for line in ('topic alter-config orders retention.ms=14d', 'topic create new', 'topic add-partitions orders 5'):
             output = self.barnabas(line + ' --dry-run --read-only')
             self.assertIn('The broker validated the request.', output)
             self.assertNotIn('delete existing records', output)
         self.barnabas('topic describe new', 3)
         self.assertEqual(len(self.cluster.partitions('orders')), 2)
-        self.assertNotIn('1209600000', self.barnabas('config describe orders --format csv'))
-        self.assertIn('exceeds the replication factor of 1', self.barnabas('config topic orders min.insync.replicas=5 --dry-run'))
-        self.assertIn('a duration such as', self.barnabas('config topic orders retention.ms=6M', 2))
+        self.assertNotIn('1209600000', self.barnabas('topic describe-config orders --format csv'))
+        self.assertIn('exceeds the replication factor of 1', self.barnabas('topic alter-config orders min.insync.replicas=5 --dry-run'))
+        self.assertIn('a duration such as', self.barnabas('topic alter-config orders retention.ms=6M', 2))
 
     def test_cluster_wide_default_and_undo(self):
-        self.assertIn('--entity-default', self.barnabas('config cluster message.max.bytes=3MiB'))
-        self.assertRegex(self.barnabas('config describe 1 --format csv'), r'message.max.bytes,3145728,.*cluster')
-        self.barnabas('undo last')
-        self.assertNotIn('3145728', self.barnabas('config describe 1 --format csv'))
-        self.assertIn('--confirm cluster', self.barnabas('config cluster log.retention.ms=1h', 1))
+        self.assertIn('--entity-default', self.barnabas('cluster alter-config message.max.bytes=3MiB'))
+        self.assertRegex(self.barnabas('broker describe-config 1 --format csv'), r'message.max.bytes,3145728,.*cluster')
+        self.barnabas('change undo last')
+        self.assertNotIn('3145728', self.barnabas('broker describe-config 1 --format csv'))
+        self.assertIn('--confirm cluster', self.barnabas('cluster alter-config log.retention.ms=1h', 1))
 
     def test_settings_that_are_listed_only_when_set(self):
-        self.assertIn('1000000', self.barnabas('config broker 1 follower.replication.throttled.rate=1MB --dry-run'))
+        self.assertIn('1000000', self.barnabas('broker alter-config 1 follower.replication.throttled.rate=1MB --dry-run'))
 
     def test_csv_keeps_its_column_names(self):
         self.assertIn(',verdict', self.barnabas('group describe billing --format csv'))
 
     def test_partition_names_with_a_dash(self):
-        for line in ('lead orders-1 1', 'elect orders-1', 'reset-offsets billing earliest orders-1'):
+        for line in ('partition lead orders-1 1', 'partition elect orders-1', 'group reset billing earliest orders-1'):
             output = self.barnabas(line + ' --dry-run')
             self.assertIn('orders-1', output)
             self.assertNotIn('orders-0', output)
@@ -101,13 +101,13 @@ class CommandLine(unittest.TestCase):
         self.barnabas('topic produce events-1 for-topic')
         self.assertIn('for-partition', self.barnabas('topic consume events -p 2'))
         self.assertNotIn('for-topic', self.barnabas('topic consume events'))
-        for command in 'topic consume', '--once messages':
+        for command in 'topic consume', 'topic tail':
             self.assertIn('for-partition', self.barnabas(command + ' events-2'))
             self.assertIn('for-topic', self.barnabas(command + ' events-1'))
             self.assertIn('topic missing-1: not found', self.barnabas(command + ' missing-1', 3))
 
     def test_printed_commands_keep_connection_options(self):
-        self.assertRegex(self.barnabas('config topic orders segment.ms=1d --map far=near'), 'To undo: .* --map far=near\n')
+        self.assertRegex(self.barnabas('topic alter-config orders segment.ms=1d --map far=near'), 'To undo: .* --map far=near\n')
 
     def test_an_address_does_not_bypass_its_context(self):
         os.mkdir(self.home + '/barnabas')
@@ -156,12 +156,12 @@ class CommandLine(unittest.TestCase):
 
     def test_bash_completion(self):
         for line, expected in (('to', 'topic'), ('topic de', 'describe delete'), ('topic create t --replic', '--replication-factor'),
-                               ('drain --replic', ''), ('--format j', 'json'), ('reset-offsets billing e', 'earliest')):
+                               ('broker drain --replic', ''), ('--format j', 'json'), ('group reset billing e', 'earliest')):
             self.assertEqual(self.complete(line), expected)
         self.cluster.kcat('-G', 'team:audit', '-X', 'auto.offset.reset=earliest', '-e', 'orders')
         # Completion gives the cluster only a second, which a busy machine can miss.
         for line, expected in (('group describe ', 'billing team:audit'), ('group describe team:a', 'audit'),
-                               ('lead ord', 'orders-0 orders-1'), ('drain ', '1')):
+                               ('partition lead ord', 'orders-0 orders-1'), ('broker drain ', '1')):
             cluster_fixture.wait_for('completion of "%s"' % line, lambda: self.complete(line) == expected)
 
 

@@ -48,23 +48,23 @@ class Reassignment(unittest.TestCase):
                     for file in os.scandir(replica) if file.name.endswith('.log')) for broker in self.servers.brokers]
 
     def throttled_topics(self):
-        return [change['name'] for change in self.run_json('throttle', 'off', '--dry-run')['changes'] if change['name'] in PARTITIONS]
+        return [change['name'] for change in self.run_json('cluster', 'throttle', 'off', '--dry-run')['changes'] if change['name'] in PARTITIONS]
 
     def test_a_failure_before_the_plan_prints_json(self):
-        self.assertEqual(self.run_json('plans')[-1]['status'], 'done')
-        created = self.run_json('plans')[-1]['id']
-        self.assertIn('cannot be undone', self.run_json('undo', created, '--dry-run', status=1)['said'])
+        self.assertEqual(self.run_json('change', 'list')[-1]['status'], 'done')
+        created = self.run_json('change', 'list')[-1]['id']
+        self.assertIn('cannot be undone', self.run_json('change', 'undo', created, '--dry-run', status=1)['said'])
 
     def test_alternating_drains_and_spreads(self):
         load = Load(self.servers.bootstrap)
         try:
             for number in range(ROUNDS):
-                verb, broker = ('drain', 'spread')[number % 2], number // 2 % 4 + 1
+                verb, broker = ('drain', 'fill')[number % 2], number // 2 % 4 + 1
                 started = time.monotonic()
-                moved = self.run_json(verb, str(broker))['done']
+                moved = self.run_json('broker', verb, str(broker))['done']
                 seconds = time.monotonic() - started
                 self.assertGreater(moved, 10)  # More than one batch.
-                self.servers.until('a second plan is empty', lambda: not self.run_json(verb, str(broker), '--dry-run')['changes'])
+                self.servers.until('a second plan is empty', lambda: not self.run_json('broker', verb, str(broker), '--dry-run')['changes'])
                 sizes = self.bytes_per_broker()
                 if verb == 'drain':
                     self.assertEqual(sizes.pop(broker - 1), 0)
@@ -78,21 +78,21 @@ class Reassignment(unittest.TestCase):
         self.assertEqual(read.count(FILLER), 500 * PARTITIONS[TOPIC])
 
     def test_configs_list_brokers_in_order(self):
-        self.assertIn('1: 1, 2: 2, 3: 3, 4: 4', subprocess.check_output(self.command + ['config', 'describe', '--timeout', '60'], text=True))
+        self.assertIn('1: 1, 2: 2, 3: 3, 4: 4', subprocess.check_output(self.command + ['cluster', 'describe-config', '--timeout', '60'], text=True))
 
     def test_throttled_replicas_set_by_hand_are_kept(self):
-        self.run_json('config', 'topic', 'empty', 'leader.replication.throttled.replicas=*', 'follower.replication.throttled.replicas=4:1')
-        self.run_json('throttle', '50MiB')
-        self.addCleanup(self.run_json, 'throttle', 'off')
-        self.run_json('reassign', 'empty-0', '1,2,3,4')
+        self.run_json('topic', 'alter-config', 'empty', 'leader.replication.throttled.replicas=*', 'follower.replication.throttled.replicas=4:1')
+        self.run_json('cluster', 'throttle', '50MiB')
+        self.addCleanup(self.run_json, 'cluster', 'throttle', 'off')
+        self.run_json('partition', 'reassign', 'empty-0', '1,2,3,4')
         describe = self.command + ['topic', 'describe', 'empty']
         self.servers.until('both lists are extended or kept', lambda: re.search(
             r'follower\S*=0:\d,4:1\s+leader\S*=\*', subprocess.check_output(describe, text=True)))
 
     def test_throttled_drain_is_interrupted_resumed_and_undone(self):
-        self.run_json('throttle', '20KiB')
+        self.run_json('cluster', 'throttle', '20KiB')
         self.assertEqual(self.throttled_topics(), [])
-        drain = subprocess.Popen(self.command + ['drain', '4'], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        drain = subprocess.Popen(self.command + ['broker', 'drain', '4'], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self.addCleanup(drain.kill)
         self.servers.until('replicas are moving', lambda: self.servers.console('reassignments'))
         self.assertIn(TOPIC, self.throttled_topics())
@@ -116,8 +116,8 @@ class Reassignment(unittest.TestCase):
         terminal.expect('^Completed: ', 90)
         self.servers.until('the throttled replicas are removed', lambda: self.throttled_topics() == [])
         self.assertEqual(self.bytes_per_broker()[3], 0)
-        self.assertRegex(self.run_json('undo', resume[1])['now'], '^Verified')
-        self.run_json('throttle', 'off')
+        self.assertRegex(self.run_json('change', 'undo', resume[1])['now'], '^Verified')
+        self.run_json('cluster', 'throttle', 'off')
 
 
 if __name__ == '__main__':

@@ -87,22 +87,22 @@ class Maintenance(unittest.TestCase):
         before = self.assignments()
         load = Load(self.servers.bootstrap)
         try:
-            status, text = self.barnabas('evacuate', '1', '--dry-run')
+            status, text = self.barnabas('broker', 'evacuate', '1', '--dry-run')
             self.assertIn('60 to reorder, 60 to change leader, 0 skipped; no data is copied', text)
             self.assertEqual((status, self.assignments()), (0, before))
-            status, text = self.barnabas('evacuate', '1')
+            status, text = self.barnabas('broker', 'evacuate', '1')
             self.assertRegex(text, 'Evacuated: 60 partitions')
             self.assertRegex(text, 'Current state: broker 1 leads 0 partitions')
             self.assertEqual((status, self.leaders()), (0, {2: 90, 3: 90}))
             for number, (replicas, _) in self.assignments().items():
                 self.assertEqual(set(replicas), set(before[number][0]))
             self.servers.broker(1).stop()
-            status, text = self.barnabas('restore', '1')
+            status, text = self.barnabas('broker', 'restore', '1')
             self.assertRegex(text, 'the target leader is not in the ISR')
             self.assertEqual((status, self.leaders()), (1, {2: 90, 3: 90}))
             self.servers.broker(1).start()
             self.servers.wait_in_sync(TOPIC, PARTITIONS)
-            status, text = self.barnabas('restore', '1')
+            status, text = self.barnabas('broker', 'restore', '1')
             self.assertRegex(text, 'Undone: 60 partitions')
             self.assertEqual((status, self.assignments()), (0, before))
         finally:
@@ -110,7 +110,7 @@ class Maintenance(unittest.TestCase):
         read = self.servers.kcat('-C', '-t', TOPIC, '-e', '-o', 'beginning').split()
         numbers = [int(n) for n in read if n != b'first']
         self.assertEqual(set(numbers), set(range(written)))
-        status, text = self.barnabas('restore', '1')
+        status, text = self.barnabas('broker', 'restore', '1')
         self.assertRegex(text, 'No active evacuation of broker 1 is recorded')
         self.assertEqual((status, self.assignments()), (0, before))
         lines = self.audit()
@@ -170,7 +170,7 @@ class Maintenance(unittest.TestCase):
 
     def test_write_protection(self):
         before = self.assignments()
-        status, text = self.barnabas('evacuate', '1', '--read-only')
+        status, text = self.barnabas('broker', 'evacuate', '1', '--read-only')
         self.assertRegex(text, 'this console is read-only')
         self.assertEqual(status, 1)
         folder = os.path.join(STATE.name, 'config', 'barnabas')
@@ -180,15 +180,15 @@ class Maintenance(unittest.TestCase):
         for args, wanted in (((), 1), (('--confirm', 'test'), 1), (('--confirm', 'prod'), 0)):
             self.assertEqual(self.assignments(), before)
             # Without -c, the console connects to the only cluster that console.ini defines.
-            done = subprocess.run([cluster_fixture.BARNABAS, 'elect', *args], capture_output=True, text=True)
+            done = subprocess.run([cluster_fixture.BARNABAS, 'partition', 'elect', *args], capture_output=True, text=True)
             # The exit code is 0 if no partition needs an election.
             self.assertIn(done.returncode, (wanted, 0), done.stderr)
-            done = subprocess.run([cluster_fixture.BARNABAS, '-c', 'prod', 'evacuate', '2', *args], capture_output=True, text=True)
+            done = subprocess.run([cluster_fixture.BARNABAS, '-c', 'prod', 'broker', 'evacuate', '2', *args], capture_output=True, text=True)
             self.assertEqual(done.returncode, wanted, done.stdout + done.stderr)
             if wanted == 1:
                 self.assertRegex(done.stderr, 'nothing was changed: this action requires --confirm prod')
         self.assertEqual(self.leaders().get(2), None)
-        self.done('undo', 'last', '--confirm', 'prod')
+        self.done('change', 'undo', 'last', '--confirm', 'prod')
         self.assertEqual(self.assignments(), before)
 
     def done(self, *args):
@@ -198,29 +198,29 @@ class Maintenance(unittest.TestCase):
 
     def test_topics_settings_groups_and_leaders(self):
         self.assertEqual(self.done('topic', 'create', 'shop', '2', '3')['now'], '2 partitions')
-        status, text = self.barnabas('topic', 'grow', 'shop', '3')
+        status, text = self.barnabas('topic', 'add-partitions', 'shop', '3')
         self.assertRegex(text, 'this action requires --confirm shop')
         self.assertEqual((status, len(self.servers.partitions('shop'))), (1, 2))
-        self.done('topic', 'grow', 'shop', '3', '--confirm', 'shop')
+        self.done('topic', 'add-partitions', 'shop', '3', '--confirm', 'shop')
         self.servers.wait_in_sync('shop', 3)
-        changed = self.done('config', 'topic', 'shop', 'retention.ms=600000', '--confirm', 'shop')
+        changed = self.done('topic', 'alter-config', 'shop', 'retention.ms=600000', '--confirm', 'shop')
         self.assertEqual(changed['now'], 'retention.ms = 600000')
         self.assertEqual(changed['changes'], [{'name': 'retention.ms', 'old': None, 'new': '600000', 'stays': None}])
         # The undo removes the topic's retention.ms override. It needs --confirm because the inherited retention
         # is unknown and may be shorter, which would delete records.
-        self.assertEqual(self.done('undo', changed['id'], '--confirm', 'shop')['now'], 'retention.ms = not set')
-        self.assertRegex(self.done('throttle', '20MB')['now'], '^3 brokers and 0 topics')
-        self.assertRegex(self.done('throttle', 'off')['now'], '^0 brokers and 0 topics')
+        self.assertEqual(self.done('change', 'undo', changed['id'], '--confirm', 'shop')['now'], 'retention.ms = not set')
+        self.assertRegex(self.done('cluster', 'throttle', '20MB')['now'], '^3 brokers and 0 topics')
+        self.assertRegex(self.done('cluster', 'throttle', 'off')['now'], '^0 brokers and 0 topics')
         row = self.servers.partitions('shop')[0]
         replicas = [r['broker'] for r in row['replicas']]
-        led = self.done('lead', 'shop:0', str(replicas[2]))
+        led = self.done('partition', 'lead', 'shop:0', str(replicas[2]))
         self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[2])
-        self.done('undo', led['id'])
+        self.done('change', 'undo', led['id'])
         self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[0])
-        fewer = self.done('topic', 'replicas', 'shop', '2')
+        fewer = self.done('topic', 'set-replicas', 'shop', '2')
         self.servers.wait_in_sync('shop', 3, replicas=2)
         self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[0])
-        self.done('undo', fewer['id'])
+        self.done('change', 'undo', fewer['id'])
         self.servers.wait_in_sync('shop', 3)
         self.servers.kcat('-P', '-t', 'shop', data=b'x\n')
         self.servers.kcat('-G', 'clerks', '-X', 'auto.offset.reset=earliest', '-c', '1', 'shop')
@@ -241,13 +241,13 @@ class Maintenance(unittest.TestCase):
         before = {number: [r['broker'] for r in row['replicas']] for number, row in self.servers.partitions('carts').items()}
         leaving = sum(1 in replicas for replicas in before.values())
         self.assertGreater(leaving, 0)
-        self.done('throttle', '100KiB')  # At this rate the drain would take a minute; the test raises it later.
+        self.done('cluster', 'throttle', '100KiB')  # At this rate the drain would take a minute; the test raises it later.
         terminal = Terminal('%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap))
         self.addCleanup(terminal.close)
         terminal.expect('barnabas overview')
         terminal.keys('8')
         terminal.expect('^barnabas reassignments')
-        drain = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'drain', '1', '--format', 'json'],
+        drain = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'broker', 'drain', '1', '--format', 'json'],
                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         try:
             terminal.expect('^copying; throttled to 100.0 KiB/s')
@@ -255,7 +255,7 @@ class Maintenance(unittest.TestCase):
         except AssertionError as error:
             drain.send_signal(signal.SIGINT)  # On SIGINT the command prints its progress.
             raise AssertionError('%s\ndrain output:\n%s%s' % (error, *drain.communicate(timeout=30))) from None
-        self.done('throttle', '100MB')
+        self.done('cluster', 'throttle', '100MB')
         drained = json.loads(drain.communicate(timeout=100)[0])
         self.assertEqual((drain.returncode, drained['result'], drained['done']), (0, 'done', leaving), drained)
         for change in drained['changes']:  # Each new leader must be one of the new replicas.
@@ -267,11 +267,11 @@ class Maintenance(unittest.TestCase):
             self.assertEqual((1 in replicas, len(replicas), all(r['in_sync'] for r in row['replicas'])), (False, 2, True), row)
             self.assertIn(row['leader'], (2, 3))
         self.assertEqual(len(self.servers.kcat('-C', '-t', 'carts', '-e', '-o', 'beginning').split()), 18000)
-        self.done('throttle', 'off')
+        self.done('cluster', 'throttle', 'off')
         self.done('topic', 'delete', 'carts', '--confirm', 'carts')
 
     def plans_locked(self):
-        status, text = self.barnabas('plans')
+        status, text = self.barnabas('change', 'list')
         self.assertEqual(status, 0)
         return [line for line in text.splitlines() if line.endswith('running')]
 

@@ -1,4 +1,4 @@
-"""Puts three real nodes into one incident after another. The live overview and `barnabas --check` must both give the
+"""Puts three real nodes into one incident after another. The live overview and `barnabas cluster check` must both give the
 severity and name the cause, and both must clear after the repair.
 
 Arguments select incidents by name. The full disk is a tmpfs in a private mount namespace.
@@ -27,21 +27,21 @@ BROKER_RESOURCE = 4
 
 # Each generator causes an incident, yields for the common checks, makes its own checks, and repairs the cluster.
 def min_isr_raised(t):
-    t.expect_output(['--check', '--broker', '2'], 0, '^ok +broker 2 is safe to restart')
-    t.barnabas('--check', '--broker', '9', status=3)
-    t.change('config', 'topic', 'orders', 'min.insync.replicas=3')
-    t.expect_output(['--check', '--broker', '2'], 2, '3 partitions would fall below min.insync.replicas')
+    t.expect_output(['broker', 'check', '2'], 0, '^ok +broker 2 is safe to restart')
+    t.barnabas('broker', 'check', '9', status=3)
+    t.change('topic', 'alter-config', 'orders', 'min.insync.replicas=3')
+    t.expect_output(['broker', 'check', '2'], 2, '3 partitions would fall below min.insync.replicas')
     t.expect_on_screen('2', 'no: 3 at min ISR')
     t.cluster.broker(2).stop()
     yield
     t.cluster.broker(2).start()
-    t.change('config', 'topic', 'orders', 'min.insync.replicas=2')
+    t.change('topic', 'alter-config', 'orders', 'min.insync.replicas=2')
 
 
 def broker_killed(t):
     t.cluster.broker(2).kill9()
     yield
-    t.barnabas('--check', '--broker', '1', status=2)
+    t.barnabas('broker', 'check', '1', status=2)
     t.cluster.broker(2).start()
 
 
@@ -85,7 +85,7 @@ def follower_slow_in_isr(t):
     workload = start_workload(t)
     workload.add_producer('shop', {('orders', partition): 20 for partition in range(3)}, acks=1, interval_s=0.2)
     yield
-    t.expect_output(['--check', '--standard-apis'], 1, 'broker 1 is a slow follower')
+    t.expect_output(['cluster', 'check', '--standard-apis'], 1, 'broker 1 is a slow follower')
     version = subprocess.check_output([cluster_fixture.BARNABASD, '--version'], text=True).split()[1]
     brokers = t.cluster.console('brokers', '--sample', '2')
     t.assertEqual({broker['version'] for broker in brokers}, {version})
@@ -110,7 +110,7 @@ def quorum_lost(t):
     # A follower is the harder case: it keeps naming the dead leader.
     survivor = t.cluster.broker(2 if t.cluster.console('quorum')['leader'] == 1 else 1)
     others = [node for node in t.cluster.brokers if node is not survivor]
-    t.assertEqual(t.barnabas('--once', 'quorum', address=survivor.controller_address).stderr, '')
+    t.assertEqual(t.barnabas('quorum', 'describe', address=survivor.controller_address).stderr, '')
     for node in others:
         node.kill9()
     yield
@@ -121,7 +121,7 @@ def quorum_lost(t):
     listed = t.barnabas('topic', 'list', '--timeout', '20')
     t.assertNotRegex(listed.stdout, r' ok\b')
     t.assertIn('no controller: leaders and ISRs may be out of date', listed.stderr)
-    t.expect_output(['--check'], 2, '^critical +no controller', address=survivor.controller_address)
+    t.expect_output(['cluster', 'check'], 2, '^critical +no controller', address=survivor.controller_address)
     for node in others:
         node.start()
 
@@ -168,7 +168,7 @@ def log_dir_failed(t):
 
 
 def follower_lagging(t):
-    t.change('config', 'topic', 'orders', 'follower.replication.throttled.replicas=0:2')
+    t.change('topic', 'alter-config', 'orders', 'follower.replication.throttled.replicas=0:2')
     with Conn(t.cluster.broker(2).address) as conn:
         conn.request(INCREMENTAL_ALTER_CONFIGS, 0, struct.pack('>ib', 1, BROKER_RESOURCE) + text('2') + struct.pack('>i', 1) +
                      text('follower.replication.throttled.rate') + b'\0' + text('1000') + b'\0')
@@ -176,19 +176,19 @@ def follower_lagging(t):
     t.cluster.kcat('-P', '-t', 'orders', '-p', '0', data=(b'x' * 999 + b'\n') * 5000)
     t.cluster.broker(2).start()
     yield
-    t.change('throttle', 'off')
+    t.change('cluster', 'throttle', 'off')
 
 
 def broker_evacuated(t):
-    t.change('evacuate', '2')
+    t.change('broker', 'evacuate', '2')
     yield
     t.expect_on_screen('2', ' 2 .* evacuated')
-    t.change('restore', '2')
+    t.change('broker', 'restore', '2')
 
 
 def commit_beyond_end(t):
     t.commit('ahead', 'letters', 100, join=False)
-    t.assertIn('beyond end', t.barnabas('--once', 'group', 'ahead', '--timeout', '30').stdout)
+    t.assertIn('beyond end', t.barnabas('group', 'describe', 'ahead', '--timeout', '30').stdout)
     yield
     t.commit('ahead', 'letters', 3, join=False)
 
@@ -203,9 +203,9 @@ def consumer_stuck(t):
     t.commit('stuck', 'letters', 1, join=False)
     t.commit('stuck', 'letters', 2)
     t.expect_on_screen('5', 'streams')
-    t.expect_output(['--check', '--group', 'streams'], 0, '^ok +group streams is keeping up')
+    t.expect_output(['group', 'check', 'streams'], 0, '^ok +group streams is keeping up')
     yield
-    t.assertNotIn('streams', t.barnabas('--check', '--sample', '2').stdout)
+    t.assertNotIn('streams', t.barnabas('cluster', 'check', '--sample', '2').stdout)
     t.terminal.expect_gone('group streams (is|may)', 0)
     t.terminal.keys(':group streams', 'Enter')
     t.terminal.expect(r'commits every 1\ds', 60)
@@ -241,11 +241,11 @@ def unread_records_deleted(t):
     with Conn(t.cluster.broker(t.cluster.partitions('letters')[0]['leader']).address) as conn:
         conn.request(DELETE_RECORDS, 0, struct.pack('>i', 1) + text('letters') + struct.pack('>iiqi', 1, 0, 2, 30000))
     yield
-    t.expect_output(['--check', '--group', 'late'], 1, '^warning +group late lost')
+    t.expect_output(['group', 'check', 'late'], 1, '^warning +group late lost')
     offset = t.cluster.console('group', 'late', '--sample', '0')[0]['offsets'][0]
     t.assertEqual((offset['lag'], offset['consumable_lag']), (3, 1))
     t.commit('late', 'letters', 3)
-    t.expect_output(['--check', '--group', 'late'], 0)
+    t.expect_output(['group', 'check', 'late'], 0)
 
 
 def client_flooding(t):
@@ -310,7 +310,7 @@ class Incidents(Disk, IncidentTest):
             print(incident.__name__, flush=True)
             with contextlib.contextmanager(incident)(self):
                 self.expect_causes(severity, cause)
-            self.change('--wait-healthy')
+            self.change('cluster', 'check', '--wait')
             self.terminal.expect_gone(cause + '|(Describe|List)[A-Z][a-z]+', 20)  # Request errors must clear too.
 
 

@@ -32,13 +32,13 @@ class Incidents(IncidentTest):
         self.cluster.kcat('-P', '-t', 'jobs', data=b'job\n' * 500)
         self.cluster.until('a lag of 500', lambda: state() == ('share', [], [500]))
         self.expect_on_screen('5', 'workers .* share .* 500')
-        self.assertIn('share group', self.barnabas('reset-offsets', 'workers', 'earliest', status=1).stdout)
+        self.assertIn('share group', self.barnabas('group', 'reset', 'workers', 'earliest', status=1).stdout)
 
     def quorum_lost(self):
         for node in 2, 3:
             self.cluster.broker(node).kill9()
         self.expect_causes('critical', 'no controller: 2 of 3 voters unreachable')
-        self.expect_output(['--check'], 2, '^critical +no controller', address=self.cluster.broker(1).controller_address)
+        self.expect_output(['cluster', 'check'], 2, '^critical +no controller', address=self.cluster.broker(1).controller_address)
 
     def test_incidents(self):
         self.start(ApacheCluster(3, 'offsets.topic.num.partitions=1', 'share.coordinator.state.topic.num.partitions=1'))

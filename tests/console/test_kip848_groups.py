@@ -37,7 +37,7 @@ class Groups(unittest.TestCase):
 
     def group(self):
         """Returns the group's JSON, or None if the group does not exist yet."""
-        return next(iter(json.loads(self.barnabas('--once', 'group', GROUP, '--format', 'json', codes=(0, 1, 3)) or '[]')), None)
+        return next(iter(json.loads(self.barnabas('group', 'describe', GROUP, '--format', 'json', codes=(0, 1, 3)) or '[]')), None)
 
     def until(self, condition, seconds=120):
         end = time.monotonic() + seconds
@@ -65,13 +65,13 @@ class Groups(unittest.TestCase):
         assigned = [part['partition'] for member in group['members'] for part in member['partitions']]
         self.assertEqual(sorted(assigned), list(range(PARTITIONS)))
         self.assertEqual({len(member['partitions']) for member in group['members']}, {2})
-        self.assertIn('the group has 2 active members', self.barnabas('reset-offsets', GROUP, 'earliest'))
+        self.assertIn('the group has 2 active members', self.barnabas('group', 'reset', GROUP, 'earliest'))
         for consumer in self.consumers:
             consumer.terminate()
         self.until(lambda g: g['members'] == [] and g['state'] == 'Empty')
-        self.assertIn('Reset: ', self.barnabas('reset-offsets', GROUP, 'earliest'))
+        self.assertIn('Reset: ', self.barnabas('group', 'reset', GROUP, 'earliest'))
         self.assertEqual(sum(o['committed'] for o in self.group()['offsets']), 0)
-        self.barnabas('undo', 'last')
+        self.barnabas('change', 'undo', 'last')
         self.assertEqual(sum(o['committed'] for o in self.group()['offsets']), 400)
 
 

@@ -22,7 +22,7 @@ class LogDirs(unittest.TestCase):
         self.first, self.second = broker.data, broker.data + '2'
         broker.more_dirs = [self.second]
         self.command = self.servers.start().command
-        self.command('cordon', '1', self.second + '/')
+        self.command('broker', 'cordon', '1', self.second + '/')
         self.servers.until('the cordon', lambda: self.row(self.second)['cordoned'])
         self.command('topic', 'create', 'orders', '3', '1')
         for partition in '012':
@@ -40,22 +40,22 @@ class LogDirs(unittest.TestCase):
 
     def check_commands(self):
         self.assert_in_second()
-        self.assert_fails('is cordoned; uncordon it first', 'move-dir', 'orders-0', '1', self.second)
-        self.assert_fails('no other usable log directory', 'empty-dir', '1', self.first)
-        self.assert_fails('has no log directory /missing; it has', 'cordon', '1', '/missing')
-        self.assert_fails('no online replica of orders-7', 'move-dir', 'orders-7', '1', self.second)
-        self.command('uncordon', '1', self.second)
+        self.assert_fails('is cordoned; uncordon it first', 'partition', 'move-dir', 'orders-0', '1', self.second)
+        self.assert_fails('no other usable log directory', 'broker', 'empty-dir', '1', self.first)
+        self.assert_fails('has no log directory /missing; it has', 'broker', 'cordon', '1', '/missing')
+        self.assert_fails('no online replica of orders-7', 'partition', 'move-dir', 'orders-7', '1', self.second)
+        self.command('broker', 'uncordon', '1', self.second)
         self.servers.until('the end of the cordon', lambda: not self.row(self.second)['cordoned'])
-        self.assertIn('orders-0  %s -> %s' % (self.first, self.second), self.command('empty-dir', '1', self.first, '--dry-run'))
-        self.command('move-dir', 'orders-1', '1', self.second)
+        self.assertIn('orders-0  %s -> %s' % (self.first, self.second), self.command('broker', 'empty-dir', '1', self.first, '--dry-run'))
+        self.command('partition', 'move-dir', 'orders-1', '1', self.second)
         self.assert_in_second(1)
-        self.assertIn('2 of 2 in the planned directory', self.command('empty-dir', '1', self.first))
+        self.assertIn('2 of 2 in the planned directory', self.command('broker', 'empty-dir', '1', self.first))
         self.assert_in_second(0, 1, 2)
-        self.command('undo', 'last')
+        self.command('change', 'undo', 'last')
         self.assert_in_second(1)
 
     def check_keys(self):
-        self.command('config', 'broker', '1', THROTTLE + '=1KiB')
+        self.command('broker', 'alter-config', '1', THROTTLE + '=1KiB')
         terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.servers.root, os.path.abspath(cluster_fixture.BARNABAS),
                                                               self.servers.bootstrap), columns=130)
         self.addCleanup(terminal.close)
@@ -65,7 +65,7 @@ class LogDirs(unittest.TestCase):
             terminal.keys(*keys)
             terminal.expect(expected)
         self.assertEqual(self.row(self.second)['moving_in'], 1)
-        self.assertIn('cancels the move', self.command('move-dir', 'orders-0', '1', 'cancel'))
+        self.assertIn('cancels the move', self.command('partition', 'move-dir', 'orders-0', '1', 'cancel'))
         terminal.expect('a move failed or was cancelled')
         self.assert_in_second(1)
         for keys, expected in [(['0', 'C'], 'y: apply'), (['y'], 'to undo'), (['Space'], r'data .* cordoned')]:

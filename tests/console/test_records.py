@@ -74,7 +74,7 @@ class Records(RecordsTest):
                                ('-p 0 --from -1', ['v10999']), ('-p 0 --limit 2', ['v0', 'v1'])):
             self.assertEqual(self.values(*args.split()), expected, args)
         self.assertRegex(self.stderr, 'stopped at --limit.*offsets 0 to 1; partition 0 only')
-        self.assertEqual(self.barnabas('--once', 'messages', self.topic + ':0', 'earliest', '--format', 'csv').count('\n'), 11001)
+        self.assertEqual(self.barnabas('topic', 'tail', self.topic + ':0', 'earliest', '--format', 'csv').count('\n'), 11001)
         first, second, cancelled, found = self.screens(':messages %s-0 earliest' % self.topic, 'n', 'x', '/k7468')
         self.assertRegex(first, r'Paused: .*offsets 0 to 1999\n.* 18%.*n: next page')
         self.assertRegex(second, r'2000 .* k2000 +v2000')
@@ -163,7 +163,7 @@ class Records(RecordsTest):
         self.produce('old')
         tail = self.start('consume', '--follow', '--format', 'raw')
         self.assertEqual(tail.stdout.readline(), 'old\n')
-        self.barnabas('topic', 'grow', self.topic, '3', '--confirm', self.topic)
+        self.barnabas('topic', 'add-partitions', self.topic, '3', '--confirm', self.topic)
         for partition in '012':
             self.produce('-p', partition, partition)
             self.assertEqual(tail.stdout.readline(), partition + '\n')

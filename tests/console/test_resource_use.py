@@ -204,10 +204,10 @@ class ResourceUse(unittest.TestCase):
 
     def test_a_read_only_console_sends_no_change(self):
         """Tries every action key and command, and counts the mutating requests at the brokers."""
-        commands = ['elect', 'reassign 2,1,3', 'lead 2', 'unclean-elect', 'evacuate 1', 'restore 1', 'drain 1',
-                    'balance leaders', 'throttle 1MB', 'throttle off', 'topic create new 3', 'topic grow orders 9',
-                    'topic replicas orders 2', 'topic delete orders',
-                    'config topic orders retention.ms=1', 'group delete readers', 'unregister 3', 'undo last', 'reset-offsets earliest']
+        commands = ['partition elect', 'partition reassign 2,1,3', 'partition lead 2', 'partition elect-unclean', 'broker evacuate 1', 'broker restore 1', 'broker drain 1',
+                    'cluster balance-leaders', 'cluster throttle 1MB', 'cluster throttle off', 'topic create new 3', 'topic add-partitions orders 9',
+                    'topic set-replicas orders 2', 'topic delete orders',
+                    'topic alter-config orders retention.ms=1', 'group delete readers', 'broker unregister 3', 'change undo last', 'group reset earliest']
         with Mock() as mock, tempfile.TemporaryDirectory(prefix='barnabas-keys.') as folder:
             lines = []
             for view in '12345':
@@ -219,7 +219,7 @@ class ResourceUse(unittest.TestCase):
             path = os.path.join(folder, 'script')
             for more in ([], ['--read-only']):
                 with open(path, 'w') as file:
-                    file.write('\n'.join(lines if more else ['keys 4 g', 'type :reassign 2,1,3', 'keys Enter y']))
+                    file.write('\n'.join(lines if more else ['keys 4 g', 'type :partition reassign 2,1,3', 'keys Enter y']))
                 home = {**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder}
                 done = subprocess.run([CONSOLE_DRIVER, '-b', mock.bootstrap, '--interval', '0.5', '--script', path, *more], env=home, timeout=250,
                                       capture_output=True, text=True)

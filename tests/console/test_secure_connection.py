@@ -90,8 +90,8 @@ class SecureConnection(unittest.TestCase):
                                'sasl.jaas.config=%s username="admin" password="%s";' % (PLAIN, password))
 
     def run_once(self, listener, *args, view='brokers', seconds=30, **environment):
-        """Runs `barnabas --once` and returns (exit code, stdout, stderr)."""
-        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.addresses.get(listener, listener), '--once', view, '--format', 'json',
+        """Prints a view and returns (exit code, stdout, stderr)."""
+        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.addresses.get(listener, listener), *cluster_fixture.view_command(view), '--format', 'json',
                                '--timeout', str(seconds), *args], capture_output=True, text=True, timeout=90,
                               env=dict(os.environ, **environment))
         return done.returncode, done.stdout, done.stderr
@@ -182,7 +182,7 @@ class SecureConnection(unittest.TestCase):
         code, _, errors = self.run_once('CONTROLLER', view='topics')
         self.assertEqual(code, 3)
         self.assertIn('connected to a controller, which has no topic data; use -b with a broker', errors)
-        done = subprocess.run([cluster_fixture.BARNABAS, 'elect', '-b', self.addresses['CONTROLLER'], '--timeout', '30'], capture_output=True,
+        done = subprocess.run([cluster_fixture.BARNABAS, 'partition', 'elect', '-b', self.addresses['CONTROLLER'], '--timeout', '30'], capture_output=True,
                               text=True, timeout=90)
         self.assertEqual(done.returncode, 3)
         self.assertIn('connected to a controller', done.stderr)
@@ -190,7 +190,7 @@ class SecureConnection(unittest.TestCase):
     def test_password_prompt(self):
         child, terminal = pty.fork()
         if child == 0:
-            os.execv(cluster_fixture.BARNABAS, [cluster_fixture.BARNABAS, '-b', self.addresses['SCRAM'], '--once', 'quorum', '--timeout', '30',
+            os.execv(cluster_fixture.BARNABAS, [cluster_fixture.BARNABAS, '-b', self.addresses['SCRAM'], 'quorum', 'describe', '--timeout', '30',
                                         '--command-config', self.scram(password='')])
         message = b''
         while select.select([terminal], [], [], 60)[0]:

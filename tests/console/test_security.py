@@ -112,8 +112,8 @@ class Users(Case):
         run('user create carl iterations=8192', stdin='hush 1\n')
         self.assertIn('already exists', run('user create carl', stdin='hush', status=1))
         self.assert_login('carl', 'hush 1')
-        run('user password carl --new-password-file ' + write('new', 'hush 2'))
-        self.assertIn('cannot be undone', run('undo last', status=1))
+        run('user set-password carl --new-password-file ' + write('new', 'hush 2'))
+        self.assertIn('cannot be undone', run('change undo last', status=1))
         self.assert_login('carl', 'hush 2')
         carl, = [user for user in data('user list') if user['principal'] == 'User:carl']
         self.assertEqual([credential['iterations'] for credential in carl['credentials']], [8192, 8192])
@@ -128,7 +128,7 @@ class Users(Case):
             terminal.keys('hush', 'Enter')
         self.assertNotIn('hush', terminal.expect('To undo').string)
         self.assert_login('dora', 'hush')
-        run('undo last --confirm dora')
+        run('change undo last --confirm dora')
         self.assertNotIn('dora', run('user list'))
 
     def test_dialog(self):
@@ -169,9 +169,9 @@ class Acls(Case):
         both = data('acl list ' + user)
         run('acl delete ' + user)
         self.assertIn('no ACL matches', run('acl delete ' + user, status=1))
-        run('undo last')
+        run('change undo last')
         self.assertEqual(data('acl list ' + user), both)
-        run('undo ' + added['id'])
+        run('change undo ' + added['id'])
         self.assertEqual(data('acl list ' + user), first)
         self.assertIn('acl allow User:CN=Jo%20Doe,O=100%25 Read group:g*', Path(STATE.name, 'barnabas/audit.jsonl').read_text())
 
@@ -226,8 +226,8 @@ class Quotas(Case):
         first = data('quota set user=quinn client=* produce=10MB/s request=12.5%')
         self.assertEqual(data('quota list user=quinn')[0]['entity'], {'user': 'quinn', 'client-id': None})
         self.assertIn('10 MB/s -> 1.0 MiB/s', run('quota set user=quinn client=* producer_byte_rate=1MiB fetch=500'))
-        self.assertIn('has changed again', run('undo ' + first['id'], status=1))
-        run('undo last')
+        self.assertIn('has changed again', run('change undo ' + first['id'], status=1))
+        run('change undo last')
         self.assertEqual(self.limits(), dict(producer_byte_rate=10_000_000, request_percentage=12.5))
         run('quota delete user=quinn', status=1)
         run('quota delete user=quinn client=* request')
@@ -279,7 +279,7 @@ class Logins(Case):
 
     def test_own_certificate_near_expiry(self):
         login('expiring', Path(broker.root, 'admin').read_text(), *authority.settings(authority.issue('/CN=laptop', days=10)))
-        self.assertIn('the certificate of this console expires in 9d: issued to laptop', run('--check', 'expiring', status=1))
+        self.assertIn('the certificate of this console expires in 9d: issued to laptop', run('cluster check', 'expiring', status=1))
         self.assertEqual([(c['broker'], c['subject']) for c in data('certificates', user='expiring')], [(1, 'broker'), (None, 'laptop')])
 
     @unittest.skipIf(JARS, 'Kafka does not reload its keystore on SIGHUP')
@@ -290,8 +290,8 @@ class Logins(Case):
 
         install(5)
         wait_for('the new certificate', lambda: 'expiring' in run('certificates'))
-        self.assertIn('certificate of broker 1 expires', run('--check -b localhost:%d' % broker.port, status=1))
-        self.assertNotIn('expires', run('--wait-healthy'))
+        self.assertIn('certificate of broker 1 expires', run('cluster check -b localhost:%d' % broker.port, status=1))
+        self.assertNotIn('expires', run('cluster check --wait'))
         terminal = self.terminal()
         terminal.expect('warning +the certificate of broker 1 expires in 4d')
         install(365)

@@ -32,7 +32,7 @@ class Transactions(RecordsTest):
 
     def wait_for_end(self, offset):
         cluster_fixture.wait_for('the marker', lambda: json.loads(
-            self.barnabas('--once', 'messages', self.topic, '-1', '--format', 'json'))[0]['offset'] == offset)
+            self.barnabas('topic', 'tail', self.topic, '-1', '--format', 'json'))[0]['offset'] == offset)
 
     def test_outcomes(self):
         self.create()
@@ -49,7 +49,7 @@ class Transactions(RecordsTest):
         self.assertEqual({r['value']: r['transaction'] for r in self.consume()}, expected)
         self.assertEqual(self.barnabas('topic', 'consume', self.topic, '--format', 'raw').split(), list('acfg'))
         self.assertIn('2 aborted and 1 uncommitted records were omitted', self.stderr)
-        for text in self.screens(':messages ' + self.topic)[0], self.barnabas('--once', 'messages', self.topic):
+        for text in self.screens(':topic tail ' + self.topic)[0], self.barnabas('topic', 'tail', self.topic):
             self.assertRegex(text, r'(?s)  a\n.*\[aborted\] b\n.*abort marker.*  c\n.*\[uncommitted\] d\n')
         tail = self.start('consume', '--follow', '--from', 'earliest', '--format', 'raw', '--limit', '5')
         self.assertEqual(tail.stdout.readline(), 'a\n')

@@ -12,6 +12,7 @@ import time
 import unittest
 
 from tmux_driver import Terminal
+from cluster_fixture import view_command
 
 BARNABAS = os.environ['BARNABAS']
 CONSOLE_DRIVER = os.environ['CONSOLE_DRIVER']
@@ -55,7 +56,7 @@ class Mock:
 
 
 def once(mock, view, *more):
-    done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--once', view, '--timeout', '2', '--sample', '0', *more], capture_output=True, text=True, timeout=60)
+    done = subprocess.run([BARNABAS, '-b', mock.bootstrap, *view_command(view), '--timeout', '2', '--sample', '0', *more], capture_output=True, text=True, timeout=60)
     return done.returncode, done.stdout, done.stderr
 
 
@@ -89,21 +90,21 @@ class ConsoleOnAMock(unittest.TestCase):
 
     def test_recording_without_field_tags_is_refused(self):
         path = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'original_format.tape')
-        done = subprocess.run([BARNABAS, '--replay', path, '--once', 'groups'], capture_output=True, text=True)
+        done = subprocess.run([BARNABAS, '--replay', path, 'group', 'list'], capture_output=True, text=True)
         self.assertNotEqual(done.returncode, 0)
         self.assertIn('replay a recording with the version that wrote it', done.stderr)
 
     def test_missing_resource_is_an_error(self):
         with Mock() as mock:
             for args, message in ((('partitions', 'nosuch'), 'topic nosuch: not found'), (('group', 'nosuch'), 'group nosuch: not found'),
-                                (('configs', 'nosuch'), 'topic nosuch: not found'), (('configs', '77'), 'broker 77: not found'),
+                                (('topic describe-config', 'nosuch'), 'topic nosuch: not found'), (('broker describe-config', '77'), 'broker 77: not found'),
                                 (('partitions', 'audit'), 'topic audit: TOPIC_AUTHORIZATION_FAILED'),
                                 (('messages', 'nosuch:0'), 'topic nosuch: not found')):
                 for form in 'table', 'json', 'csv':
                     status, shown, errors = once(mock, *args, '--format', form)
                     self.assertEqual((status, shown), (3, ''), args)
                     self.assertIn(message, errors)
-            for args in ('partitions', 'orders'), ('group', 'readers'), ('configs', 'orders'), ('configs', '1'):
+            for args in ('partitions', 'orders'), ('group', 'readers'), ('topic describe-config', 'orders'), ('broker describe-config', '1'):
                 self.assertEqual(once(mock, *args)[0], 0, args)
 
     def test_survives_faults_in_every_api(self):
@@ -126,7 +127,7 @@ class ConsoleOnAMock(unittest.TestCase):
                     errors = once(mock, *args)[2]
                     self.assertIn(reason, errors, args)
                     self.assertNotIn('not found', errors)
-                for args in ('reset-offsets', 'readers', 'earliest'), ('group', 'delete', 'readers'):
+                for args in ('group', 'reset', 'readers', 'earliest'), ('group', 'delete', 'readers'):
                     done = command(mock, folder, *args)
                     self.assertIn('not all groups could be listed', done.stderr)
                     self.assertIn(reason, done.stderr)
@@ -166,10 +167,10 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual([[part['partition'] for part in member['partitions']] for member in modern['members']], [[0, 2], [1]])
             self.assertEqual((groups['readers']['type'], groups['readers']['epoch']), ('classic', None))
             self.assertEqual(len(groups['readers']['members']), 1)
-            done = command(mock, folder, 'reset-offsets', 'idle', 'earliest')
+            done = command(mock, folder, 'group', 'reset', 'idle', 'earliest')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
             self.assertEqual({row['committed'] for row in json.loads(once(mock, 'group', 'idle', '--format', 'json')[1])[0]['offsets']}, {0})
-            self.assertIn('the group has 2 active members', command(mock, folder, 'reset-offsets', 'modern', 'earliest').stdout)
+            self.assertIn('the group has 2 active members', command(mock, folder, 'group', 'reset', 'modern', 'earliest').stdout)
 
     def test_unsupported_api_is_reported(self):
         with Mock(faults=[{'api': 'ConsumerGroupDescribe', 'absent': True}]) as mock:
@@ -184,11 +185,11 @@ class ConsoleOnAMock(unittest.TestCase):
                 return [[r['broker'] for r in p['replicas']] for p in json.loads(once(mock, 'partitions', '--format', 'json')[1])]
             before = replicas()
             for count in '3', '1':
-                done = command(mock, folder, 'topic', 'replicas', 'orders', count)
+                done = command(mock, folder, 'topic', 'set-replicas', 'orders', count)
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
                 self.assertEqual({len(p) for p in replicas()}, {int(count)})
                 self.assertEqual([p[0] for p in replicas()], [p[0] for p in before])
-                done = command(mock, folder, 'undo', 'last')
+                done = command(mock, folder, 'change', 'undo', 'last')
                 self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
                 # The console prints the Kafka CLI commands that are equivalent to the undo. No leader changes, so
                 # they must not include an election.
@@ -202,29 +203,29 @@ class ConsoleOnAMock(unittest.TestCase):
                              'sasl.jaas.config=x.PlainLoginModule required username="a" password="b";\n')
             properties.flush()
             login = '--command-config', properties.name, '--timeout', '3600'
-            for args in ('--once', 'brokers'), ('--check',), ('--wait-healthy',), ('elect',), ('drain', '1'):
+            for args in ('broker', 'list'), ('cluster', 'check'), ('cluster', 'check', '--wait'), ('partition', 'elect'), ('broker', 'drain', '1'):
                 done = command(mock, folder, *args, *login)
                 self.assertEqual(done.returncode, 3, args)
                 self.assertIn('the listener does not use SASL', done.stderr)
                 self.assertNotIn('gave up', done.stderr)
 
     def test_transient_lag_is_not_a_warning(self):
-        """A replica often leaves the ISR briefly, for example after a reassignment. --check must warn only if the
+        """A replica often leaves the ISR briefly, for example after a reassignment. cluster check must warn only if the
         replica stays out.
         """
         for back_after_ms, status in (700, 0), (0, 1):
             lagging = [{'broker': 3, 'out_of_sync': True, 'back_after_ms': back_after_ms}]
             topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
             with Mock(lagging=lagging, topics=topics, groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
-                done = command(mock, folder, '--check')
+                done = command(mock, folder, 'cluster', 'check')
                 self.assertEqual(done.returncode, status, done.stdout + done.stderr)
-                # --check reports "leaders not preferred" only if the preferred replica is back in the ISR and can
+                # cluster check reports "leaders not preferred" only if the preferred replica is back in the ISR and can
                 # be elected.
                 self.assertEqual('\nnotice    leaders not preferred (' in done.stdout, status == 0, done.stdout)
 
     def test_check_reports_failed_log_dir(self):
         with Mock(faults=[{'api': 'DescribeLogDirs', 'broker': 2, 'error': 56}]) as mock, tempfile.TemporaryDirectory() as folder:
-            done = command(mock, folder, '--check')
+            done = command(mock, folder, 'cluster', 'check')
             self.assertIn('broker 2 has a failed log directory', done.stdout + done.stderr)
             self.assertEqual(done.returncode, 1, done.stdout)
             self.assertEqual(json.loads(once(mock, 'overview', '--format', 'json')[1])['verdict'], 'warning')
@@ -236,7 +237,7 @@ class ConsoleOnAMock(unittest.TestCase):
                                 ({'error': 31}, 'DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED: this user lacks a required ACL')):
                 with Mock(topics=topics, groups=[], faults=[{'api': 'DescribeLogDirs', 'broker': broker, **fault}]) as mock, \
                         tempfile.TemporaryDirectory() as folder:
-                    done = command(mock, folder, '--check')
+                    done = command(mock, folder, 'cluster', 'check')
                     self.assertEqual((done.returncode, message in done.stdout), (3, True), (broker, fault, done.stdout))
 
     def test_context_health_matches_overview(self):
@@ -247,7 +248,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 os.mkdir(os.path.join(folder, 'barnabas'))
                 with open(os.path.join(folder, 'barnabas', 'console.ini'), 'w') as file:
                     file.write('[prod]\nbootstrap.servers = %s\n' % mock.bootstrap)
-                done = subprocess.run([BARNABAS, '--once', 'contexts', '--format', 'json'], capture_output=True, text=True, timeout=60,
+                done = subprocess.run([BARNABAS, 'cluster', 'list', '--format', 'json'], capture_output=True, text=True, timeout=60,
                                       env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
                 prod, = json.loads(done.stdout)
                 self.assertEqual((prod['verdict'], prod['why']), ('warning' if reason else 'ok', reason))
@@ -258,27 +259,27 @@ class ConsoleOnAMock(unittest.TestCase):
         with Mock(brokers=brokers, topics=[{'name': 'orders', 'replicas': 2}], groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
             listed = json.loads(once(mock, 'brokers', '--format', 'json')[1])
             self.assertEqual([(b['broker'], b['state']) for b in listed], [(1, 'up'), (2, 'up'), (9, 'fenced')])
-            done = command(mock, folder, '--check')
+            done = command(mock, folder, 'cluster', 'check')
             self.assertEqual((done.returncode, 'broker 9 is down' in done.stdout), (1, True), done.stdout)
-            done = command(mock, folder, 'unregister', '9', '--dry-run')
+            done = command(mock, folder, 'broker', 'unregister', '9', '--dry-run')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
     def test_check_usage_error_exits_unknown(self):
         """Usage errors exit with 3 (unknown), because monitoring systems treat 2 as critical."""
-        for args in (('--timeout', '0', '--check'), ('--nosuch', '--wait-healthy'), ('--check', '--format', 'csv'), ('-c', 'nosuch', '--check'),
-                      ('--check', 'nosuch')):
+        for args in (('--timeout', '0', 'cluster', 'check'), ('--nosuch', 'cluster', 'check', '--wait'), ('cluster', 'check', '--format', 'csv'), ('-c', 'nosuch', 'cluster', 'check'),
+                      ('cluster', 'check', 'nosuch')):
             done = subprocess.run([BARNABAS, *args], capture_output=True, text=True, timeout=60)
             self.assertEqual((done.returncode, done.stdout), (3, ''), (args, done.stderr))
 
     def test_check_options_reject_commands(self):
         """Combining these options with a command is an error. Otherwise a user could mistake --check for a dry
-        run, or expect --wait-healthy to delay the command.
+        run, or expect --wait to delay the command.
         """
-        for option in ('--check',), ('--wait-healthy',), ('--replay', 'last'):
+        for option in ('--check',), ('--wait',), ('--replay', 'last'):
             with Mock() as mock, tempfile.TemporaryDirectory() as folder:
-                done = command(mock, folder, *option, 'evacuate', '1')
+                done = command(mock, folder, *option, 'broker', 'evacuate', '1')
                 self.assertIn(done.returncode, (2, 3))
-                self.assertIn('cannot be combined with a command', done.stderr)
+                self.assertIn('does not apply to broker evacuate', done.stderr)
                 self.assertEqual(mock.counts(), {})
 
     def test_unreadable_quorum_gives_unknown_health(self):
@@ -290,11 +291,11 @@ class ConsoleOnAMock(unittest.TestCase):
         for fault, lagging, verdict in ({'error': 42}, [], 'unknown'), ({'error': 42}, out_of_sync, 'unknown'), ({'absent': True}, [], 'ok'):
             with Mock(topics=topics, groups=[], lagging=lagging, faults=[{'api': 'DescribeQuorum', **fault}]) as mock, \
                     tempfile.TemporaryDirectory() as folder:
-                done = command(mock, folder, '--check', '--timeout', '2')
+                done = command(mock, folder, 'cluster', 'check', '--timeout', '2')
                 self.assertEqual((done.returncode, done.stdout.split()[0]), (0 if verdict == 'ok' else 3, verdict), done.stdout + done.stderr)
-                done = command(mock, folder, '--check', '--timeout', '2', '--format', 'json')
+                done = command(mock, folder, 'cluster', 'check', '--timeout', '2', '--format', 'json')
                 self.assertEqual(json.loads(done.stdout)['verdict'], verdict)
-                done = command(mock, folder, '--once', 'overview', '--timeout', '2', '--format', 'json')
+                done = command(mock, folder, 'cluster', 'describe', '--timeout', '2', '--format', 'json')
                 self.assertEqual(json.loads(done.stdout)['verdict'], verdict, fault)
 
     def test_health_is_fresh_on_every_screen(self):
@@ -443,7 +444,7 @@ class ConsoleOnAMock(unittest.TestCase):
         """A command must print its preview before it sends any change, even when stdout is a buffered pipe."""
         slow = [{'api': 'ListPartitionReassignments', 'delay_ms': 2000}]
         with Mock(faults=slow) as mock, tempfile.TemporaryDirectory() as folder:
-            command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
+            command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'broker', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
                                        env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
             self.assertEqual(command.stdout.readline(), 'Evacuate the leaders of broker 1\n')
             self.assertEqual(mock.counts().get('AlterPartitionReassignments', 0), 0)
@@ -462,7 +463,7 @@ class ConsoleOnAMock(unittest.TestCase):
                                     ({'error': 31}, 0, 'Nothing to do'), ({'absent': True}, 0, 'Nothing to do')):
             with Mock(faults=[{'api': 'ListPartitionReassignments', **fault}]) as mock, tempfile.TemporaryDirectory() as folder:
                 for place in 'orders', 'orders:0':
-                    done = command(mock, folder, 'elect', place, '--timeout', '3')
+                    done = command(mock, folder, 'partition', 'elect', place, '--timeout', '3')
                     self.assertIn(message, done.stdout + done.stderr, fault)
                     self.assertEqual(done.returncode, status, fault)
 
@@ -470,16 +471,16 @@ class ConsoleOnAMock(unittest.TestCase):
         """A change made on one cluster must not be undone on another, even if the group and topic names match."""
         more = {'topics': [{'name': 'still', 'partitions': 2, 'end': 100}], 'groups': [{'name': 'idle', 'topic': 'still', 'members': 0, 'lag': 5}]}
         with Mock(cluster_id='one', **more) as one, Mock(cluster_id='two', **more) as two, tempfile.TemporaryDirectory() as folder:
-            self.assertEqual(command(one, folder, 'reset-offsets', 'idle', '50').returncode, 0)
-            done = command(two, folder, 'undo', 'last')
+            self.assertEqual(command(one, folder, 'group', 'reset', 'idle', '50').returncode, 0)
+            done = command(two, folder, 'change', 'undo', 'last')
             self.assertEqual((done.returncode, done.stdout), (1, ''), done.stderr)
             self.assertIn('was run on another cluster (one)', done.stderr)
             self.assertEqual(two.counts().get('OffsetCommit', 0), 0)
-            self.assertEqual(command(one, folder, 'undo', 'last').returncode, 0)
+            self.assertEqual(command(one, folder, 'change', 'undo', 'last').returncode, 0)
 
     def test_missing_resource_is_reported_in_json(self):
         with Mock() as mock, tempfile.TemporaryDirectory() as folder:
-            for args in ('elect', 'nosuch:0'), ('reset-offsets', 'nosuch', 'earliest'), ('restore', '77'), ('config', 'topic', 'nosuch', 'a=b'):
+            for args in ('partition', 'elect', 'nosuch:0'), ('group', 'reset', 'nosuch', 'earliest'), ('broker', 'restore', '77'), ('topic', 'alter-config', 'nosuch', 'a=b'):
                 done = command(mock, folder, *args, '--format', 'json')
                 self.assertEqual((done.returncode, done.stderr), (1, ''), args)
                 response = json.loads(done.stdout)
@@ -493,14 +494,14 @@ class ConsoleOnAMock(unittest.TestCase):
         topic = 'n' * 249
         with Mock(topics=[{'name': topic, 'partitions': 1}], groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
             for times, shown in (1, '"replicas":[2,1,3]}]}\')\n'), (9, 'Kafka CLI  (the command is too long to display)\n'):
-                done = command(mock, folder, 'reassign', topic + ':0', '2,1,3', '--dry-run', '-b', ','.join([mock.bootstrap] * times))
+                done = command(mock, folder, 'partition', 'reassign', topic + ':0', '2,1,3', '--dry-run', '-b', ','.join([mock.bootstrap] * times))
                 self.assertIn(shown, done.stdout)
 
     def test_kafka_cli_command_is_safe_to_paste(self):
         """Shell metacharacters in a group id must be quoted."""
         evil = "a'; touch owned; '"
         with Mock(groups=[{'name': evil, 'topic': 'orders', 'members': 0}]) as mock, tempfile.TemporaryDirectory() as folder:
-            for args in ('group', 'delete', evil), ('reset-offsets', evil, 'earliest'):
+            for args in ('group', 'delete', evil), ('group', 'reset', evil, 'earliest'):
                 done = command(mock, folder, *args, '--dry-run')
                 line, = [line for line in done.stdout.splitlines() if line.startswith('Kafka CLI')]
                 self.assertIn(evil, shlex.split(line))
@@ -511,10 +512,10 @@ class ConsoleOnAMock(unittest.TestCase):
         """
         with tempfile.TemporaryDirectory() as folder:
             with Mock() as mock:
-                self.assertEqual(command(mock, folder, 'evacuate', '1').returncode, 0)
+                self.assertEqual(command(mock, folder, 'broker', 'evacuate', '1').returncode, 0)
             # Run `restore` against a mock cluster that has no active controller (error 41 is NOT_CONTROLLER).
             with Mock(faults=[{'api': 'ListPartitionReassignments', 'error': 41}]) as mock:
-                done = command(mock, folder, 'restore', '1', '--timeout', '3')
+                done = command(mock, folder, 'broker', 'restore', '1', '--timeout', '3')
                 self.assertIn('Waiting for an active controller', done.stderr)
                 self.assertEqual(done.returncode, 3, done.stderr)
 
@@ -522,7 +523,7 @@ class ConsoleOnAMock(unittest.TestCase):
         for begun, fault, message in ((False, {'api': 'ListPartitionReassignments', 'delay_ms': 5000}, 'nothing was sent'),
                                    (True, {'api': 'AlterPartitionReassignments', 'mute': True}, 'requests already sent still take effect')):
             with Mock(faults=[fault]) as mock, tempfile.TemporaryDirectory() as folder:
-                command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
+                command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'broker', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
                                            env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
                 command.stdout.readline()
                 while begun and mock.counts().get('AlterPartitionReassignments', 0) == 0:
@@ -536,16 +537,16 @@ class ConsoleOnAMock(unittest.TestCase):
         be able to undo the reordering.
         """
         with Mock(faults=[{'api': 'ElectLeaders', 'absent': True}]) as mock, tempfile.TemporaryDirectory() as folder:
-            done = command(mock, folder, 'evacuate', '1')
+            done = command(mock, folder, 'broker', 'evacuate', '1')
             self.assertRegex(done.stdout, 'Stopped: .*ElectLeaders: not supported by this broker')
             self.assertEqual(done.returncode, 1)
-            done = command(mock, folder, 'restore', '1')
+            done = command(mock, folder, 'broker', 'restore', '1')
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
     def test_command_fails_when_cluster_is_lost(self):
         slow = [{'api': 'ListPartitionReassignments', 'delay_ms': 300}]
         with Mock(faults=slow) as mock, tempfile.TemporaryDirectory(prefix='barnabas-away.') as folder:
-            command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '10', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
+            command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '10', 'broker', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
                                        env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
             while mock.counts().get('AlterPartitionReassignments', 0) == 0:
                 self.assertIsNone(command.poll())

@@ -270,7 +270,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.keys('Escape')
         terminal.expect('data \\d+s old')
         terminal.keys('q')
-        again = subprocess.run([cluster_fixture.BARNABAS, '--replay', 'last', '--once', 'partitions', '--format', 'json'],
+        again = subprocess.run([cluster_fixture.BARNABAS, '--replay', 'last', 'partition', 'list', '--format', 'json'],
                                capture_output=True, text=True)
         self.assertEqual((again.returncode, again.stderr), (0, ''))
         names = {p['topic'] for p in json.loads(again.stdout)}
@@ -300,7 +300,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.keys('e', 'a', 'r', 'l', 'i', 'e', 's', 't', 'Enter')
         terminal.expect('^from earliest to latest')
         terminal.keys('q')
-        once = subprocess.run([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, '--once', 'messages', TOPIC + ':0', '-1', '--format', 'json'],
+        once = subprocess.run([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'topic', 'tail', TOPIC + ':0', '-1', '--format', 'json'],
                               capture_output=True, text=True)
         self.assertEqual((once.returncode, once.stderr), (0, ''))
         last = json.loads(once.stdout)[-1]
@@ -312,7 +312,7 @@ class ThreeBrokers(unittest.TestCase):
             with open(home + '/barnabas/console.ini', 'w') as file:
                 file.write('[castle]\nbootstrap.servers = %s\n[far]\nbootstrap.servers = 127.0.0.1:1\n' % self.servers.bootstrap)
             environment = {**os.environ, 'XDG_CONFIG_HOME': home}
-            once = subprocess.run([cluster_fixture.BARNABAS, '--once', 'contexts', '--format', 'json', '--timeout', '20'], capture_output=True, text=True, env=environment)
+            once = subprocess.run([cluster_fixture.BARNABAS, 'cluster', 'list', '--format', 'json', '--timeout', '20'], capture_output=True, text=True, env=environment)
             self.assertEqual([(c['context'], c['answers']) for c in json.loads(once.stdout)], [('castle', True), ('far', False)])
             other = Terminal('env XDG_CONFIG_HOME=%s %s -b %s' % (home, cluster_fixture.BARNABAS, self.servers.broker(1).address))
             other.expect('^Health ')
@@ -342,7 +342,7 @@ class ThreeBrokers(unittest.TestCase):
             # Wait for the lag to appear, which shows that the console has loaded the committed offsets.
             terminal.expect('^%s +Stable .* 0 +0s ' % name)
             terminal.keys('o')
-            terminal.expect('^:reset-offsets')
+            terminal.expect('^:group reset')
             terminal.keys(*'5', 'Enter')
             terminal.expect('Cannot reset: the group has 1 active member')
             terminal.keys('y')
@@ -378,30 +378,30 @@ class ThreeBrokers(unittest.TestCase):
         return done.returncode, done.stdout + done.stderr
 
     def test_a_script_can_check_health(self):
-        self.assertEqual(self.check('--wait-healthy', '--timeout', '30')[0], 0)
-        status, message = self.check('--check')
+        self.assertEqual(self.check('cluster', 'check', '--wait', '--timeout', '30')[0], 0)
+        status, message = self.check('cluster', 'check')
         self.assertRegex(message, '^ok +cluster [A-Za-z0-9_-]{22}\n$')
         self.assertEqual(status, 0)
         follower = next(r['broker'] for r in self.row()['replicas'] if r['broker'] != self.row()['leader'])
         self.servers.broker(follower).stop()
-        status, message = self.check('--check')
+        status, message = self.check('cluster', 'check')
         self.assertRegex(message, '^warning .*\nwarning +broker %d is down: .*; start the broker' % follower)
         self.assertEqual(status, 1)
-        document = json.loads(self.check('--check', '--format', 'json')[1])
+        document = json.loads(self.check('cluster', 'check', '--format', 'json')[1])
         self.assertEqual(document['verdict'], 'warning')
         self.assertIn(('warning', 1), [(r['severity'], r['count']) for r in document['reasons']])
-        waited = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, '--wait-healthy', '--timeout', '60'],
+        waited = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'cluster', 'check', '--wait', '--timeout', '60'],
                                   stdout=subprocess.PIPE, text=True)
         other = next(b for b in self.servers.brokers if b.process.poll() is None)
         other.kill9()  # With two of three nodes down, both min ISR and the quorum are lost.
-        self.servers.until('health is critical', lambda: self.check('--check')[0] == 2, seconds=40)
+        self.servers.until('health is critical', lambda: self.check('cluster', 'check')[0] == 2, seconds=40)
         self.assertIsNone(waited.poll())
         other.start(wait=False)
         self.servers.broker(follower).start(wait=False)
         self.assertEqual(waited.wait(60), 0)
         self.assertRegex(waited.stdout.read(), '^ok ')
         waited.stdout.close()
-        status, message = self.check('--check', '-b', '127.0.0.1:1', '--timeout', '0.5')
+        status, message = self.check('cluster', 'check', '-b', '127.0.0.1:1', '--timeout', '0.5')
         self.assertRegex(message, '^barnabas: gave up after 0.5 s: .*127.0.0.1:1')
         self.assertEqual(status, 3)
 
@@ -415,42 +415,42 @@ class ThreeBrokers(unittest.TestCase):
         partition = TOPIC + ':0'
         moved = ','.join(map(str, rotated))
         # A dry run prints the plan and changes nothing.
-        for args, message in ((('reset-offsets', name, 'earliest'), '%s-0  offset %d -> 0, new lag' % (TOPIC, at)),
-                            (('reassign', partition, moved), 'to +%s\n' % moved)):
+        for args, message in ((('group', 'reset', name, 'earliest'), '%s-0  offset %d -> 0, new lag' % (TOPIC, at)),
+                            (('partition', 'reassign', partition, moved), 'to +%s\n' % moved)):
             status, text = self.check(*args, '--dry-run')
             self.assertRegex(text, message)
             self.assertRegex(text, 'Dry run: nothing was changed')
             self.assertEqual(status, 0)
         self.assertEqual((self.committed(name), self.replicas_from_kcat()), (committed, replicas))
         # Without --dry-run, the commands take effect.
-        status, text = self.check('reset-offsets', name, '-1', partition, '--format', 'json')
+        status, text = self.check('group', 'reset', name, '-1', partition, '--format', 'json')
         document = json.loads(text)
         self.assertEqual((status, document['result']), (0, 'done'), text)
         self.assertEqual(document['changes'], [{'topic': TOPIC, 'partition': 0, 'before': at, 'after': at - 1, 'stays': None}])
-        self.assertEqual(self.check('undo', document['id'])[0], 0)
+        self.assertEqual(self.check('change', 'undo', document['id'])[0], 0)
         self.assertEqual(self.committed(name), [at])
-        self.assertEqual(self.check('reset-offsets', name, '-1', partition)[0], 0)
+        self.assertEqual(self.check('group', 'reset', name, '-1', partition)[0], 0)
         self.assertEqual(self.committed(name), [at - 1])
-        status, text = self.check('reassign', partition, moved)
+        status, text = self.check('partition', 'reassign', partition, moved)
         self.assertRegex(text, 'Reassignment started: %s-0(.*\n)*Current state: %s, leader %d' % (TOPIC, moved, leader))
         self.assertEqual((status, self.replicas_from_kcat()), (0, rotated))
-        status, text = self.check('elect', partition)
+        status, text = self.check('partition', 'elect', partition)
         self.assertRegex(text, 'Elected: broker %d leads %s-0' % (rotated[0], TOPIC))
         self.assertEqual((status, self.leader_from_kcat()), (0, rotated[0]))
-        status, text = self.check('elect', partition)
+        status, text = self.check('partition', 'elect', partition)
         self.assertRegex(text, 'Nothing to do: broker %d is the preferred leader' % rotated[0])
         self.assertEqual(status, 0)
         # Rejected actions exit with 1, usage errors with 2, and an unreachable cluster with 3.
-        for args, status, message in ((('elect', 'nowhere:0'), 1, 'partition nowhere-0 does not exist'),
-                                    (('reassign', partition, '1,9'), 1, 'broker 9 does not exist'),
-                                    (('reassign', partition, 'x'), 2, 'expected distinct broker ids'),
-                                    (('elect', TOPIC + ':x'), 2, 'expected TOPIC-PARTITION'),
-                                    (('reset-offsets', name), 2, 'usage: reset-offsets GROUP TO'),
-                                    (('reset-offsets', name, 'soon'), 2, 'expected a reset target: earliest, latest'),
+        for args, status, message in ((('partition', 'elect', 'nowhere:0'), 1, 'partition nowhere-0 does not exist'),
+                                    (('partition', 'reassign', partition, '1,9'), 1, 'broker 9 does not exist'),
+                                    (('partition', 'reassign', partition, 'x'), 2, 'expected distinct broker ids'),
+                                    (('partition', 'elect', TOPIC + ':x'), 2, 'expected TOPIC-PARTITION'),
+                                    (('group', 'reset', name), 2, 'usage: group reset GROUP TO'),
+                                    (('group', 'reset', name, 'soon'), 2, 'expected a reset target: earliest, latest'),
                                     (('evict', partition), 2, 'unknown command evict; see --help'),
                                     (('127.0.0.1:9092',), 2, 'to connect to a broker, use -b 127.0.0.1:9092'),
                                     (('--dry-run',), 2, '--dry-run requires a command'),
-                                    (('elect', partition, '-b', '127.0.0.1:1', '--timeout', '0.5'), 3, 'nothing was sent: ')):
+                                    (('partition', 'elect', partition, '-b', '127.0.0.1:1', '--timeout', '0.5'), 3, 'nothing was sent: ')):
             self.assertRegex(self.check(*args)[1], message)
             self.assertEqual(self.check(*args)[0], status, args)
 

@@ -52,7 +52,7 @@ def second_terminal(*args, code=0):
 
 def orders(console):
     """Returns [(leader, ISR)] for the topic `orders`, or [] if the cluster is unreachable."""
-    done = subprocess.run(console + ['--once', 'partitions', '--format', 'json'], capture_output=True, timeout=60)
+    done = subprocess.run(console + ['partition', 'list', '--format', 'json'], capture_output=True, timeout=60)
     rows = json.loads(done.stdout) if done.returncode == 0 else []
     return [(row['leader'], {r['broker'] for r in row['replicas'] if r['in_sync']}) for row in rows if row['topic'] == 'orders']
 
@@ -60,7 +60,7 @@ def orders(console):
 def check_security(demo, console):
     """The reader can consume the writer's records but cannot write, and a client without credentials gets nothing."""
     def has_committed():
-        groups = json.loads(subprocess.check_output(console + ['--sample', '0', '--once', 'groups', '--format', 'json']))
+        groups = json.loads(subprocess.check_output(console + ['--sample', '0', 'group', 'list', '--format', 'json']))
         return any(offset['committed'] for group in groups for offset in group['offsets'] or [])
     until('the readers commit an offset', has_committed)
     write = re.search(rb'deny a write: (.*)\r', demo.output).group(1)
@@ -73,8 +73,8 @@ def check_shop(console):
     def output(*args):
         return subprocess.run(console + list(args), capture_output=True, text=True, timeout=60).stdout
     until('records with the hot key', lambda: '"device": "bot"' in output('topic', 'consume', 'page-views', '--key', 'product-42'))
-    until('a transaction', lambda: 'invoicing' in output('--once', 'transactions'))
-    until('a lagging group', lambda: sum(offset['lag'] or 0 for group in json.loads(output('--sample', '0', '--once', 'groups', '--format', 'json'))
+    until('a transaction', lambda: 'invoicing' in output('transaction', 'list'))
+    until('a lagging group', lambda: sum(offset['lag'] or 0 for group in json.loads(output('--sample', '0', 'group', 'list', '--format', 'json'))
                                          if group['group'] == 'recommendations' for offset in group['offsets'] or []) > 400)
 
 

@@ -12,7 +12,7 @@ PID=$!
 for _ in $(seq 100); do grep -q ^address "$WORK/out" && break; sleep 0.1; done
 seq 1 50000 | kcat -P -b "127.0.0.1:$PORT" -t leaks -X enable.idempotence=true || exit 1
 [ "$(timeout 60 kcat -b "127.0.0.1:$PORT" -X auto.offset.reset=earliest -c 50000 -G group leaks 2>/dev/null | wc -l)" -eq 50000 ] || exit 1
-build/asan/console/barnabas -b "127.0.0.1:$PORT" --once groups >/dev/null || exit 1
+build/asan/console/barnabas -b "127.0.0.1:$PORT" group list >/dev/null || exit 1
 # Leave a consumer waiting in a long poll while the broker shuts down.
 kcat -C -b "127.0.0.1:$PORT" -t leaks -o end >/dev/null 2>&1 &
 CONSUMER_PID=$!

@@ -53,6 +53,19 @@ class LineCounter:
         return self.lines
 
 
+VIEW_COMMANDS = {'overview': 'cluster describe', 'brokers': 'broker list', 'topics': 'topic list', 'partitions': 'partition list',
+                 'groups': 'group list --details', 'group': 'group describe', 'quorum': 'quorum describe',
+                 'events': 'cluster list-events', 'reassignments': 'partition list-reassignments', 'clients': 'client list',
+                 'transactions': 'transaction list', 'transaction': 'transaction describe', 'users': 'user list', 'acls': 'acl list',
+                 'quotas': 'quota list', 'certificates': 'cluster list-certificates', 'configs': 'cluster describe-config',
+                 'log-dirs': 'broker list-dirs', 'damage': 'partition list-damage', 'messages': 'topic tail', 'contexts': 'cluster list'}
+
+
+def view_command(view):
+    """Returns the words of the command that prints a view. `view` may also be a command."""
+    return VIEW_COMMANDS.get(view, view).split()
+
+
 def no_sampling(view):
     """Rates and response times take a second poll, which a test asks for with its own --sample."""
     return ['--sample', '0'] if view == 'brokers' else []
@@ -153,10 +166,10 @@ class Broker:
         return done.stdout
 
     def console(self, view, *args, seconds=30):
-        done = subprocess.run([BARNABAS, '-b', self.address, '--once', view, '--format', 'json', *no_sampling(view), *args],
+        done = subprocess.run([BARNABAS, '-b', self.address, *view_command(view), '--format', 'json', *no_sampling(view), *args],
                               capture_output=True, timeout=seconds)
         if done.returncode != 0:
-            raise AssertionError('barnabas --once %s: %s' % (view, done.stderr.decode()))
+            raise AssertionError('barnabas, view %s: %s' % (view, done.stderr.decode()))
         return json.loads(done.stdout)
 
 
@@ -203,11 +216,11 @@ class Cluster:
         return done.stdout
 
     def console(self, view, *args):
-        """Returns the JSON output of `barnabas --once VIEW`, or None if the cluster is unreachable."""
-        done = subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, '--once', view, '--format', 'json', *no_sampling(view), *args],
+        """Returns the JSON output of the command for a view, or None if the cluster is unreachable."""
+        done = subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, *view_command(view), '--format', 'json', *no_sampling(view), *args],
                               capture_output=True, timeout=60)
         if done.returncode not in (0, 3):
-            raise AssertionError('barnabas --once %s: %s' % (view, done.stderr.decode()))
+            raise AssertionError('barnabas, view %s: %s' % (view, done.stderr.decode()))
         return json.loads(done.stdout) if done.returncode == 0 else None
 
     def command(self, *args, data=''):
@@ -230,7 +243,7 @@ class Cluster:
             time.sleep(0.1)
 
     def partitions(self, topic):
-        """Returns {partition number: its JSON object from `barnabas --once partitions`}, or {} for an unknown
+        """Returns {partition number: its JSON object from `barnabas partition list`}, or {} for an unknown
         topic.
         """
         return {row['partition']: row for row in self.console('partitions') or [] if row['topic'] == topic}

@@ -135,7 +135,7 @@ class OneReplica(DamageTest):
         self.assertEqual(self.fetch_error(90), 0)
         self.assertEqual(self.consume(310), self.values[310:])
 
-        health = self.barnabas('--check', status=2)
+        health = self.barnabas('cluster', 'check', status=2)
         self.assertIn(PARTITION + ' is damaged at offsets 100-109 on broker 1: no replica has an intact copy', health)
         self.assertIn('barnabas partition skip-damage %s 0 300' % TOPIC, health)
         metrics = self.endpoints[broker].scrape()
@@ -152,7 +152,7 @@ class OneReplica(DamageTest):
         self.assertEqual(self.fetch_error(100), CORRUPT_MESSAGE)
         self.assertIn('Skipped offsets 100-109', self.skip('105', '--confirm', PARTITION))
         self.assertIn('Skipped offsets 300-309', self.skip('--confirm', PARTITION))
-        self.assertIn('cannot be undone', self.barnabas('undo', 'last', status=1))
+        self.assertIn('cannot be undone', self.barnabas('change', 'undo', 'last', status=1))
         self.assertRegex(broker.log(), 'User:ANONYMOUS at .* asked to skip the damaged offsets 100 to 109 of %s: done' % PARTITION)
         self.assertEqual(len(files_of(broker, PARTITION, '*.skipped')), 2)
         self.assertEqual(self.totals('skipped'), [2])
@@ -193,7 +193,7 @@ class OneReplica(DamageTest):
 class ThreeReplicas(DamageTest):
     def read_from_each_broker(self, expected):
         for broker in self.cluster.brokers:
-            self.cluster.command('lead', PARTITION, str(broker.node_id))
+            self.cluster.command('partition', 'lead', PARTITION, str(broker.node_id))
             self.assertEqual(self.consume(0), expected)
 
     def test_each_replica_is_damaged_in_another_batch(self):
@@ -215,7 +215,7 @@ class ThreeReplicas(DamageTest):
         self.restart()
         wait_for('CORRUPT_MESSAGE', lambda: self.fetch_error(100) == CORRUPT_MESSAGE)
         self.wait_for_ranges([(node, 100, 110, 'no intact copy') for node in (1, 2, 3)])
-        self.assertIn('offsets 100-109 on brokers 1, 2, 3', self.barnabas('--check', status=2))
+        self.assertIn('offsets 100-109 on brokers 1, 2, 3', self.barnabas('cluster', 'check', status=2))
         self.produce([b'new'])
 
         self.assertEqual(self.cluster.broker(3).stop(), 0)

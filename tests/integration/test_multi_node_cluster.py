@@ -226,15 +226,15 @@ class GrowingCluster(unittest.TestCase):
             return broker
 
         def check():
-            return subprocess.run([cluster_fixture.BARNABAS, '-b', first.address, '--check', '--sample', '0'], capture_output=True, text=True)
+            return subprocess.run([cluster_fixture.BARNABAS, '-b', first.address, 'cluster', 'check', '--sample', '0'], capture_output=True, text=True)
 
         first.kcat('-P', '-t', 't', data=b'a\n')
         first.kcat('-G', 'g', '-X', 'auto.offset.reset=earliest', '-e', 't')
         new_broker().start()
-        remedy = 'barnabas topic replicas __consumer_offsets 2'
+        remedy = 'barnabas topic set-replicas __consumer_offsets 2'
         first.wait_log(remedy)
         self.assertIn(remedy, servers.until('a warning', lambda: (done := check()).returncode == 1 and done.stdout))
-        servers.command('--wait-healthy', '--timeout', '60')
+        servers.command('cluster', 'check', '--wait', '--timeout', '60')
         servers.command(*remedy.split()[1:])
         servers.until('no warning', lambda: check().returncode == 0)
 

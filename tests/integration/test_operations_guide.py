@@ -88,7 +88,7 @@ class Guide(unittest.TestCase):
         for node in self.nodes[1:3]:
             self.step(CREATE, 3, node)
         self.step(CREATE, 4, self.nodes[0])
-        self.assertEqual(len(self.cluster.console('quorum')['voters']), 3, '--wait-healthy must wait for the voters')
+        self.assertEqual(len(self.cluster.console('quorum')['voters']), 3, 'cluster check --wait must wait for the voters')
 
     def brokers_of(self, topic):
         return {replica['broker'] for row in self.cluster.partitions(topic).values() for replica in row['replicas']}
@@ -116,7 +116,7 @@ class Guide(unittest.TestCase):
             load.wait_more()
         self.step('Restarts and upgrades', 3, first)
         load.verify()
-        self.assertIn('ready to migrate', self.cluster.command('migration-check'))
+        self.assertIn('ready to migrate', self.cluster.command('cluster', 'check-migration'))
 
     def produce(self, topic, data):
         self.cluster.kcat('-P', '-t', topic, '-X', 'enable.idempotence=true', data=data)
@@ -222,7 +222,7 @@ class Guide(unittest.TestCase):
     def test_recovery_with_only_an_out_of_sync_replica(self):
         first, second, third, broker = self.nodes
         self.create_replicated_topic()
-        self.cluster.command('reassign', 'orders-0', '2,3,4')
+        self.cluster.command('partition', 'reassign', 'orders-0', '2,3,4')
         broker.stop()
         self.produce('orders', b'lost\n')
         self.lose_nodes([second, third])

@@ -178,7 +178,7 @@ class RandomDamage(unittest.TestCase):
                 self.assertIsNone(node.process.poll(), node.log()[-4000:])
             self.assertEqual(broker.stop(), 0, broker.log())
             broker.start()
-            self.cluster.command('--wait-healthy', '--timeout', '100')
+            self.cluster.command('cluster', 'check', '--wait', '--timeout', '100')
 
         expected = collections.defaultdict(list)
         for words in map(str.split, self.stop_client('plain').splitlines()):
@@ -210,7 +210,7 @@ class RandomDamage(unittest.TestCase):
         for broker in self.cluster.brokers:
             for topic in TOPICS:
                 for partition in range(PARTITIONS):
-                    self.cluster.command('lead', '%s-%d' % (topic, partition), str(broker.node_id))
+                    self.cluster.command('partition', 'lead', '%s-%d' % (topic, partition), str(broker.node_id))
                 records = self.read_topic(topic)
                 for partition in range(PARTITIONS):
                     self.assertEqual(records[topic, partition], final[topic, partition], (broker.node_id, topic, partition))

@@ -99,7 +99,7 @@ class Restore(unittest.TestCase):
         self.nodes[0].kill9()
 
     def health(self):
-        return subprocess.run([BARNABAS, '-b', self.nodes[0].address, '--check'], capture_output=True, text=True, timeout=60)
+        return subprocess.run([BARNABAS, '-b', self.nodes[0].address, 'cluster', 'check'], capture_output=True, text=True, timeout=60)
 
     def test_all_combined_nodes_are_killed(self):
         self.begin('min.insync.replicas=2', 'leader.recovery.timeout.ms=60000', partitions=12, dedicated=False)
@@ -173,7 +173,7 @@ class Restore(unittest.TestCase):
     def test_conflict_is_resolved_for_the_leader(self):
         self.conflict()
         self.cluster.bootstrap = self.nodes[0].address
-        self.cluster.command('config', 'topic', TOPIC, 'unclean.leader.election.enable=true')
+        self.cluster.command('topic', 'alter-config', TOPIC, 'unclean.leader.election.enable=true')
         self.expect(b'old', b'other')
         self.assertNotIn('keeps offsets', self.health().stdout)
 
@@ -187,7 +187,7 @@ class Restore(unittest.TestCase):
         self.assertEqual(self.nodes[0].stop(), 0)
         self.start(self.nodes[2])
         self.cluster.bootstrap = self.nodes[2].address
-        self.cluster.command('unclean-elect', TOPIC + '-0', '--confirm', TOPIC + '-0')
+        self.cluster.command('partition', 'elect-unclean', TOPIC + '-0', '--confirm', TOPIC + '-0')
         self.write(b'other')
         self.start(*self.nodes[:2])
         self.expect(b'old', b'other')

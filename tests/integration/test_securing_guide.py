@@ -59,7 +59,7 @@ class StaticQuorum(unittest.TestCase):
             self.assert_no_security_failure(node)
             load.wait_more()
             node.start()
-            self.cluster.command('--wait-healthy', '--timeout', '60', '--sample', '0')
+            self.cluster.command('cluster', 'check', '--wait', '--timeout', '60', '--sample', '0')
 
     def assert_no_security_failure(self, node):
         self.assertNotRegex(node.log(), 'denied|authentication failed|plaintext|ERROR')

@@ -179,8 +179,8 @@ class Migration:
                 node.start()
 
     def findings(self, *options):
-        """Returns the findings of migration-check as lines of text."""
-        report = json.loads(self.run(BARNABAS, '-b', self.cluster.bootstrap, '--timeout', '60', 'migration-check', '--format', 'json',
+        """Returns the findings of cluster check-migration as lines of text."""
+        report = json.loads(self.run(BARNABAS, '-b', self.cluster.bootstrap, '--timeout', '60', 'cluster', 'check-migration', '--format', 'json',
                                      *(options or self.cluster.console_options), status=None))
         return ['%s %s: %s' % (finding['severity'], ', '.join(sorted(finding['objects'])), finding['problem']) for finding in report['findings']]
 

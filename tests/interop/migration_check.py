@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs `barnabas migration-check` against an Apache Kafka 4.4.0 broker and a separate controller that have many obstacles.
+"""Runs `barnabas cluster check-migration` against an Apache Kafka 4.4.0 broker and a separate controller that have many obstacles.
 
 migration.py covers features, groups and permissions. run.sh sets the environment.
 """
@@ -17,7 +17,7 @@ CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 
 
 def check(address, status, *patterns):
-    done = subprocess.run([BARNABAS, '-b', address, 'migration-check', '--timeout', '30'], capture_output=True, text=True, timeout=200)
+    done = subprocess.run([BARNABAS, '-b', address, 'cluster', 'check-migration', '--timeout', '30'], capture_output=True, text=True, timeout=200)
     print(done.stdout, done.stderr)
     assert done.returncode == status
     for pattern in patterns:

@@ -35,7 +35,7 @@ all_active() {
 # Succeeds if broker $1 reports all three brokers as up.
 one_cluster() {
     local up
-    up=$(barnabas -b 127.0.0.1:909"$1" --once brokers 2>&1 | grep -cE '^ *[123] .* (up|empty|evacuated)( |$)')
+    up=$(barnabas -b 127.0.0.1:909"$1" broker list 2>&1 | grep -cE '^ *[123] .* (up|empty|evacuated)( |$)')
     [ "$up" -eq 3 ]
 }
 

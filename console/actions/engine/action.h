@@ -210,7 +210,7 @@ enum err action_spec_undo_config(struct action_spec *spec, const struct journal_
 /* Fills in `spec` to make `broker` both the current and the preferred leader of a partition. */
 enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
                                 int32_t broker, struct err_text *text);
-/* Parses "drain ID", "spread ID", "balance leaders" or "balance bytes". */
+/* Parses "drain ID", "spread ID", "cluster balance-leaders" or "cluster balance-bytes". */
 enum err action_spec_rebalance(struct action_spec *spec, const char *const words[], int count,
                                struct err_text *text);
 /* Specifies the abort of a transaction. `name` is a transactional id or "producer:ID". */

@@ -236,8 +236,9 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
     text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : text_size(spec->offset, size),
              off ? "" : "/s per broker, for both leader and follower traffic");
     if (!off) {
-        text_add(action_add_detail(plan, "applies to"),
-                 "partitions that are being reassigned, now or later, until `throttle off`");
+        text_add(
+            action_add_detail(plan, "applies to"),
+            "partitions that are being reassigned, now or later, until `cluster throttle off`");
     }
     if (!off && spec->offset < LOW_RATE) {
         text_add(action_add_detail(plan, "warning"),

@@ -1,9 +1,9 @@
 /* Replication throttles (KIP-73).
  *
  * A throttle consists of a rate on each broker, and of lists on each topic that name the replicas
- * to which the rate applies. The rate has no effect by itself, and stays until `throttle off`. The
- * console lists only partitions that are being reassigned, so other followers recover at full
- * speed. Entries for other partitions, and the wildcard, stay until `throttle off`.
+ * to which the rate applies. The rate has no effect by itself, and stays until `cluster throttle
+ * off`. The console lists only partitions that are being reassigned, so other followers recover at
+ * full speed. Entries for other partitions, and the wildcard, stay until `cluster throttle off`.
  */
 #ifndef CONSOLE_ACTIONS_ENGINE_REPLICATION_THROTTLE_H
 #define CONSOLE_ACTIONS_ENGINE_REPLICATION_THROTTLE_H

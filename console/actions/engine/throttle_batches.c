@@ -86,7 +86,7 @@ static void report_remaining_lists(struct action *a)
     if (a->state == ACTION_OUTCOME && a->throttle.listed) {
         text_add(a->advice,
                  "%s%s%sSome replicas may still be throttled. When they have been copied, run: "
-                 "barnabas throttle off",
+                 "barnabas cluster throttle off",
                  a->advice[0] == '\0' ? "" : " ", a->throttle.error,
                  a->throttle.error[0] == '\0' ? "" : " ");
     }

@@ -273,7 +273,7 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
                           const bool *failed)
 {
     char inverse[NAME_BYTES];
-    snprintf(inverse, sizeof inverse, "barnabas undo %s", l->id);
+    snprintf(inverse, sizeof inverse, "barnabas change undo %s", l->id);
     json_t *o = new_event_line("id", l->id);
     journal_set(o, "event", json_text_encode(event));
     journal_set(o, "cluster_id", json_text_encode(a->cluster_id));

@@ -426,7 +426,8 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
                      ? NULL
                      : read_file(path, &size, text);
     if (data == NULL) {
-        err_set(text, "action %.60s is not in the journal; list actions with `barnabas plans`", id);
+        err_set(text,
+                "action %.60s is not in the journal; list actions with `barnabas change list`", id);
         return ERR_NOT_FOUND;
     }
     struct journal_entry *r = journal_entry_new();

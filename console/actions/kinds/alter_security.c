@@ -81,7 +81,8 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
         for (const struct security_entry *e = c->entries.items;
              e < c->entries.items + c->entries.count; e++) {
             if (add_row(plan, m, e, e->value)->from_text != NULL && c->kind == SECURITY_USER) {
-                err_set(text, "%.300s already exists; use `user password` to change it", e->name);
+                err_set(text, "%.300s already exists; use `user set-password` to change it",
+                        e->name);
                 return false;
             }
         }

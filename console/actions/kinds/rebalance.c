@@ -249,7 +249,7 @@ static struct placement_goal choose_goal(struct action_plan *plan, const struct 
         text_add(plan->title, "Restore an even share of leaders to broker %d", (int)spec->broker);
         text_add(action_add_detail(plan, "note"),
                  "No active evacuation of broker %d is recorded on this machine, so its earlier "
-                 "leaderships are not known. To even out all brokers, use: balance leaders",
+                 "leaderships are not known. To even out all brokers, use: cluster balance-leaders",
                  (int)spec->broker);
     }
     return goal;

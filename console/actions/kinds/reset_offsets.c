@@ -328,7 +328,7 @@ static void warn_created_offsets(char notice[TEXT_MAX], const struct journal_ent
     if (created > 0) {
         text_add(notice,
                  "%s%d partition%s had no committed offset before the reset. Undo keeps such "
-                 "offsets; delete them with `reset-offsets GROUP none TOPIC-PARTITION`.",
+                 "offsets; delete them with `group reset GROUP none TOPIC-PARTITION`.",
                  notice[0] == '\0' ? "" : " ", created, action_plural(created));
     }
 }

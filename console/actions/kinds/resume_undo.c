@@ -264,7 +264,7 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     if (plan->copies_data) {
         broker_load_project(plan, m);
     } else if (!plan->possible && m->counted[MODEL_REASON_THROTTLED] > 0) {
-        text_add(plan->notice, " Some replicas are still throttled; see `throttle off`.");
+        text_add(plan->notice, " Some replicas are still throttled; see `cluster throttle off`.");
     }
     return true;
 }

@@ -71,7 +71,8 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     }
     bool first = v->model->first_ms == 0 || v->model->first_ms >= v->model->taken_ms;
     text_add(line->text, "%s",
-             first ? "no events yet; use --replay last to see events from an earlier session"
+             first ? "no events yet; use barnabas cluster replay last to see events from an "
+                     "earlier session"
                    : "nothing has changed since the console started");
     return true;
 }

@@ -1,6 +1,6 @@
 /* The overview's rows: the cause of each health problem, followed by the cluster's totals, the hot
- * partition and the top client. --once and exports print them as a table, and the screen draws them
- * among other panels.
+ * partition and the top client. The shell and exports print them as a table, and the screen draws
+ * them among other panels.
  *
  * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
 #include <string.h>

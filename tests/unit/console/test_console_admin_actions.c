@@ -458,7 +458,7 @@ static void test_throttle_previews(void **state)
     s = defaults;
     s.rate = "2048";
     s.throttled = true;
-    /* With throttles set, `throttle off` must remove them from both brokers and topics. */
+    /* With throttles set, `cluster throttle off` must remove them from both brokers and topics. */
     open_throttle(s, "off");
     assert_true(panel_contains(&action, "broker 2  2.0 KiB/s -> not throttled"));
     assert_true(panel_contains(&action, "orders  throttled -> not throttled"));

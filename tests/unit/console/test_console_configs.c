@@ -126,7 +126,7 @@ static void test_settings_of_a_topic_and_of_brokers(void **state)
     model_unref(m);
 }
 
-/* `--once topics` reads the configs of every topic, so memory use must grow only linearly. */
+/* `topic list` reads the configs of every topic, so memory use must grow only linearly. */
 static void test_config_memory_is_linear(void **state)
 {
     enum { MANY = 3000 };

@@ -178,7 +178,8 @@ static void test_all_batches_complete(void **state)
     bulk_run(&cluster, &action);
     assert_int_equal(action.result, ACTION_DONE);
     assert_true(panel_contains(
-        &action, "Evacuated: 60 partitions. When broker 1 is back, run: barnabas restore 1"));
+        &action,
+        "Evacuated: 60 partitions. When broker 1 is back, run: barnabas broker restore 1"));
     assert_true(panel_contains(&action, "broker 1 leads 0 partitions"));
 }
 

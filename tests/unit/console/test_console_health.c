@@ -464,9 +464,9 @@ static void test_internal_topics_with_too_few_replicas(void **state)
         int replicas;
         const char *remedy;
     } cases[] = {
-        {"__consumer_offsets", 3, 1, "run: barnabas topic replicas __consumer_offsets 3"},
-        {"__consumer_offsets", 2, 1, "run: barnabas topic replicas __consumer_offsets 2"},
-        {"__transaction_state", 5, 2, "run: barnabas topic replicas __transaction_state 3"},
+        {"__consumer_offsets", 3, 1, "run: barnabas topic set-replicas __consumer_offsets 3"},
+        {"__consumer_offsets", 2, 1, "run: barnabas topic set-replicas __consumer_offsets 2"},
+        {"__transaction_state", 5, 2, "run: barnabas topic set-replicas __transaction_state 3"},
         {"__consumer_offsets", 1, 1, NULL},
         {"__consumer_offsets", 2, 2, NULL},
         {"__transaction_state", 5, 3, NULL},

@@ -431,7 +431,7 @@ static void test_cancellation_cannot_be_undone(void **state)
     bulk_confirm(&cluster, &action, &spec);
     step(RESPONSE_MS);
     assert_int_equal(action.result, ACTION_DONE);
-    assert_false(panel_contains(&action, "barnabas undo"));
+    assert_false(panel_contains(&action, "barnabas change undo"));
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_UNSUPPORTED);
     journal_entry_free(r);
@@ -533,7 +533,7 @@ static void test_append_after_torn_line(void **state)
     journal_entry_free(r);
 }
 
-/* `barnabas undo last` must find the newest entry even if the clock was set back. */
+/* `barnabas change undo last` must find the newest entry even if the clock was set back. */
 static void test_ids_increase_when_clock_goes_back(void **state)
 {
     (void)state;

@@ -83,14 +83,14 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
     static const char *const tries[] = {"3Ug  \004",
                                         "5Ug  o",
                                         "5Ug  \004",
-                                        "5Ug  :reset-offsets latest\n",
+                                        "5Ug  :group reset latest\n",
                                         "2Ug  E",
                                         "2Ug  \004",
                                         "4Ug  m",
                                         "1Ug  e",
-                                        "4Ug  :lead 2\n",
-                                        "4Ug  :unclean-elect\n",
-                                        "4Ug  :reassign 1,3\n"};
+                                        "4Ug  :partition lead 2\n",
+                                        "4Ug  :partition elect-unclean\n",
+                                        "4Ug  :partition reassign 1,3\n"};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
         keys(tries[i]);
@@ -135,7 +135,7 @@ static void test_bulk_actions_use_marked_rows(void **state)
         assert_int_equal(ui.action.plan.row_count, elections[i].rows);
         keys("n");
     }
-    keys("5G\ng  :reset-offsets earliest\n");
+    keys("5G\ng  :group reset earliest\n");
     assert_int_equal(ui.action.plan.row_count, 2); /* Two of the three partitions are marked. */
     assert_string_equal(ui.action.plan.rows[1].topic, "orders");
     assert_int_equal(ui.action.plan.rows[1].partition, 1);
@@ -163,7 +163,7 @@ static void test_command_keeps_its_row_while_typing(void **state)
 {
     (void)state;
     ui_show(&ui, model);
-    keys("4:reassign 1,3");
+    keys("4:partition reassign 1,3");
     rename_topic("__consumer_offsets", "first");
     keys("\n");
     assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
@@ -373,18 +373,18 @@ static void test_explicit_and_default_command_targets(void **state)
         const char *keys;
         const char *title;
     } cases[] = {
-        {"1:elect\n", "Elect the preferred leaders"},
-        {"1:elect orders\n", "Elect the preferred leaders of topic orders"},
+        {"1:partition elect\n", "Elect the preferred leaders"},
+        {"1:partition elect orders\n", "Elect the preferred leaders of topic orders"},
         {"4g:elect orders:1\n", "Elect the preferred leader of orders-1"},
-        {"4Ug  :elect\n", "Elect the preferred leaders of the marked rows"},
+        {"4Ug  :partition elect\n", "Elect the preferred leaders of the marked rows"},
         {"U1:lead orders:0 2\n", "Make broker 2 the leader of orders-0"},
         {"4gj:lead 1\n", "Make broker 1 the leader of orders-1"},
         {"4g:lead orders:1 1\n", "Make broker 1 the leader of orders-1"},
-        {"1:reassign orders:1 1,2\n", "Reassign the replicas of orders-1"},
-        {"1:unclean-elect orders:1\n", "Unclean leader election for orders-1"},
-        {"1:reset-offsets audit latest\n", "Reset the offsets of group audit"},
-        {"5G:reset-offsets audit latest orders\n", "Reset the offsets of group audit"},
-        {"5g:reset-offsets latest orders\n", "Reset the offsets of group audit"},
+        {"1:partition reassign orders:1 1,2\n", "Reassign the replicas of orders-1"},
+        {"1:partition elect-unclean orders:1\n", "Unclean leader election for orders-1"},
+        {"1:group reset audit latest\n", "Reset the offsets of group audit"},
+        {"5G:group reset audit latest orders\n", "Reset the offsets of group audit"},
+        {"5g:group reset latest orders\n", "Reset the offsets of group audit"},
     };
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -394,13 +394,13 @@ static void test_explicit_and_default_command_targets(void **state)
     }
     keys("2g:evacuate\n");
     assert_int_equal(ui.lookup_broker, 1);
-    keys(":restore 2\n");
+    keys(":broker restore 2\n");
     assert_int_equal(ui.lookup_broker, 2);
     ui.lookup = UI_LOOKUP_NOTHING;
     static const char *const invalid[][2] = {
-        {"1:lead 2\n", "lead needs TOPIC-PARTITION"},
-        {"1:reset-offsets latest\n", "reset-offsets needs a group"},
-        {"1:lead orders:0\n", "usage: lead TOPIC-PARTITION BROKER"},
+        {"1:partition lead 2\n", "lead needs TOPIC-PARTITION"},
+        {"1:group reset latest\n", "group reset needs a group"},
+        {"1:partition lead orders:0\n", "usage: partition lead TOPIC-PARTITION BROKER"},
         {"1:topic\n", "usage: topic list|describe|"},
         {"1:topic delete\n", "usage: topic delete TOPIC"},
         {"1:balance\n", "usage: balance leaders|bytes"},
@@ -409,7 +409,7 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:broker 77\n", "unknown broker 77"},
         {"1:broker\n", "usage: broker list"},
         {"1:group delete\n", "usage: group delete GROUP"},
-        {"1:plans\n", "run this command in a shell"},
+        {"1:change list\n", "run this command in a shell"},
         {"1:nonsense\n", "unknown command nonsense"}};
     for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
         keys(invalid[i][0]);
@@ -425,7 +425,7 @@ static void test_prompt_key_closes_preview(void **state)
     ui_show(&ui, model);
     keys("4ge");
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
-    keys(":restore 2");
+    keys(":broker restore 2");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
     assert_string_equal(ui.prompt.text, "restore 2");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
@@ -463,7 +463,7 @@ static void test_long_group_id_is_not_truncated(void **state)
     renamed->groups[0].group = id;
     model_freeze(renamed);
     ui_show(&ui, renamed);
-    keys("5/aaaa\ng:reset-offsets latest\n");
+    keys("5/aaaa\ng:group reset latest\n");
     assert_non_null(strstr(ui.message, "the group id exceeds 511 bytes"));
     model_unref(renamed);
 

@@ -223,12 +223,12 @@ static void test_completion_follows_the_argument(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        {"1:reset-offsets \t", "reset-offsets audit"},
-        {"1:reset-offsets audit \t \t", "reset-offsets audit earliest orders"},
-        {"5o\t \t", "reset-offsets earliest orders"},
-        {"5ow\t l\t", "reset-offsets workers latest"},
-        {"1:lead \t \t\t", "lead orders-0 2"},
-        {"4:lead \t", "lead 1"},
+        {"1:group reset \t", "group reset audit"},
+        {"1:group reset audit \t \t", "group reset audit earliest orders"},
+        {"5o\t \t", "group reset earliest orders"},
+        {"5ow\t l\t", "group reset workers latest"},
+        {"1:partition lead \t \t\t", "partition lead orders-0 2"},
+        {"4:partition lead \t", "partition lead 1"},
         {"1:topic del\t o\t", "topic delete orders"},
         {"1:topic delete ev\t", "topic delete ev"}, /* This name has control characters. */
     };
@@ -239,7 +239,7 @@ static void test_completion_follows_the_argument(void **state)
         press(KEY_CODE_ESCAPE);
     }
     keys("5o");
-    assert_line("^reset-offsets GROUP TO");
+    assert_line("^group reset GROUP TO");
     assert_line("^Tab: earliest  latest");
 }
 

@@ -52,7 +52,7 @@ static void test_dead_former_leader_is_detected(void **state)
     set_quorum(m, 2, (int64_t[]){61000, 61000, 61000}, 61000);
     assert_int_equal(silent_voters(m), 0);
     model_unref(m);
-    /* On the very first poll, as with --check, a voter that has never fetched is immediately
+    /* On the very first poll, as with cluster check, a voter that has never fetched is immediately
      * reported as unresponsive. */
     m = model_new();
     set_quorum(m, 2, (int64_t[]){-1, 60000, 59900}, 60000);

@@ -167,7 +167,7 @@ static void test_undo_keeps_created_offsets(void **state)
     assert_true(panel_contains(&a, "a-0  offset 50 -> 70"));
     assert_true(panel_contains(&a,
                                "1 partition had no committed offset before the reset. Undo keeps "
-                               "such offsets; delete them with `reset-offsets GROUP none"));
+                               "such offsets; delete them with `group reset GROUP none"));
     assert_true(a.plan.possible);
     action_free(&a);
 }

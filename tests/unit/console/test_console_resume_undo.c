@@ -298,7 +298,7 @@ static void test_resume_keeps_batch_size(void **state)
     assert_int_equal(action.batch.to, batch_size);
 }
 
-/* If `barnabas undo last` fails before it sends any request, running it again must undo the
+/* If `barnabas change undo last` fails before it sends any request, running it again must undo the
  * original action, not the failed undo. */
 static void test_last_skips_unsent_actions(void **state)
 {

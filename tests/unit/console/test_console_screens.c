@@ -413,7 +413,7 @@ static void test_interrupted_change_is_offered(void **state)
     offer_resume();
     keys("c");
     assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
-    assert_true(shows("postponed; use :resume, :undo or :forget 20261123"));
+    assert_true(shows("postponed; use :change resume, :change undo or :change forget 20261123"));
     offer_resume();
     assert_true(shows("r: resume   b: undo   c: forget"));
     keys("c");
@@ -425,13 +425,13 @@ static void test_interrupted_change_is_offered(void **state)
     /* Resuming (r) must fail, because the interrupted change was made on a different cluster. */
     keys("r");
     assert_true(shows("20261123-065131-00 was run on another cluster"));
-    keys(":undo 20261123-065131-00\n");
+    keys(":change undo 20261123-065131-00\n");
     assert_int_equal(ui.lookup, UI_LOOKUP_UNDO);
-    keys(":restore 2\n");
+    keys(":broker restore 2\n");
     assert_int_equal(ui.lookup, UI_LOOKUP_RESTORE);
     assert_int_equal(ui.lookup_broker, 2);
     ui.lookup = UI_LOOKUP_NOTHING;
-    keys(":evacuate x\n4E");
+    keys(":broker evacuate x\n4E");
     assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
     assert_true(shows("select a broker in the brokers view"));
 }
@@ -442,9 +442,15 @@ static void test_a_read_only_console_changes_nothing(void **state)
     ui.read_only = true;
     ui_show(&ui, model);
     assert_true(shows("read-only"));
-    static const char *const tries[] = {"4je",          "2gE",         "4gj:reassign 1,3\n",
-                                        ":undo last\n", ":resume x\n", ":evacuate 1\n",
-                                        "1e",           "3e",          "5G:reset-offsets latest\n"};
+    static const char *const tries[] = {"4je",
+                                        "2gE",
+                                        "4gj:reassign 1,3\n",
+                                        ":change undo last\n",
+                                        ":change resume x\n",
+                                        ":broker evacuate 1\n",
+                                        "1e",
+                                        "3e",
+                                        "5G:group reset latest\n"};
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
         keys(tries[i]);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
