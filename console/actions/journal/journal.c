@@ -115,7 +115,7 @@ static json_t *head_of(const struct journal *l, const struct action *a)
         }
     }
     journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    journal_set(o, "bootstrap", json_text_encode(a->bootstrap));
+    journal_set(o, "bootstrap_servers", json_text_encode(a->bootstrap));
     journal_set(o, "action", json_text_encode(action_name(a)));
     journal_set(o, "title", json_text_encode(a->plan.title));
     journal_set(o, "phases", changes);
@@ -277,7 +277,7 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
     json_t *o = new_event_line("id", l->id);
     journal_set(o, "event", json_text_encode(event));
     journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    journal_set(o, "bootstrap", json_text_encode(a->bootstrap));
+    journal_set(o, "bootstrap_servers", json_text_encode(a->bootstrap));
     journal_set(o, "action", json_text_encode(action_name(a)));
     journal_set(o, "title", json_text_encode(a->plan.title));
     journal_set(o, "group",
@@ -342,7 +342,7 @@ enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, co
     if (e == ERR_NONE) {
         json_t *o = new_event_line("event", result == NULL ? "request" : "response");
         journal_set(o, "cluster_id", json_text_encode(cluster_id));
-        journal_set(o, "bootstrap", json_text_encode(bootstrap));
+        journal_set(o, "bootstrap_servers", json_text_encode(bootstrap));
         journal_set(o, "action", json_string("produce"));
         journal_set(o, "title", json_text_encode(what));
         journal_set(o, "result", json_text_encode(result));
