@@ -49,7 +49,7 @@ static json_t *reasons_of(const struct model *m)
         json_t *o = json_object();
         set(o, "severity", json_text_encode(model_severity_name(reasons[i].severity)));
         set(o, "count", reasons[i].count == 0 ? json_null() : json_integer(reasons[i].count));
-        set(o, "what", json_text_encode(reasons[i].what));
+        set(o, "description", json_text_encode(reasons[i].what));
         set(o, "since_ms", time_of(reasons[i].since_ms));
         set(o, "cause", json_text_encode(reasons[i].cause));
         set(o, "advice", json_text_encode(reasons[i].advice));
@@ -66,7 +66,7 @@ static json_t *causes_of(const struct model *m)
     for (int i = 0; i < count; i++) {
         json_t *o = json_object();
         set(o, "severity", json_text_encode(model_severity_name(causes[i].severity)));
-        set(o, "what", json_text_encode(causes[i].what));
+        set(o, "description", json_text_encode(causes[i].what));
         set(o, "symptoms", json_text_encode(causes[i].symptoms));
         set(o, "remedy", json_text_encode(causes[i].remedy));
         set(o, "group", json_text_encode(causes[i].group));
@@ -487,7 +487,7 @@ static json_t *events(const struct model *m, const struct view_target *target)
         set(o, "at_ms", json_integer(e->at_ms));
         set(o, "severity", json_text_encode(model_health_name(e->severity)));
         set(o, "object", json_text_encode(e->object));
-        set(o, "what", json_text_encode(e->what));
+        set(o, "description", json_text_encode(e->what));
         json_array_append_new(list, o);
     }
     return list;
@@ -694,9 +694,9 @@ void json_print_contexts(const struct view_contexts *c, FILE *to)
         json_t *o = json_object();
         set(o, "context", json_text_encode(x->name));
         set(o, "verdict", has_data ? json_text_encode(model_health_name(x->health)) : json_null());
-        set(o, "answers", json_boolean(!x->unreachable));
-        set(o, "why", json_text_encode(x->problem));
-        set(o, "asked_at", json_text_encode(x->bootstrap));
+        set(o, "reachable", json_boolean(!x->unreachable));
+        set(o, "problem", json_text_encode(x->problem));
+        set(o, "bootstrap_servers", json_text_encode(x->bootstrap));
         json_array_append_new(list, o);
     }
     print(list, to);
@@ -731,7 +731,7 @@ static json_t *object_of(const struct action_row *row)
     set(o, "name", json_text_encode(row->topic));
     set(o, "old", json_text_encode(row->from_text));
     set(o, "new", json_text_encode(row->to_text));
-    set(o, "stays", json_text_encode(row->skip_reason));
+    set(o, "skip_reason", json_text_encode(row->skip_reason));
     return o;
 }
 
@@ -769,7 +769,7 @@ static json_t *changes_of(const struct action *a)
             set(o, "replicas_before", brokers_of(plan->rows[i].replicas));
             set(o, "replicas_after", brokers_of(plan->rows[i].to_replicas));
         }
-        set(o, "stays", json_text_encode(plan->rows[i].skip_reason));
+        set(o, "skip_reason", json_text_encode(plan->rows[i].skip_reason));
         json_array_append_new(list, o);
     }
     return list;
@@ -795,7 +795,7 @@ static json_t *loads_of(const struct action_plan *plan)
 
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to)
 {
-    static const char *const results[] = {"done", "refused", "wrong", "unknown"};
+    static const char *const results[] = {"done", "refused", "invalid", "unknown"};
     ASSERT(status >= 0 && status < (int)(sizeof results / sizeof *results));
     bool ended = a->state == ACTION_OUTCOME;
     /* There is no plan to print if the action never started, for example because its topic was not
@@ -813,17 +813,17 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     set(o, "brokers", loads_of(&a->plan));
     set(o, "eta_ms", copy_progress_applies(a) ? json_integer(a->copy.eta_ms) : json_null());
     set(o, "possible", json_boolean(a->plan.possible));
-    set(o, "verdict", json_text_encode(a->plan.notice));
-    set(o, "kafka", json_text_encode(kafka));
+    set(o, "notice", json_text_encode(a->plan.notice));
+    set(o, "kafka_command", json_text_encode(kafka));
     mem_free(kafka);
     set(o, "result", json_text_encode(results[status]));
-    set(o, "said", json_text_encode(ended ? a->headline : ending));
+    set(o, "message", json_text_encode(ended ? a->headline : ending));
     set(o, "advice", json_text_encode(ended ? a->advice : ""));
-    set(o, "now", json_text_encode(ended ? a->observed : ""));
+    set(o, "current_state", json_text_encode(ended ? a->observed : ""));
     struct action_progress t = action_progress(a);
     set(o, "done", json_integer(t.done));
     set(o, "failed", json_integer(t.failed));
-    set(o, "not_tried", json_integer(t.left));
+    set(o, "not_attempted", json_integer(t.left));
     set(o, "id", json_text_encode(a->entry_id[0] == '\0' ? NULL : a->entry_id));
     print(o, to);
 }

@@ -490,19 +490,6 @@ static void print_cell(FILE *to, const struct cell *cell)
     }
 }
 
-/* Scripts select CSV columns by name, so a column keeps its name when its title changes. */
-static const char *csv_name(const char *title)
-{
-    static const char *const names[][2] = {
-        {"status", "verdict"}, {"health", "verdict"}, {"if unset", "else"}};
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        if (strcmp(title, names[i][0]) == 0) {
-            return names[i][1];
-        }
-    }
-    return title;
-}
-
 void table_print_csv(struct table *t, FILE *to)
 {
     struct cell cell;
@@ -510,7 +497,7 @@ void table_print_csv(struct table *t, FILE *to)
         for (int c = 0; c < t->column_count; c++) {
             fputs(c == 0 ? "" : ",", to);
             if (i == 0) {
-                table_print_csv_field(to, csv_name(t->columns[c].title));
+                table_print_csv_field(to, t->columns[c].title);
             } else {
                 table_get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
                 print_cell(to, &cell);

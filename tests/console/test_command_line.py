@@ -86,7 +86,7 @@ class CommandLine(unittest.TestCase):
         self.assertIn('1000000', self.barnabas('broker alter-config 1 follower.replication.throttled.rate=1MB --dry-run'))
 
     def test_csv_keeps_its_column_names(self):
-        self.assertIn(',verdict', self.barnabas('group describe billing --format csv'))
+        self.assertIn(',status', self.barnabas('group describe billing --format csv'))
 
     def test_partition_names_with_a_dash(self):
         for line in ('partition lead orders-1 1', 'partition elect orders-1', 'group reset billing earliest orders-1'):

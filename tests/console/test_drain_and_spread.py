@@ -53,7 +53,7 @@ class Reassignment(unittest.TestCase):
     def test_a_failure_before_the_plan_prints_json(self):
         self.assertEqual(self.run_json('change', 'list')[-1]['status'], 'done')
         created = self.run_json('change', 'list')[-1]['id']
-        self.assertIn('cannot be undone', self.run_json('change', 'undo', created, '--dry-run', status=1)['said'])
+        self.assertIn('cannot be undone', self.run_json('change', 'undo', created, '--dry-run', status=1)['message'])
 
     def test_alternating_drains_and_spreads(self):
         load = Load(self.servers.bootstrap)
@@ -116,7 +116,7 @@ class Reassignment(unittest.TestCase):
         terminal.expect('^Completed: ', 90)
         self.servers.until('the throttled replicas are removed', lambda: self.throttled_topics() == [])
         self.assertEqual(self.bytes_per_broker()[3], 0)
-        self.assertRegex(self.run_json('change', 'undo', resume[1])['now'], '^Verified')
+        self.assertRegex(self.run_json('change', 'undo', resume[1])['current_state'], '^Verified')
         self.run_json('cluster', 'throttle', 'off')
 
 

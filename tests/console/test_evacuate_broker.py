@@ -197,20 +197,20 @@ class Maintenance(unittest.TestCase):
         return json.JSONDecoder().raw_decode(text)[0]  # Progress lines may follow.
 
     def test_topics_settings_groups_and_leaders(self):
-        self.assertEqual(self.done('topic', 'create', 'shop', '2', '3')['now'], '2 partitions')
+        self.assertEqual(self.done('topic', 'create', 'shop', '2', '3')['current_state'], '2 partitions')
         status, text = self.barnabas('topic', 'add-partitions', 'shop', '3')
         self.assertRegex(text, 'this action requires --confirm shop')
         self.assertEqual((status, len(self.servers.partitions('shop'))), (1, 2))
         self.done('topic', 'add-partitions', 'shop', '3', '--confirm', 'shop')
         self.servers.wait_in_sync('shop', 3)
         changed = self.done('topic', 'alter-config', 'shop', 'retention.ms=600000', '--confirm', 'shop')
-        self.assertEqual(changed['now'], 'retention.ms = 600000')
-        self.assertEqual(changed['changes'], [{'name': 'retention.ms', 'old': None, 'new': '600000', 'stays': None}])
+        self.assertEqual(changed['current_state'], 'retention.ms = 600000')
+        self.assertEqual(changed['changes'], [{'name': 'retention.ms', 'old': None, 'new': '600000', 'skip_reason': None}])
         # The undo removes the topic's retention.ms override. It needs --confirm because the inherited retention
         # is unknown and may be shorter, which would delete records.
-        self.assertEqual(self.done('change', 'undo', changed['id'], '--confirm', 'shop')['now'], 'retention.ms = not set')
-        self.assertRegex(self.done('cluster', 'throttle', '20MB')['now'], '^3 brokers and 0 topics')
-        self.assertRegex(self.done('cluster', 'throttle', 'off')['now'], '^0 brokers and 0 topics')
+        self.assertEqual(self.done('change', 'undo', changed['id'], '--confirm', 'shop')['current_state'], 'retention.ms = not set')
+        self.assertRegex(self.done('cluster', 'throttle', '20MB')['current_state'], '^3 brokers and 0 topics')
+        self.assertRegex(self.done('cluster', 'throttle', 'off')['current_state'], '^0 brokers and 0 topics')
         row = self.servers.partitions('shop')[0]
         replicas = [r['broker'] for r in row['replicas']]
         led = self.done('partition', 'lead', 'shop:0', str(replicas[2]))

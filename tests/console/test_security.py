@@ -307,7 +307,7 @@ class KafkaCommands(Case):
                                          ("acl delete 'k im'", 'no ACL matches', 1),
                                          ('quota set user=kim client=* produce=1GB request=5', 'Nothing to do', 0),
                                          ('user create kim scram-sha-512', 'already exists', 1)):
-            done = subprocess.run(['bash', '-c', tools + data(line + ' --dry-run')['kafka']], capture_output=True, text=True)
+            done = subprocess.run(['bash', '-c', tools + data(line + ' --dry-run')['kafka_command']], capture_output=True, text=True)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             self.assertIn(afterwards, run(line + ' --dry-run', status=status))
 

@@ -7,12 +7,15 @@ import signal
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
 
 from tmux_driver import Terminal
-from cluster_fixture import view_command
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
+from cluster_fixture import view_command  # noqa: E402
 
 BARNABAS = os.environ['BARNABAS']
 CONSOLE_DRIVER = os.environ['CONSOLE_DRIVER']
@@ -251,7 +254,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 done = subprocess.run([BARNABAS, 'cluster', 'list', '--format', 'json'], capture_output=True, text=True, timeout=60,
                                       env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
                 prod, = json.loads(done.stdout)
-                self.assertEqual((prod['verdict'], prod['why']), ('warning' if reason else 'ok', reason))
+                self.assertEqual((prod['verdict'], prod['problem']), ('warning' if reason else 'ok', reason))
 
     def test_fenced_broker_without_replicas_is_listed(self):
         """A fenced broker without replicas appears only in DescribeCluster, and can be unregistered."""
@@ -484,8 +487,8 @@ class ConsoleOnAMock(unittest.TestCase):
                 done = command(mock, folder, *args, '--format', 'json')
                 self.assertEqual((done.returncode, done.stderr), (1, ''), args)
                 response = json.loads(done.stdout)
-                self.assertEqual((response['result'], response['action'], response['changes'], response['kafka']), ('refused', None, [], None))
-                self.assertNotEqual(response['said'], '')
+                self.assertEqual((response['result'], response['action'], response['changes'], response['kafka_command']), ('refused', None, [], None))
+                self.assertNotEqual(response['message'], '')
 
     def test_kafka_cli_command_is_never_truncated(self):
         """The console prints the equivalent Kafka CLI command for each action. It must never truncate that

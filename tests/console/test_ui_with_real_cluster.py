@@ -313,7 +313,7 @@ class ThreeBrokers(unittest.TestCase):
                 file.write('[castle]\nbootstrap.servers = %s\n[far]\nbootstrap.servers = 127.0.0.1:1\n' % self.servers.bootstrap)
             environment = {**os.environ, 'XDG_CONFIG_HOME': home}
             once = subprocess.run([cluster_fixture.BARNABAS, 'cluster', 'list', '--format', 'json', '--timeout', '20'], capture_output=True, text=True, env=environment)
-            self.assertEqual([(c['context'], c['answers']) for c in json.loads(once.stdout)], [('castle', True), ('far', False)])
+            self.assertEqual([(c['context'], c['reachable']) for c in json.loads(once.stdout)], [('castle', True), ('far', False)])
             other = Terminal('env XDG_CONFIG_HOME=%s %s -b %s' % (home, cluster_fixture.BARNABAS, self.servers.broker(1).address))
             other.expect('^Health ')
             other.keys(*':ctx', 'Enter')
@@ -426,7 +426,7 @@ class ThreeBrokers(unittest.TestCase):
         status, text = self.check('group', 'reset', name, '-1', partition, '--format', 'json')
         document = json.loads(text)
         self.assertEqual((status, document['result']), (0, 'done'), text)
-        self.assertEqual(document['changes'], [{'topic': TOPIC, 'partition': 0, 'before': at, 'after': at - 1, 'stays': None}])
+        self.assertEqual(document['changes'], [{'topic': TOPIC, 'partition': 0, 'before': at, 'after': at - 1, 'skip_reason': None}])
         self.assertEqual(self.check('change', 'undo', document['id'])[0], 0)
         self.assertEqual(self.committed(name), [at])
         self.assertEqual(self.check('group', 'reset', name, '-1', partition)[0], 0)

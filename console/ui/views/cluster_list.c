@@ -43,7 +43,7 @@ static const struct column columns[] = {
     {"context", 12, 0, TEXT_LEFT, 0, name_value},
     {"health", 9, 0, TEXT_LEFT, 0, health_value},
     {"data age", 8, 0, TEXT_RIGHT, 0, age_value},
-    {"why", 20, 0, TEXT_LEFT, 1, problem_value},
+    {"problem", 20, 0, TEXT_LEFT, 1, problem_value},
     {"bootstrap", 14, 0, TEXT_LEFT, 5, bootstrap_value},
 };
 

@@ -44,7 +44,7 @@ static const struct column columns[] = {
     {"time", 8, 0, TEXT_LEFT, 0, time_value},
     {"ago", 4, 0, TEXT_RIGHT, 0, age_value},
     {"object", 16, 60, TEXT_NAME, 0, object_value},
-    {"what", 10, 0, TEXT_LEFT, 0, what_value},
+    {"event", 10, 0, TEXT_LEFT, 0, what_value},
 };
 
 static void load(struct view *v)

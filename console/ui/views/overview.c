@@ -53,7 +53,7 @@ static void remedy_value(const struct row *row, struct cell *c)
 
 static const struct column columns[] = {
     {"severity", 8, 0, TEXT_LEFT, 0, severity_value},
-    {"what", 20, 0, TEXT_LEFT, 0, what_value},
+    {"description", 20, 0, TEXT_LEFT, 0, what_value},
     {"since", 5, 0, TEXT_RIGHT, 0, overview_since_value},
     {"what to do", 10, 0, TEXT_LEFT, 0, remedy_value},
 };

@@ -278,7 +278,7 @@ void overview_draw_events(const struct view *v, struct screen *s, struct area ar
     struct overview_ranking newest = {.count = MIN(v->model->event_count, OVERVIEW_MAX_RANKED)};
     struct column columns[] = {view_column(&view_events, "time", 0),
                                view_column(&view_events, "object", 0),
-                               view_column(&view_events, "what", 0)};
+                               view_column(&view_events, "event", 0)};
     columns[0].title = ""; /* Events need no line of column titles. */
     for (int i = 0; i < newest.count; i++) {
         newest.top[i].item = &v->model->events[i];
