@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/wire/wire.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/replication_throttle.h"
 #include "console/model/clock.h"
 
 enum { METADATA_TIMEOUT_MS = 10000, WITH_CLUSTER_ID = 2 };
@@ -39,9 +40,11 @@ static void send(struct executor *executor)
 {
     struct action *a = executor->action;
     if (a->throttle.updating) {
-        admin_send_resource_change(&executor->request, executor->client,
-                                   &(struct action_spec){.id = ACTION_THROTTLE},
-                                   &a->throttle.update, on_response, executor);
+        const struct action_plan *update = &a->throttle.update;
+        admin_request_init(&executor->request, executor->client, update,
+                           (struct action_batch){ACTION_PHASE_RESOURCE, 0, update->row_count},
+                           on_response, executor);
+        throttle_send(&executor->request, a);
         return;
     }
     if (a->spec.id == ACTION_CONVERTED || action_ops_of(a)->send != NULL) {
@@ -54,10 +57,6 @@ static void send(struct executor *executor)
     }
     if (a->spec.id == ACTION_ABORT_TRANSACTION) {
         admin_send_abort(&executor->request, executor->client, &a->plan, on_response, executor);
-        return;
-    }
-    if (a->spec.id == ACTION_MOVE_DIR) {
-        admin_send_dir_moves(&executor->request, executor->client, a, on_response, executor);
         return;
     }
     if (a->spec.id == ACTION_SKIP_DAMAGE) {

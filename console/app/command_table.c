@@ -1,5 +1,6 @@
 #include "console/app/command_table.h"
 
+#include "console/app/change_commands.h"
 #include "console/app/command_aliases.h"
 #include "console/app/health_check.h"
 #include "console/app/help_text.h"
@@ -10,8 +11,14 @@
 #include "console/app/shell_completion.h"
 #include "console/app/topic_consume.h"
 #include "console/app/topic_produce.h"
+#include "console/ui/action_dialog.h"
 #include "console/ui/prompt_commands.h"
 #include "console/ui/record_commands.h"
+
+extern const struct action_ops action_balance_bytes, action_balance_leaders, action_drain,
+    action_elect, action_empty_dir, action_evacuate, action_move_dir, action_reassign,
+    action_restore, action_resume, action_set_leader, action_spread, action_throttle,
+    action_topic_replicas, action_unclean, action_undo;
 
 #define DISPLAY_OPTIONS "interval theme no-mouse"
 
@@ -54,12 +61,12 @@ static const struct command commands[] = {
      .id = COMMAND_RESOURCE, .legacy = "config cluster",
      .confirm = "cluster when reducing retention", .example = "min.insync.replicas=2"},
     {"cluster balance-leaders", "", "even out partition leaders across brokers",
-     .id = COMMAND_REBALANCE, .legacy = "balance leaders", .example = "--dry-run"},
+     .action = &action_balance_leaders, .example = "--dry-run"},
     {"cluster balance-bytes", "", "move replicas to even out disk usage across brokers",
-     .id = COMMAND_REBALANCE, .legacy = "balance bytes", .example = "--dry-run"},
+     .action = &action_balance_bytes, .example = "--dry-run"},
     {"cluster throttle", "RATE|off",
      "limit replication to RATE per second, such as 20MB; off removes all throttles",
-     .id = COMMAND_THROTTLE, .example = "20MB"},
+     .action = &action_throttle, .example = "20MB"},
     {"cluster replay", "FILE|last", "open the console on recorded cluster state",
      .opens_console = true, .prepare = options_take_replay_argument, .access = COMMAND_LOCAL,
      .options = DISPLAY_OPTIONS, .example = "last"},
@@ -82,19 +89,19 @@ static const struct command commands[] = {
      .legacy = "config broker", .confirm = "BROKER when reducing retention",
      .example = "2 message.max.bytes=4MiB"},
     {"broker evacuate", "BROKER", "move leadership off a broker without moving data",
-     .id = COMMAND_EVACUATE, .example = "2"},
+     .action = &action_evacuate, .example = "2"},
     {"broker restore", "BROKER", "move leadership back to an evacuated broker",
-     .id = COMMAND_RESTORE, .example = "2"},
-    {"broker drain", "BROKER", "move all replicas off a broker", .id = COMMAND_REBALANCE,
-     .legacy = "drain", .example = "4 --dry-run"},
+     .action = &action_restore, .example = "2"},
+    {"broker drain", "BROKER", "move all replicas off a broker", .action = &action_drain,
+     .example = "4 --dry-run"},
     {"broker fill", "BROKER", "move replicas to a new broker until it has an even share",
-     .id = COMMAND_REBALANCE, .legacy = "spread", .example = "4 --dry-run"},
+     .action = &action_spread, .example = "4 --dry-run"},
     {"broker unregister", "BROKER", "remove the registration of a stopped broker",
      .id = COMMAND_RESOURCE, .confirm = "BROKER", .example = "4 --confirm 4"},
     {"broker list-dirs", "", "list the log directories of all brokers", .view = &view_log_dirs},
     {"broker empty-dir", "BROKER DIR",
      "move all replicas in a log directory to the broker's other directories",
-     .id = COMMAND_EMPTY_DIR, .example = "2 /disk1/kafka --dry-run"},
+     .action = &action_empty_dir, .example = "2 /disk1/kafka --dry-run"},
     {"broker cordon", "BROKER DIR",
      "stop placing new replicas in a log directory; DIR may be * for all", .id = COMMAND_CORDON,
      .example = "2 /disk1/kafka"},
@@ -114,7 +121,7 @@ static const struct command commands[] = {
      .id = COMMAND_RESOURCE, .legacy = "topic grow", .confirm = "TOPIC",
      .example = "orders 12 --confirm orders"},
     {"topic set-replicas", "TOPIC COUNT", "change a topic's replication factor",
-     .id = COMMAND_RESOURCE, .legacy = "topic replicas", .example = "orders 3"},
+     .action = &action_topic_replicas, .example = "orders 3"},
     {"topic describe-config", "TOPIC", "show a topic's settings", .view = &view_configs,
      .example = "orders"},
     {"topic alter-config", "TOPIC KEY[=VALUE]...",
@@ -140,21 +147,21 @@ static const struct command commands[] = {
     {"partition list", "[TOPIC]", "list the partitions with their leaders, replicas and lag",
      .view = &view_partitions},
     {"partition elect", "[TOPIC[-PARTITION]]",
-     "elect preferred leaders for a partition, a topic or the whole cluster", .id = COMMAND_ELECT,
-     .example = "orders"},
+     "elect preferred leaders for a partition, a topic or the whole cluster",
+     .action = &action_elect, .example = "orders"},
     {"partition elect-unclean", "TOPIC-PARTITION",
-     "elect a leader from outside the ISR; records may be lost", .id = COMMAND_UNCLEAN,
+     "elect a leader from outside the ISR; records may be lost", .action = &action_unclean,
      .confirm = "TOPIC-PARTITION", .example = "orders-0 --confirm orders-0"},
     {"partition lead", "TOPIC-PARTITION BROKER",
-     "make a broker the preferred leader of a partition and elect it", .id = COMMAND_LEAD,
+     "make a broker the preferred leader of a partition and elect it", .action = &action_set_leader,
      .example = "orders-0 3"},
     {"partition reassign", "TOPIC-PARTITION BROKERS|cancel",
      "reassign replicas; BROKERS is a list such as 2,3,1 (preferred leader first)",
-     .id = COMMAND_REASSIGN, .example = "orders-0 2,3,1"},
+     .action = &action_reassign, .example = "orders-0 2,3,1"},
     {"partition list-reassignments", "", "list the reassignments in progress",
      .view = &view_reassignments},
     {"partition move-dir", "TOPIC-PARTITION BROKER DIR|cancel",
-     "move a replica to another log directory of its broker", .id = COMMAND_MOVE_DIR,
+     "move a replica to another log directory of its broker", .action = &action_move_dir,
      .example = "orders-0 2 /disk2/kafka"},
     {"partition list-damage", "", "list the damaged ranges of all replicas", .view = &view_damage},
     {"partition skip-damage", "TOPIC PARTITION [OFFSET]",
@@ -245,12 +252,13 @@ static const struct command commands[] = {
      .id = COMMAND_SECURITY, .legacy = "quota delete", .example = "user=alice produce"},
 
     {"change list", "", "list the cluster changes made from this machine, newest first",
-     .id = COMMAND_PLANS, .run = run_action, .access = COMMAND_LOCAL},
-    {"change undo", "ID|last", "undo a change", .id = COMMAND_UNDO, .example = "last"},
-    {"change resume", "ID|last", "resume an interrupted change", .id = COMMAND_RESUME,
+     .run = change_commands_list, .access = COMMAND_LOCAL},
+    {"change undo", "ID|last", "undo a change", .action = &action_undo, .example = "last"},
+    {"change resume", "ID|last", "resume an interrupted change", .action = &action_resume,
      .example = "last"},
     {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
-     .id = COMMAND_FORGET, .run = run_action, .access = COMMAND_LOCAL, .example = "last"},
+     .run = change_commands_forget, .prompt = action_dialog_forget, .access = COMMAND_LOCAL,
+     .example = "last"},
 
     {"help", "[NOUN [VERB]]", "show help", .run = help_run, .prompt = prompt_commands_help,
      .access = COMMAND_STANDALONE, .example = "topic create"},

@@ -20,7 +20,7 @@
 #include "console/cluster/admin_client.h"
 #include "console/cluster/poller.h"
 #include "console/app/record_session.h"
-#include "console/app/journal_lookup.h"
+#include "console/ui/action_dialog.h"
 #include "console/app/recording_playback.h"
 #include "console/term/screen.h"
 #include "console/app/command_table.h"
@@ -143,7 +143,6 @@ static void process_ui_output(struct app *app)
         schedule_replay(app);
         return;
     }
-    journal_lookup_run(&app->ui, app->journal);
     mute_group_run_pending(&app->ui);
     update_poll_scope(app);
     executor_advance(&app->executor);
@@ -199,8 +198,7 @@ static void on_snapshot(void *ctx, const struct model *m)
     /* Record any finished admin action in the journal first. Otherwise the check below would
      * mistake it for an interrupted action. */
     process_ui_output(app);
-    app->resume_offered =
-        app->resume_offered || journal_lookup_offer_resume(&app->ui, app->journal);
+    app->resume_offered = app->resume_offered || action_dialog_offer_resume(&app->ui);
 }
 
 static void on_poll_ended(void *ctx, const char *why)

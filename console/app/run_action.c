@@ -10,37 +10,6 @@
 #include "console/cluster/config/password_source.h"
 #include "console/model/clock.h"
 
-/* Returns true if the command takes the id of a past action as its argument. */
-static bool takes_entry_id(enum command_id command)
-{
-    return command == COMMAND_UNDO || command == COMMAND_RESUME;
-}
-
-/* Makes `spec` undo or resume `entry`, which it takes. */
-static enum err replay(struct action_spec *spec, struct journal_entry *entry, bool undo,
-                       struct err_text *text)
-{
-    enum err e = action_spec_replay(spec, entry, undo, text);
-    if (e != ERR_NONE) {
-        journal_entry_free(entry);
-        *spec = (struct action_spec){0};
-    }
-    return e;
-}
-
-/* `restore` undoes the broker's evacuation, if the journal has one for this cluster. */
-static enum err find_evacuation(struct action_spec *spec, const struct model *m,
-                                struct err_text *text)
-{
-    struct journal_entry *entry = journal_find_evacuation(
-        spec->journal, m->cluster_id == NULL ? "" : m->cluster_id, spec->broker);
-    if (entry == NULL) {
-        action_spec_restore(spec, spec->broker);
-        return ERR_NONE;
-    }
-    return replay(spec, entry, true, text);
-}
-
 static void print_outcome(const struct action_run *run, FILE *to)
 {
     const struct action *a = &run->action;
@@ -55,8 +24,7 @@ static void print_outcome(const struct action_run *run, FILE *to)
     print_next_commands(a, run->options, to);
 }
 
-/* Reports a failure that occurred before there was a plan, and returns `status`. */
-static int report_failure(const struct options *o, int status, const char *message)
+int run_action_fail(const struct options *o, int status, const char *message)
 {
     static const struct action none = {.state = ACTION_CLOSED};
     char safe[TEXT_MAX];
@@ -73,7 +41,7 @@ static int report(const struct action_run *run, int status)
     const struct action *a = &run->action;
     char safe[TEXT_MAX];
     if (a->state == ACTION_CLOSED) {
-        return report_failure(o, status, run->message);
+        return run_action_fail(o, status, run->message);
     }
     if (o->format == FORMAT_CSV && status == RUN_ACTION_DONE) {
         (action_ops_of(a)->print_csv != NULL ? action_ops_of(a)->print_csv
@@ -93,21 +61,6 @@ static int report(const struct action_run *run, int status)
         print_outcome(run, stdout);
     }
     return fflush(stdout) == 0 ? status : RUN_ACTION_UNKNOWN;
-}
-
-/* Runs `barnabas change list` or `barnabas change forget`, which use only the local action journal.
- */
-static int run_journal_command(const struct options *o, struct journal *journal)
-{
-    struct err_text text;
-    if (o->command->id == COMMAND_PLANS) {
-        journal_print(journal, o->format == FORMAT_JSON, stdout);
-        return fflush(stdout) == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
-    }
-    if (journal_forget(journal, o->words[0], &text) != ERR_NONE) {
-        return report_failure(o, RUN_ACTION_FAILED, text.text);
-    }
-    return RUN_ACTION_DONE;
 }
 
 /* Reads the password before connecting, so that typing it does not count against the timeout. */
@@ -134,7 +87,7 @@ static int run_spec(const struct options *o, struct journal *journal, struct act
     if (spec->needs_password && !o->dry_run &&
         !read_password(o->new_password_file, &password, &text)) {
         action_spec_free(spec);
-        report_failure(o, status, text.text);
+        run_action_fail(o, status, text.text);
     } else {
         struct action_run run = {.options = o,
                                  .journal = journal,
@@ -149,42 +102,29 @@ static int run_spec(const struct options *o, struct journal *journal, struct act
 
 static int run_command(const struct options *o, struct journal *journal)
 {
-    static const struct action_ops restore = {.resolve = find_evacuation};
     struct action_spec spec = {0};
-    struct journal_entry *entry = NULL;
     struct err_text text;
     if (o->target.read_only && !o->dry_run) {
-        return report_failure(o, RUN_ACTION_FAILED,
-                              "this console is read-only (--read-only, or read.only in "
-                              "console.ini); use --dry-run to preview the action");
+        return run_action_fail(o, RUN_ACTION_FAILED,
+                               "this console is read-only (--read-only, or read.only in "
+                               "console.ini); use --dry-run to preview the action");
     }
     const struct command *c = o->command;
-    enum err e = c->action != NULL ? action_parse(&spec, c->action, o->words, o->word_count,
-                                                  clock_ms(), journal, &text)
-                 : takes_entry_id(c->id)
-                     ? ERR_NONE
-                     : action_spec_parse(&spec, c, o->words, o->word_count, clock_ms(), &text);
+    enum err e =
+        c->action != NULL
+            ? action_parse(&spec, c->action, o->words, o->word_count, clock_ms(), journal, &text)
+            : action_spec_parse(&spec, c, o->words, o->word_count, clock_ms(), &text);
     if (e != ERR_NONE) {
-        return report_failure(o, e == ERR_INVALID ? RUN_ACTION_USAGE : RUN_ACTION_FAILED,
-                              text.text);
+        return run_action_fail(o, e == ERR_INVALID ? RUN_ACTION_USAGE : RUN_ACTION_FAILED,
+                               text.text);
     }
-    if (takes_entry_id(o->command->id) &&
-        (journal_load(journal, o->words[0], &entry, &text) != ERR_NONE ||
-         replay(&spec, entry, o->command->id == COMMAND_UNDO, &text) != ERR_NONE)) {
-        return report_failure(o, RUN_ACTION_FAILED, text.text);
-    }
-    if (o->command->id == COMMAND_RESTORE) {
-        action_spec_set_kind(&spec, &restore);
-    }
-    spec.journal = journal;
     return run_spec(o, journal, &spec);
 }
 
 int run_action(const struct options *o)
 {
     struct journal *journal = journal_new();
-    bool offline = o->command->id == COMMAND_PLANS || o->command->id == COMMAND_FORGET;
-    int status = offline ? run_journal_command(o, journal) : run_command(o, journal);
+    int status = run_command(o, journal);
     journal_free(journal);
     return status;
 }

@@ -6,5 +6,7 @@
 
 /* Runs the command, prints its plan and outcome, and returns its exit status. */
 int run_action(const struct options *o);
+/* Reports a failure that occurred before there was a plan, and returns `status`. */
+int run_action_fail(const struct options *o, int status, const char *message);
 
 #endif

@@ -21,27 +21,13 @@ enum { COMMANDS_MAX_WORDS = 24 }; /* The most words in a command, including its 
 
 enum command_id {
     COMMAND_NONE,
-    COMMAND_ELECT,
-    COMMAND_REASSIGN,
     COMMAND_RESET,
-    COMMAND_EVACUATE,
-    COMMAND_RESTORE,
-    COMMAND_UNDO,
-    COMMAND_RESUME,
-    COMMAND_FORGET,
-    COMMAND_LEAD,
     COMMAND_RESOURCE, /* The topic, config, group and unregister commands. */
     COMMAND_SECURITY, /* The user, acl and quota commands that make changes. */
     COMMAND_ABORT,
-    COMMAND_UNCLEAN,
-    COMMAND_THROTTLE,
-    COMMAND_MOVE_DIR,
-    COMMAND_EMPTY_DIR,
     COMMAND_CORDON,
     COMMAND_UNCORDON,
     COMMAND_SKIP_DAMAGE,
-    COMMAND_REBALANCE, /* The drain, fill and balance commands. */
-    COMMAND_PLANS
 };
 
 enum command_where { COMMAND_IN_SHELL = 1, COMMAND_AT_PROMPT = 2 };

@@ -9,7 +9,7 @@
 #include "console/model/config_value.h"
 #include "console/ui/ui_internal.h"
 #include "console/actions/engine/copy_progress.h"
-#include "console/actions/engine/replication_throttle.h"
+#include "console/actions/journal/journal.h"
 #include "console/ui/views/security.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
@@ -46,12 +46,7 @@ static void apply_options(struct ui *ui)
 static void open_action(struct ui *ui, struct action_spec *spec)
 {
     struct err_text why;
-    if (is_forbidden(ui)) {
-        action_spec_free(spec);
-        return;
-    }
-    if ((spec->id == ACTION_THROTTLE && throttle_request_rate(&ui->action, spec->offset)) ||
-        (spec->ops != NULL && spec->ops->amend != NULL && spec->ops->amend(&ui->action, spec))) {
+    if (spec->ops != NULL && spec->ops->amend != NULL && spec->ops->amend(&ui->action, spec)) {
         ui->panel.hidden = false;
         action_spec_free(spec);
         return;
@@ -121,11 +116,14 @@ static void add_marks(const struct ui *ui, struct action_spec *spec)
     }
 }
 
-/* Shows the error and returns false if `words` are not valid arguments of the command. */
+/* Shows the error and returns false if actions are disabled or `words` are not valid arguments. */
 static bool parse(struct ui *ui, struct action_spec *spec, const struct command *c,
                   const char *const words[], int count)
 {
     struct err_text why;
+    if (is_forbidden(ui)) {
+        return false;
+    }
     bool valid = c->action == NULL
                      ? action_spec_parse(spec, c, words, count, ui->now_ms, &why) == ERR_NONE
                      : command_check_count(c, count, &why) &&
@@ -236,75 +234,48 @@ static void prompt_reset(struct ui *ui)
     }
 }
 
-void ui_evacuate(struct ui *ui, int32_t broker)
+/* Formats the id of the selected broker, or shows an error and returns false. */
+static bool name_broker(struct ui *ui, char name[PROMPT_MAX_BYTES])
 {
-    char id[16];
-    snprintf(id, sizeof id, "%d", (int)broker);
-    start_named(ui, "broker evacuate", (const char *const[]){id}, 1);
-}
-
-void ui_restore(struct ui *ui, int32_t broker)
-{
-    struct action_spec spec;
-    action_spec_restore(&spec, broker);
-    open_action(ui, &spec);
-}
-
-void ui_resume_or_undo(struct ui *ui, struct journal_entry *entry, bool undo)
-{
-    struct action_spec spec;
-    struct err_text why;
-    if (is_forbidden(ui)) {
-        journal_entry_free(entry);
-    } else if (ui->model == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
-        journal_entry_free(entry);
-    } else if (action_spec_replay(&spec, entry, undo, &why) != ERR_NONE) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
-        journal_entry_free(entry);
-    } else {
-        open_action(ui, &spec);
-    }
-}
-
-/* Starts moving leaderships off a broker (`evacuate`) or back to it (`restore`). Both commands
- * first need to know whether the broker was already evacuated, so this queues a search of the
- * action journal. `word` is the broker id, or NULL for the selected broker. */
-static void queue_broker_lookup(struct ui *ui, enum ui_lookup lookup, const char *word)
-{
-    const struct view *v = ui_view(ui);
     const struct row *row = selected_row(ui);
-    char *end = NULL;
-    long long id = -1;
-    if (is_forbidden(ui) ||
-        (word == NULL &&
-         reject_multiple_marks(ui, "select only one broker to evacuate or restore"))) {
-        return;
+    if (reject_multiple_marks(ui, "select only one broker")) {
+        return false;
     }
-    if (word != NULL && word[0] >= '0' && word[0] <= '9') {
-        id = strtoll(word, &end, 10);
-        id = *end == '\0' && id <= INT32_MAX ? id : -1;
-    } else if (word == NULL && v->ops->elects == VIEW_ELECTS_BROKER && row != NULL) {
-        id = row->id.number;
-    }
-    if (id < 0 || ui_displayed_model(ui) == NULL) {
+    if (ui_view(ui)->ops->elects != VIEW_ELECTS_BROKER || row == NULL) {
         ui_set_message(
             ui, STYLE_NORMAL,
             "select a broker in the brokers view, or give its id, as in :broker evacuate 1");
-        return;
+        return false;
     }
-    ui->lookup = lookup;
-    ui->lookup_broker = (int32_t)id;
+    snprintf(name, PROMPT_MAX_BYTES, "%d", (int)row->id.number);
+    return true;
 }
 
-static void queue_entry_lookup(struct ui *ui, enum ui_lookup lookup, const char *id)
+/* Returns true if the broker could lead replicated partitions, but leads and is preferred by none.
+ * The journal cannot tell, because another operator may have evacuated or restored the broker. */
+static bool is_evacuated(const struct model *m, int32_t broker)
 {
-    if (is_forbidden(ui)) {
-        return;
+    bool has_replica = false;
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            const struct model_partition *p = &m->topics[i].partitions[j];
+            if (p->replica_count > 1 && (p->leader == broker || p->replicas[0].broker == broker)) {
+                return false;
+            }
+            has_replica |= p->replica_count > 1 && model_find_replica(p, broker) != NULL;
+        }
     }
-    ui->lookup = lookup;
-    snprintf(ui->lookup_id, sizeof ui->lookup_id, "%.*s", ACTION_ENTRY_ID_BYTES - 1,
-             id == NULL ? "last" : id);
+    return has_replica;
+}
+
+static void evacuate_or_restore(struct ui *ui)
+{
+    char id[PROMPT_MAX_BYTES];
+    if (name_broker(ui, id)) {
+        bool restores = is_evacuated(ui_displayed_model(ui), (int32_t)selected_row(ui)->id.number);
+        start_named(ui, restores ? "broker restore" : "broker evacuate", (const char *const[]){id},
+                    1);
+    }
 }
 
 /* Opens the prompt with the command that deletes the selected item. */
@@ -454,7 +425,7 @@ static bool omits_group(const struct ui *ui, const char *const words[], int coun
                          model_find_group(ui_displayed_model(ui), words[0]) == NULL);
 }
 
-/* A command that omits its partition or group applies to the selected one. */
+/* A command that omits its partition, broker or group applies to the selected one. */
 static void start_command(struct ui *ui, const struct command *c, const char *const words[],
                           int count)
 {
@@ -463,9 +434,15 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
     struct action_spec spec;
     bool of_rows = false;
     bool needs_group = takes(c, "GROUP TO") && omits_group(ui, words, count);
-    if (needs_group ||
-        (takes(c, "TOPIC-PARTITION") && (count == 0 || strpbrk(words[0], ":-/") == NULL))) {
-        if (needs_group ? !name_group(ui, name, &of_rows) : !name_partition(ui, c->name, name)) {
+    bool needs_broker = count == 0 && strcmp(c->synopsis, "BROKER") == 0;
+    if (count == 0 && takes(c, "ID|last")) {
+        named[count++] = "last";
+        words = named;
+    } else if (needs_group || needs_broker ||
+               (takes(c, "TOPIC-PARTITION") && (count == 0 || strpbrk(words[0], ":-/") == NULL))) {
+        if (needs_group    ? !name_group(ui, name, &of_rows)
+            : needs_broker ? !name_broker(ui, name)
+                           : !name_partition(ui, c->name, name)) {
             return;
         }
         named[0] = name;
@@ -485,37 +462,49 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
                                int count)
 {
-    const char *first = count > 0 ? words[0] : NULL;
-    switch ((int)c->id) {
-    case COMMAND_EVACUATE:
-        queue_broker_lookup(ui, UI_LOOKUP_EVACUATE, first);
-        break;
-    case COMMAND_RESTORE:
-        queue_broker_lookup(ui, UI_LOOKUP_RESTORE, first);
-        break;
-    case COMMAND_UNDO:
-        queue_entry_lookup(ui, UI_LOOKUP_UNDO, first);
-        break;
-    case COMMAND_RESUME:
-        if (first == NULL && action_is_running(&ui->action)) {
-            ui->panel.hidden = false;
-        } else {
-            queue_entry_lookup(ui, UI_LOOKUP_RESUME, first);
-        }
-        break;
-    case COMMAND_FORGET:
-        queue_entry_lookup(ui, UI_LOOKUP_FORGET, first);
-        break;
-    default:
-        if (ui_displayed_model(ui) == NULL) {
-            ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
-        } else if (takes(c, "[TOPIC[-PARTITION]]") && first == NULL && marked_count(ui) > 0) {
-            elect(ui); /* Elect leaders only for the items that the user marked in the table. */
-        } else {
-            start_command(ui, c, words, count);
-        }
-        break;
+    if (count == 0 && strcmp(c->name, "change resume") == 0 && action_is_running(&ui->action)) {
+        ui->panel.hidden = false;
+    } else if (ui_displayed_model(ui) == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
+    } else if (takes(c, "[TOPIC[-PARTITION]]") && count == 0 && marked_count(ui) > 0) {
+        elect(ui); /* Elect leaders only for the items that the user marked in the table. */
+    } else {
+        start_command(ui, c, words, count);
     }
+}
+
+static void forget(struct ui *ui, const char *id)
+{
+    struct err_text why;
+    if (is_forbidden(ui)) {
+        return;
+    }
+    if (journal_forget(ui->journal, id, &why) == ERR_NONE) {
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "interrupted action abandoned; the changes it already made remain in effect");
+    } else {
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+    }
+}
+
+void action_dialog_forget(struct ui *ui, const struct command_call *call)
+{
+    forget(ui, call->count == 0 ? "last" : call->words[0]);
+}
+
+bool action_dialog_offer_resume(struct ui *ui)
+{
+    /* While the user is typing, the next keystroke could answer the prompt by accident. */
+    bool typing = ui->prompt.open || ui->interval_menu_open || ui->action.state != ACTION_CLOSED;
+    if (ui->read_only || typing || ui->model == NULL || ui->model->cluster_id == NULL) {
+        return false;
+    }
+    struct journal_entry *entry = journal_find_unfinished(ui->journal, ui->model->cluster_id);
+    if (entry != NULL) {
+        action_offer_resume(&ui->action, entry);
+    }
+    return true;
 }
 
 /* Cancels the reassignment of the selected partition. */
@@ -668,7 +657,7 @@ void action_dialog_start(struct ui *ui, enum input input)
         prompt_delete(ui);
         break;
     case INPUT_EVACUATE:
-        queue_broker_lookup(ui, UI_LOOKUP_EVACUATE, NULL);
+        evacuate_or_restore(ui);
         break;
     default:
         break;
@@ -696,11 +685,10 @@ static void handle_resume_key(struct ui *ui, int key)
     action_free(&ui->action);
     key = ui->panel.drawn ? key : 0;
     if (key == 'r' || (key == 'b' && entry->reversible)) {
-        ui_resume_or_undo(ui, entry, key == 'b');
-        return;
-    }
-    if (key == 'c') {
-        queue_entry_lookup(ui, UI_LOOKUP_FORGET, entry->id);
+        start_named(ui, key == 'r' ? "change resume" : "change undo",
+                    (const char *const[]){entry->id}, 1);
+    } else if (key == 'c') {
+        forget(ui, entry->id);
     } else {
         ui_set_message(ui, STYLE_NORMAL,
                        "postponed; use :change resume, :change undo or :change forget %s",

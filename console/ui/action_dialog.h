@@ -14,6 +14,11 @@ void action_dialog_edit_config(struct ui *ui);
  * group, the selected one is used. */
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
                                int count);
+/* The prompt's `change forget`. */
+void action_dialog_forget(struct ui *ui, const struct command_call *call);
+/* Offers to resume the cluster's interrupted action, if there is one. Returns false without
+ * checking if the cluster id is unknown, the console is read-only or a prompt is open. */
+bool action_dialog_offer_resume(struct ui *ui);
 /* Handles a key while the action panel is open. */
 void action_dialog_handle_key(struct ui *ui, int key);
 /* Quits the console. If an action would be left unfinished, the first attempt only warns. */

@@ -1,5 +1,5 @@
 /* The console's user interface as a state machine: it takes key presses and polled cluster state,
- * and draws the screen. It has no event loop and does no network or file I/O.
+ * and draws the screen. It has no event loop and does no I/O, except that actions read the journal.
  *
  * The application sets `now_ms` before each call. Afterwards it acts on the output fields, such as
  * `quit`, `refresh`, `paused`, `interval_ms` and the state of `action`. */
@@ -27,19 +27,6 @@ enum {
     UI_MIN_COLUMNS = 60,
     UI_MIN_INTERVAL_MS = 500,
     UI_MAX_INTERVAL_MS = 600000
-};
-
-/* Commands that need the journal of past admin actions. The UI does no file I/O, so it asks the
- * application to run them. */
-enum ui_lookup {
-    UI_LOOKUP_NOTHING,
-    /* Move all leaderships off the broker, or move them back if that was already done. */
-    UI_LOOKUP_EVACUATE,
-    UI_LOOKUP_RESTORE, /* Move leaderships back to a broker that was evacuated. */
-    /* Undo, resume or forget the past admin action whose id is in ui.lookup_id. */
-    UI_LOOKUP_UNDO,
-    UI_LOOKUP_RESUME,
-    UI_LOOKUP_FORGET
 };
 
 /* The picker refers to its partition and replica by id, because each poll replaces the snapshot. */
@@ -132,9 +119,6 @@ struct ui {
     /* A group that the application should mute or unmute, and then free, or NULL. */
     char *mute_group;
     bool mutes;
-    enum ui_lookup lookup;
-    int32_t lookup_broker;
-    char lookup_id[ACTION_ENTRY_ID_BYTES];
 };
 
 /* Initializes the UI with the overview screen open. The arguments must outlive the UI. */
@@ -162,13 +146,6 @@ void ui_set_message(struct ui *ui, enum style style, const char *fmt, ...)
 void ui_set_poll_error(struct ui *ui, const char *why);
 /* Delivers the cluster's response to the action in progress. */
 void ui_deliver_response(struct ui *ui, const struct action_response *response);
-/* Opens the confirmation dialog for moving all leaderships off `broker`. */
-void ui_evacuate(struct ui *ui, int32_t broker);
-/* Opens the confirmation dialog for giving a broker an even share of leaders. */
-void ui_restore(struct ui *ui, int32_t broker);
-/* Opens the confirmation dialog for resuming or undoing the past admin action in `record`. Takes
- * ownership of `record`. */
-void ui_resume_or_undo(struct ui *ui, struct journal_entry *record, bool undo);
 /* Appends the menu of refresh intervals to `out`. */
 void ui_interval_text(const struct ui *ui, char out[TEXT_MAX]);
 void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms);

@@ -26,28 +26,14 @@ static unsigned preview_count;
 const struct action_ops *action_spec_ops(const struct action_spec *spec)
 {
     static const struct action_ops *const table[] = {
-        [ACTION_ELECT] = &action_elect,
-        [ACTION_ELECT_MANY] = &action_elect_many,
-        [ACTION_REASSIGN] = &action_reassign,
         [ACTION_RESET] = &action_reset,
-        [ACTION_EVACUATE] = &action_evacuate,
-        [ACTION_REPLAY] = &action_replay,
-        [ACTION_SET_LEADER] = &action_set_leader,
         [ACTION_TOPIC_CREATE] = &action_topic_create,
         [ACTION_TOPIC_GROW] = &action_topic_grow,
         [ACTION_CONFIG] = &action_config,
         [ACTION_SECURITY] = &action_security,
         [ACTION_GROUP_DELETE] = &action_group_delete,
         [ACTION_UNREGISTER] = &action_unregister,
-        [ACTION_DRAIN] = &action_drain,
-        [ACTION_SPREAD] = &action_spread,
-        [ACTION_BALANCE_LEADERS] = &action_balance_leaders,
-        [ACTION_BALANCE_BYTES] = &action_balance_bytes,
-        [ACTION_TOPIC_REPLICAS] = &action_topic_replicas,
         [ACTION_ABORT_TRANSACTION] = &action_abort_transaction,
-        [ACTION_UNCLEAN] = &action_unclean,
-        [ACTION_MOVE_DIR] = &action_move_dir,
-        [ACTION_THROTTLE] = &action_throttle,
         [ACTION_SKIP_DAMAGE] = &action_skip_damage,
     };
     if (spec->ops != NULL) {
@@ -92,8 +78,7 @@ static bool same_plan(const struct action_plan *a, const struct action_plan *b)
 {
     bool same = a->possible == b->possible && strcmp(a->confirm_name, b->confirm_name) == 0 &&
                 a->detail_count == b->detail_count && strcmp(a->title, b->title) == 0 &&
-                strcmp(a->fingerprint, b->fingerprint) == 0 && strcmp(a->notice, b->notice) == 0 &&
-                a->new_leader == b->new_leader;
+                strcmp(a->fingerprint, b->fingerprint) == 0 && strcmp(a->notice, b->notice) == 0;
     for (int i = 0; same && i < a->detail_count; i++) {
         same = strcmp(a->details[i].text, b->details[i].text) == 0;
     }
@@ -107,9 +92,7 @@ const char *action_name(const struct action *a)
 
 bool action_reversible(const struct action *a)
 {
-    /* Cancelling a reassignment discards its target, so the cancellation cannot be undone. */
-    bool cancels = a->spec.id == ACTION_REASSIGN && a->spec.replica_count == 0;
-    return (action_ops_of(a)->reversible || action_ops_of(a)->undo != NULL) && !cancels &&
+    return (action_ops_of(a)->reversible || action_ops_of(a)->undo != NULL) &&
            !a->plan.irreversible;
 }
 
@@ -148,7 +131,7 @@ static void await_first_poll(const struct action *a, struct action_plan *plan,
     if (((copies || a->spec.id == ACTION_REPLAY) && is_awaited(m, MODEL_REASSIGNMENTS)) ||
         (copies && is_awaited(m, MODEL_LOG_DIRS))) {
         plan->pending = true;
-        plan->possible = plan->already_applied = plan->obsolete = false;
+        plan->possible = plan->already_applied = false;
         plan->row_count = plan->change_count = plan->load_count = 0;
         plan->detail_count = 1; /* Only the cluster's name remains. */
         snprintf(plan->notice, sizeof plan->notice,
@@ -809,7 +792,6 @@ const char *action_awaited_node(const struct action *a)
     return kind->awaited_node != NULL                     ? kind->awaited_node
            : kind->is_fresh == action_reassignments_fresh ? "the active controller"
            : kind->is_fresh == action_group_fresh         ? "the group coordinator"
-           : kind == &action_move_dir                     ? "the broker"
                                                           : "all brokers";
 }
 

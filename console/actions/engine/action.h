@@ -139,9 +139,6 @@ struct action_spec {
      * throttle: bytes per second, or 0 to remove it. For ACTION_SKIP_DAMAGE: an offset in the
      * damaged range, or MODEL_NONE if the partition has only one. */
     int64_t offset;
-    int32_t replicas[ACTION_MAX_REPLICAS]; /* The new assignment, preferred leader first. */
-    /* The length of `replicas`. A length of 0 cancels the ongoing reassignment. */
-    int replica_count;
     /* The items that the operator selected for a bulk election or an offset reset, or NULL if there
      * is no selection. Each element of selection->rows is one of:
      * - a partition;
@@ -179,19 +176,6 @@ void action_spec_free(struct action_spec *spec);
 enum err action_spec_parse(struct action_spec *spec, const struct command *c,
                            const char *const words[], int count, int64_t now_ms,
                            struct err_text *text);
-/* Specifies a preferred leader election for one partition. */
-enum err action_spec_elect(struct action_spec *spec, const char *topic, int32_t partition,
-                           struct err_text *text);
-/* Specifies an unclean leader election for one partition. */
-enum err action_spec_unclean(struct action_spec *spec, const char *topic, int32_t partition,
-                             struct err_text *text);
-/* Specifies a preferred leader election for the partitions of `topic` (empty for all topics) whose
- * preferred leader is `broker` (MODEL_NO_BROKER for any). */
-enum err action_spec_elect_many(struct action_spec *spec, const char *topic, int32_t broker,
-                                struct err_text *text);
-/* Specifies a reassignment. `words` is a comma-separated replica list, or "cancel". */
-enum err action_spec_reassign(struct action_spec *spec, const char *topic, int32_t partition,
-                              const char *words, struct err_text *text);
 /* Specifies an offset reset. `words` is a target (earliest, latest, OFFSET, +N, -N, a time, @FILE
  * or none), optionally followed by TOPIC or TOPIC:PARTITION. */
 enum err action_spec_reset(struct action_spec *spec, const char *group, const char *words,
@@ -207,24 +191,11 @@ enum err action_spec_resource(struct action_spec *spec, const char *const words[
  * ERR_TOO_LARGE if those values do not fit in spec->configs. */
 enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,
                                  struct err_text *text);
-/* Fills in `spec` to make `broker` both the current and the preferred leader of a partition. */
-enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
-                                int32_t broker, struct err_text *text);
-/* Parses "drain ID", "spread ID", "cluster balance-leaders" or "cluster balance-bytes". */
-enum err action_spec_rebalance(struct action_spec *spec, const char *const words[], int count,
-                               struct err_text *text);
 /* Specifies the abort of a transaction. `name` is a transactional id or "producer:ID". */
 enum err action_spec_abort(struct action_spec *spec, const char *name, struct err_text *text);
 /* Parses the two or three arguments TOPIC PARTITION [OFFSET] of partition skip-damage. */
 enum err action_spec_skip_damage(struct action_spec *spec, const char *const args[], int count,
                                  struct err_text *text);
-/* Parses a replication throttle: a rate per second such as "20MB", or "off". */
-enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text);
-/* Fills in `spec` to move all current and preferred leaderships off `broker`. */
-void action_spec_evacuate(struct action_spec *spec, int32_t broker);
-/* Fills in `spec` to give `broker` an even share of leaders. `restore` does this if the journal has
- * no evacuation to undo, as when another operator evacuated the broker. */
-void action_spec_restore(struct action_spec *spec, int32_t broker);
 /* Fills in `spec` to resume or undo the earlier action recorded in `entry`. On success, `spec` owns
  * `entry`. Returns ERR_UNSUPPORTED if that action cannot be resumed or undone; the caller then
  * still owns `entry`. */
@@ -311,7 +282,6 @@ struct action_row {
 
     /* Obsolete: these move into the `data` of their kinds. */
     int64_t end;
-    const char *to_followers;
     const char *from_inherited;
     const char *to_inherited;
     const struct security_entry *security;
@@ -324,11 +294,8 @@ struct action_row {
 struct action_plan {
     bool possible;
     bool already_applied; /* The cluster is already in the requested state. */
-    /* The action can never be resumed or undone, because its partitions have since been deleted or
-     * reassigned. */
-    bool obsolete;
-    bool irreversible; /* This plan cannot be resumed or undone, whatever its type allows. */
-    bool pending;      /* The plan needs cluster data that is still being fetched. */
+    bool irreversible;    /* This plan cannot be resumed or undone, whatever its type allows. */
+    bool pending;         /* The plan needs cluster data that is still being fetched. */
     /* The operator confirms a rule instead of a list of rows, because the rows change from one poll
      * to the next. The latest plan runs without another preview. */
     bool volatile_rows;
@@ -340,7 +307,6 @@ struct action_plan {
      * preview and execution. It is not displayed. */
     char fingerprint[TEXT_MAX];
     char notice[TEXT_MAX]; /* A warning, or the reason why the plan cannot run; may be empty. */
-    int32_t new_leader;    /* The broker to elect. */
     /* The topic name, group id or broker id that the operator must type to confirm a destructive
      * action. Empty for other actions. */
     char confirm_name[ACTION_GROUP_BYTES];

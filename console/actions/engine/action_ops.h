@@ -125,6 +125,9 @@ enum err action_spec_set_group(struct action_spec *spec, const char *group, stru
  */
 enum err action_parse_number(const char *word, const char *what, int32_t min, int32_t max,
                              int32_t *out, struct err_text *text);
+/* A `parse` operation for commands whose only argument is BROKER. */
+enum err action_parse_broker(struct action_spec *spec, const char *const args[], int count,
+                             struct err_text *text);
 /* Reads a spec->topic such as "orders-3" as a partition, unless the cluster has a topic of that
  * name. Returns true if it did. */
 bool action_spec_split_topic(struct action_spec *spec, const struct model *m);
@@ -133,18 +136,21 @@ bool action_spec_split_topic(struct action_spec *spec, const struct model *m);
 const struct model_topic *action_find_topic(struct action_plan *plan,
                                             const struct action_spec *spec, const struct model *m,
                                             struct err_text *text);
+/* These return the spec's partition or broker, or NULL with an error in `text`. */
+const struct model_partition *action_find_partition(const struct action_spec *spec,
+                                                    const struct model *m, struct err_text *text);
+const struct model_broker *action_find_broker(const struct action_spec *spec, const struct model *m,
+                                              struct err_text *text);
+/* Returns plan->notice, ready for another sentence. */
+char *action_add_notice(struct action_plan *plan);
+/* Warns that a plan for all partitions of a broker lacks those that the user may not describe. */
+void action_warn_hidden_topics(struct action_plan *plan, const struct model *m);
 /* poll_scope operations: the members and offsets of spec->group, with the log offsets of the
  * marked and journaled partitions; and the sizes of all replicas. */
 void action_poll_group(const struct action_spec *spec, struct poll_scope *scope);
 void action_poll_replica_sizes(const struct action_spec *spec, struct poll_scope *scope);
 
-extern const struct action_ops action_elect;
-extern const struct action_ops action_elect_many;
-extern const struct action_ops action_reassign;
 extern const struct action_ops action_reset;
-extern const struct action_ops action_evacuate;
-extern const struct action_ops action_replay;
-extern const struct action_ops action_set_leader;
 extern const struct action_ops action_topic_create;
 extern const struct action_ops action_topic_grow;
 extern const struct action_ops action_topic_delete;
@@ -152,15 +158,7 @@ extern const struct action_ops action_config;
 extern const struct action_ops action_security;
 extern const struct action_ops action_group_delete;
 extern const struct action_ops action_unregister;
-extern const struct action_ops action_drain;
-extern const struct action_ops action_spread;
-extern const struct action_ops action_balance_leaders;
-extern const struct action_ops action_balance_bytes;
-extern const struct action_ops action_topic_replicas;
 extern const struct action_ops action_abort_transaction;
-extern const struct action_ops action_unclean;
-extern const struct action_ops action_throttle;
-extern const struct action_ops action_move_dir;
 extern const struct action_ops action_skip_damage;
 
 const struct action_ops *action_spec_ops(const struct action_spec *spec);

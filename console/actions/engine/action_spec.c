@@ -118,6 +118,13 @@ enum err action_spec_set_broker(struct action_spec *spec, const char *id, struct
     return action_parse_number(id, "a broker id", 0, INT32_MAX, &spec->broker, text);
 }
 
+enum err action_parse_broker(struct action_spec *spec, const char *const args[], int count,
+                             struct err_text *text)
+{
+    (void)count;
+    return action_spec_set_broker(spec, args[0], text);
+}
+
 bool action_spec_split_topic(struct action_spec *spec, const struct model *m)
 {
     char topic[ACTION_TOPIC_BYTES];

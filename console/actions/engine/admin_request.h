@@ -92,9 +92,6 @@ void admin_send_security(struct admin_request *r, struct admin_client *client,
 /* Sends InitProducerId and WriteTxnMarkers (KIP-664). `plan` must stay valid until `done` runs. */
 void admin_send_abort(struct admin_request *r, struct admin_client *client,
                       const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
-/* Sends AlterReplicaLogDirs (KIP-113). The action's plan must stay valid until `done` runs. */
-void admin_send_dir_moves(struct admin_request *r, struct admin_client *client,
-                          const struct action *a, admin_request_done_fn *done, void *ctx);
 /* Sends barnabasd's SkipDamage. `plan` must stay valid until `done` runs. */
 void admin_send_skip_damage(struct admin_request *r, struct admin_client *client,
                             const struct action_plan *plan, admin_request_done_fn *done, void *ctx);

@@ -110,29 +110,13 @@ static double predict_seconds(const struct action *a, const struct model *m)
     return seconds;
 }
 
-/* Returns a broker's limit on moves between its log directories, MODEL_NONE or MODEL_UNKNOWN. */
-static int64_t dir_move_throttle(const struct model *m, int32_t broker)
-{
-    const struct model_settings *s = model_find_settings(m, NULL, broker);
-    if (s == NULL || s->read_ms == 0) {
-        return MODEL_UNKNOWN;
-    }
-    const struct model_setting *setting = model_find_setting(s, DIR_MOVE_THROTTLE_CONFIG);
-    if (setting != NULL && setting->value == NULL) {
-        return MODEL_UNKNOWN;
-    }
-    int64_t rate = setting == NULL ? INT64_MAX : strtoll(setting->value, NULL, 10);
-    return rate == INT64_MAX ? MODEL_NONE : rate > 0 ? rate : 1;
-}
-
 void copy_progress_update(struct action *a, const struct model *m)
 {
     const double limit = 1e15; /* Keeps the conversions to integers in range. */
     struct action_copy *c = &a->copy;
     bool moves_dirs = action_copies_locally(a);
     if (moves_dirs) {
-        a->throttle.rate = a->spec.ops != NULL ? a->spec.ops->local_copy_rate(&a->spec, m)
-                                               : dir_move_throttle(m, a->spec.broker);
+        a->throttle.rate = a->spec.ops->local_copy_rate(&a->spec, m);
     }
     c->total_bytes = c->copied_bytes = 0;
     c->wait_reason[0] = '\0';

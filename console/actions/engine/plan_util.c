@@ -1,4 +1,5 @@
 /* Helpers for building plans, shared by all types of action. */
+#include <inttypes.h>
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -166,6 +167,78 @@ const struct model_topic *action_find_topic(struct action_plan *plan,
         text_add(plan->fingerprint, "%s %d", uuid_format(&t->id, id), t->partition_count);
     }
     return t;
+}
+
+const struct model_partition *action_find_partition(const struct action_spec *spec,
+                                                    const struct model *m, struct err_text *text)
+{
+    const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
+    if (p == NULL) {
+        err_set(text, "partition %s-%d does not exist", spec->topic, (int)spec->partition);
+    }
+    return p;
+}
+
+const struct model_broker *action_find_broker(const struct action_spec *spec, const struct model *m,
+                                              struct err_text *text)
+{
+    const struct model_broker *b = model_find_broker(m, spec->broker);
+    if (b == NULL) {
+        err_set(text, "broker %d does not exist", (int)spec->broker);
+    }
+    return b;
+}
+
+char *action_add_notice(struct action_plan *plan)
+{
+    text_add(plan->notice, "%s", plan->notice[0] == '\0' ? "" : " ");
+    return plan->notice;
+}
+
+void action_warn_hidden_topics(struct action_plan *plan, const struct model *m)
+{
+    if (m->security.restricted) {
+        text_add(action_add_notice(plan),
+                 "The plan omits any topics that ACLs hide from this user.");
+    }
+}
+
+bool action_copy_blocks_writes(const struct model_partition *p)
+{
+    return model_known(p->topic->min_insync) && p->topic->min_insync > p->replica_count &&
+           model_partition_fault(p) < MODEL_UNDER_MIN_ISR;
+}
+
+void action_warn_replicas(char notice[TEXT_MAX], int count, int old_count, int64_t min_isr)
+{
+    if (count == 1 && old_count > 1) {
+        text_add(notice, "With replication factor 1, losing the broker loses the data.");
+    } else if (count < old_count && model_known(min_isr) && min_isr > count) {
+        text_add(notice,
+                 "The topic has min.insync.replicas=%" PRId64
+                 ": acks=all writes will fail whenever a replica is out of sync.",
+                 min_isr);
+    }
+}
+
+const char *action_reassign_advice(int16_t code)
+{
+    switch (code) {
+    case KAFKA_INVALID_REPLICA_ASSIGNMENT:
+        return "The controller rejected the replica list. Nothing was changed.";
+    case KAFKA_INVALID_REPLICATION_FACTOR:
+        return "The controller does not allow this change of replication factor.";
+    case KAFKA_NO_REASSIGNMENT_IN_PROGRESS:
+        return "The reassignment had already finished.";
+    case KAFKA_CLUSTER_AUTHORIZATION_FAILED:
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        return "Reassigning partitions requires the ALTER permission on the cluster.";
+    case KAFKA_NOT_CONTROLLER:
+    case KAFKA_BROKER_NOT_AVAILABLE:
+        return "The active controller may be changing. Try again in a few seconds.";
+    default:
+        return action_common_advice(code);
+    }
 }
 
 void action_reserve_rows(struct action_plan *plan, const struct model *m)

@@ -1,37 +1,14 @@
-/* The `throttle` command, and the config changes that it shares with running reassignments. */
 #include "console/actions/engine/replication_throttle.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/buf.h"
 #include "common/base/mem.h"
-#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/model/units.h"
 
-enum { MIN_RATE = 1000, LOW_RATE = 1000 * 1000 };
-
-enum err action_spec_throttle(struct action_spec *spec, const char *word, struct err_text *text)
-{
-    char size[32];
-    size_t length = strlen(word);
-    *spec = (struct action_spec){.id = ACTION_THROTTLE, .partition = -1, .broker = MODEL_NO_BROKER};
-    if (strcmp(word, "off") == 0) {
-        return ERR_NONE;
-    }
-    length -= length > 2 && strcmp(word + length - 2, "/s") == 0 ? 2 : 0;
-    snprintf(size, sizeof size, "%.*s", (int)length, word);
-    if (length >= sizeof size || !text_parse_size(size, &spec->offset) || spec->offset < MIN_RATE) {
-        err_set(text,
-                "throttle %.40s: expected a rate with a unit (1KB or more), such as 20MB, or off",
-                word);
-        return ERR_INVALID;
-    }
-    return ERR_NONE;
-}
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
 
 int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_side side)
 {
@@ -59,7 +36,12 @@ void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_
         action_resource_row(plan, arena_printf(arena, "%d", (int)broker),
                             model_known(old) ? arena_printf(arena, "%" PRId64, old) : NULL,
                             rate > 0 ? arena_printf(arena, "%" PRId64, rate) : NULL);
-    row->end = 1;
+    row->data = arena_dup(arena, &broker, sizeof broker);
+}
+
+bool throttle_row_is_broker(const struct action_row *row)
+{
+    return row->data != NULL;
 }
 
 /* Appends a PARTITION:BROKER entry to a list. */
@@ -166,199 +148,65 @@ bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t
     const char *leaders = take_list(&plan->arena, &lists[THROTTLE_LEADER]);
     const char *followers = take_list(&plan->arena, &lists[THROTTLE_FOLLOWER]);
     if (listed || dropped) {
-        action_resource_row(plan, t->name, t->throttled ? "throttled" : NULL, leaders)
-            ->to_followers = followers;
+        action_resource_row(plan, t->name, t->throttled ? "throttled" : NULL, leaders)->detail =
+            followers;
     }
     return listed;
 }
 
-/* Returns true if both of the broker's rates equal `rate`, where 0 stands for none. */
-static bool has_rate(const struct model *m, int32_t broker, int64_t rate)
+static void read_response(struct admin_request *r, const void *body)
 {
-    int64_t wanted = rate > 0 ? rate : MODEL_NONE;
-    return throttle_rate_of(m, broker, THROTTLE_LEADER) == wanted &&
-           throttle_rate_of(m, broker, THROTTLE_FOLLOWER) == wanted;
-}
-
-/* Plans setting the throttle rate of every live broker to `rate` (0 removes the throttle). Returns
- * false if some broker's current configs have not been fetched. */
-static bool add_brokers(struct action_plan *plan, const struct model *m, int64_t rate)
-{
-    for (int i = 0; i < m->broker_count; i++) {
-        char id[16];
-        char resource[32];
-        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
-        if (!m->brokers[i].alive) {
-            continue;
-        }
-        snprintf(id, sizeof id, "%d", (int)m->brokers[i].id);
-        if (s == NULL || s->read_ms == 0) {
-            snprintf(resource, sizeof resource, "broker %s", id);
-            action_await_settings(plan, s, resource);
-            return false;
-        }
-        if (!has_rate(m, m->brokers[i].id, rate)) {
-            throttle_add_broker(plan, m, m->brokers[i].id, rate);
+    const struct incremental_alter_configs_response *response = body;
+    for (int32_t i = 0; i < response->responses.count; i++) {
+        const struct incremental_alter_configs_response_response *one =
+            &response->responses.items[i];
+        for (int k = 0; k < r->plan->row_count; k++) {
+            const struct action_row *row = &r->plan->rows[k];
+            if ((one->resource_type == RESOURCE_BROKER) == throttle_row_is_broker(row) &&
+                wire_str_is(one->resource_name, row->topic)) {
+                admin_request_add_row_result(r, k, one->error_code, one->error_message);
+            }
         }
     }
-    return true;
 }
 
-/* Warns that brokers that are down will keep their old throttle rate, because a broker config
- * change must be sent to that broker. */
-static void warn_down_brokers(struct action_plan *plan, const struct model *m)
+/* Sends the leader and follower configs of `count` rows, which are one broker or all topics. */
+static void send_rows(struct admin_request *r, const struct action_row *rows, int count)
 {
-    int count = 0;
-    for (int i = 0; i < m->broker_count; i++) {
-        if (!m->brokers[i].alive) {
-            text_add(plan->notice, "%s%d",
-                     count++ > 0 ? ","
-                     : plan->notice[0] == '\0'
-                         ? "Brokers that are down keep their current throttle: "
-                         : " Brokers that are down keep their current throttle: ",
-                     (int)m->brokers[i].id);
+    static const char *const names[2][THROTTLE_SIDES] = {
+        {"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"},
+        {"leader.replication.throttled.rate", "follower.replication.throttled.rate"}};
+    bool broker = throttle_row_is_broker(rows);
+    struct incremental_alter_configs_request *body = arena_alloc(&r->arena, sizeof *body);
+    body->resources.items = arena_array(&r->arena, (size_t)count, sizeof *body->resources.items);
+    body->resources.count = count;
+    for (int i = 0; i < count; i++) {
+        struct incremental_alter_configs_request_resource *to = &body->resources.items[i];
+        to->resource_type = broker ? RESOURCE_BROKER : RESOURCE_TOPIC;
+        to->resource_name = wire_str(rows[i].topic);
+        to->configs.items = arena_array(&r->arena, THROTTLE_SIDES, sizeof *to->configs.items);
+        to->configs.count = THROTTLE_SIDES;
+        for (int side = 0; side < THROTTLE_SIDES; side++) {
+            const char *value =
+                broker || side == THROTTLE_LEADER ? rows[i].to_text : rows[i].detail;
+            to->configs.items[side].name = wire_str(names[broker][side]);
+            to->configs.items[side].config_operation = value == NULL ? DELETE : SET;
+            to->configs.items[side].value = value == NULL ? WIRE_STR_NULL : wire_str(value);
         }
     }
-    text_add(plan->notice, "%s", count > 0 ? "." : "");
+    admin_request_send(r, broker ? cluster_broker(*(const int32_t *)rows->data) : cluster_any(),
+                       WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, body);
 }
 
-static bool plan_throttle(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, const struct action_plan *previewed,
-                          struct err_text *text)
+void throttle_send(struct admin_request *r, const struct action *a)
 {
-    char size[TEXT_MAX];
-    bool off = spec->offset == 0;
-    (void)previewed;
-    (void)text;
-    action_resource_begin(plan, m->broker_count + m->topic_count + 1);
-    text_add(plan->title, "%s",
-             off ? "Remove all replication throttles" : "Set a replication throttle");
-    text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : text_size(spec->offset, size),
-             off ? "" : "/s per broker, for both leader and follower traffic");
-    if (!off) {
-        text_add(
-            action_add_detail(plan, "applies to"),
-            "partitions that are being reassigned, now or later, until `cluster throttle off`");
+    int i = 0;
+    (void)a;
+    r->read_response = read_response;
+    for (; i < r->plan->row_count && throttle_row_is_broker(&r->plan->rows[i]); i++) {
+        send_rows(r, &r->plan->rows[i], 1);
     }
-    if (!off && spec->offset < LOW_RATE) {
-        text_add(action_add_detail(plan, "warning"),
-                 "a partition that is written faster than this will never finish moving");
-    }
-    int throttled = 0;
-    bool read = add_brokers(plan, m, spec->offset);
-    for (int i = 0; read && i < m->topic_count; i++) {
-        const struct model_topic *t = &m->topics[i];
-        throttled += t->throttled;
-        if (!off) {
-            throttle_change_lists(plan, t, &(struct throttle_list_change){.enabled = true});
-        } else if (t->throttled) {
-            action_resource_row(plan, t->name, "throttled", NULL);
-        }
-    }
-    if (!off && throttled > 0) {
-        text_add(action_add_detail(plan, "note"),
-                 "the rate also applies to the replicas already listed as throttled in %d topic%s",
-                 throttled, action_plural(throttled));
-    }
-    plan->possible = read && plan->change_count > 0;
-    plan->already_applied = read && plan->change_count == 0;
-    text_add(plan->notice, "%s",
-             plan->already_applied ? "Nothing to do: the throttles are already set as requested."
-                                   : "");
-    if (read) {
-        warn_down_brokers(plan, m);
-    }
-    return true;
-}
-
-static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                     char why[TEXT_MAX])
-{
-    if (!action_cluster_fresh(spec, m, since_ms, why) ||
-        m->parts[MODEL_CONFIGS].read_ms < since_ms) {
-        return false;
-    }
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
-        if (m->brokers[i].alive && (s == NULL || s->read_ms < since_ms)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static void add_rate(char out[TEXT_MAX], const char *rate)
-{
-    char size[TEXT_MAX];
-    if (rate == NULL) {
-        text_add(out, "not throttled");
-    } else {
-        text_add(out, "%s/s", text_size(strtoll(rate, NULL, 10), size));
+    if (i < r->plan->row_count) {
+        send_rows(r, &r->plan->rows[i], r->plan->row_count - i);
     }
 }
-
-static void format_row(const struct action_row *r, char out[TEXT_MAX])
-{
-    if (r->end == 0) {
-        text_add(out, "%s",
-                 r->to_text == NULL ? "throttled -> not throttled"
-                                    : "throttle the partitions that are moving");
-        return;
-    }
-    out[0] = '\0';
-    text_add(out, "broker %s  ", r->topic);
-    add_rate(out, r->from_text);
-    text_add(out, " -> ");
-    add_rate(out, r->to_text);
-}
-
-static void format_success(const struct action *a, char headline[TEXT_MAX])
-{
-    text_add(headline, "%s: updated %d broker or topic resource%s.",
-             a->spec.offset == 0 ? "Throttles removed" : "Throttle set", a->plan.change_count,
-             action_plural(a->plan.change_count));
-}
-
-static const char *error_advice(int16_t code)
-{
-    if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED || code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
-        return "Changing throttles requires the ALTER_CONFIGS permission.";
-    }
-    return action_resource_advice(code);
-}
-
-static const char unknown_advice[] =
-    "The request may have succeeded and will not be retried. Repeating the command is safe.";
-
-static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
-{
-    bool applied = true;
-    int brokers = 0;
-    int topics = 0;
-    for (int i = 0; i < m->broker_count; i++) {
-        brokers += model_known(throttle_rate_of(m, m->brokers[i].id, THROTTLE_LEADER));
-        applied =
-            applied && (!m->brokers[i].alive || has_rate(m, m->brokers[i].id, a->spec.offset));
-    }
-    for (int i = 0; i < m->topic_count; i++) {
-        topics += m->topics[i].throttled;
-    }
-    text_add(now, "%d broker%s and %d topic%s are throttled", brokers, action_plural(brokers),
-             topics, action_plural(topics));
-    return applied && (a->spec.offset > 0 || topics == 0);
-}
-
-const struct action_ops action_throttle = {
-    .name = "throttle",
-    .plan = plan_throttle,
-    .is_fresh = is_fresh,
-    .confirm_hint = "y: apply",
-    .failed = "Throttle change failed",
-    .api = "IncrementalAlterConfigs",
-    .state_label = "throttles",
-    .row = format_row,
-    .done = format_success,
-    .unknown = unknown_advice,
-    .advice = error_advice,
-    .verify = verify,
-};

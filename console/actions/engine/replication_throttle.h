@@ -10,6 +10,8 @@
 
 #include "console/actions/engine/action.h"
 
+struct admin_request;
+
 enum throttle_side { THROTTLE_LEADER, THROTTLE_FOLLOWER, THROTTLE_SIDES };
 
 /* Returns a broker's rate in bytes per second, MODEL_NONE if it has none, MODEL_DENIED if it hides
@@ -19,6 +21,10 @@ int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_si
  * added before topics. */
 void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_t broker,
                          int64_t rate);
+/* Any other row is a topic's, with the list of leaders in to_text and of followers in detail. */
+bool throttle_row_is_broker(const struct action_row *row);
+/* Sends such rows of r->plan: one request to each broker, and one for all topics. */
+void throttle_send(struct admin_request *r, const struct action *a);
 /* A change to one topic's lists. Rows of other topics are ignored. */
 struct throttle_list_change {
     const struct action_row *unlisted; /* The existing entries of these partitions are dropped. */

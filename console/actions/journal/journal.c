@@ -235,8 +235,8 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
         if (row->partition >= 0) {
             journal_set(o, "partition", json_integer(row->partition));
         }
-        if (row->to_followers != NULL) {
-            journal_set(o, "new_followers", json_text_encode(row->to_followers));
+        if (row->detail != NULL) {
+            journal_set(o, "detail", json_text_encode(row->detail));
         }
         return o;
     }

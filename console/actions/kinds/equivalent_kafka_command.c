@@ -269,14 +269,6 @@ static void add_command(char out[TEXT_MAX], const struct action *a)
     case ACTION_GROUP_DELETE:
         add_group(out, a);
         break;
-    case ACTION_MOVE_DIR:
-        text_add(out, "kafka-reassign-partitions.sh --execute --reassignment-json-file FILE, with "
-                      "\"log_dirs\" for each partition");
-        break;
-    case ACTION_THROTTLE:
-        text_add(out, "kafka-reassign-partitions.sh (--throttle sets a throttle, --verify removes "
-                      "it), or kafka-configs.sh for each broker and topic");
-        break;
     case ACTION_SKIP_DAMAGE:
         text_add(out, "(none)");
         break;

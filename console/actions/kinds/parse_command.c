@@ -18,48 +18,14 @@ static enum err read_broker(const char *word, int32_t *out, struct err_text *tex
     return ERR_NONE;
 }
 
-/* Parses a command that targets one partition. `more` is the next argument, or empty. */
-static enum err parse_partition_command(struct action_spec *spec, enum command_id id,
-                                        const char *name, const char *more, struct err_text *text)
-{
-    char topic[ACTION_TOPIC_BYTES];
-    int32_t partition = 0;
-    int32_t broker = 0;
-    if (!text_parse_partition(name, topic, sizeof topic, &partition)) {
-        err_set(text, "%.300s: expected TOPIC-PARTITION, such as orders-0", name);
-        return ERR_INVALID;
-    }
-    switch ((int)id) {
-    case COMMAND_ELECT:
-        return action_spec_elect(spec, topic, partition, text);
-    case COMMAND_UNCLEAN:
-        return action_spec_unclean(spec, topic, partition, text);
-    case COMMAND_REASSIGN:
-        return action_spec_reassign(spec, topic, partition, more, text);
-    case COMMAND_LEAD:
-        return read_broker(more, &broker, text) != ERR_NONE
-                   ? ERR_INVALID
-                   : action_spec_set_leader(spec, topic, partition, broker, text);
-    default:
-        UNREACHABLE("unexpected command type while parsing a partition command");
-    }
-}
-
 /* Parses the arguments of a command that end with BROKER DIR. */
 static enum err parse_dir_command(struct action_spec *spec, enum command_id id,
                                   const char *const words[], int count, struct err_text *text)
 {
     const char *path = words[count - 1];
     size_t length = strlen(path);
-    bool moves = id == COMMAND_MOVE_DIR || id == COMMAND_EMPTY_DIR;
-    *spec = (struct action_spec){.id = moves ? ACTION_MOVE_DIR : ACTION_CONFIG,
-                                 .partition = -1,
-                                 .cordon = id == COMMAND_CORDON};
-    if (id == COMMAND_MOVE_DIR &&
-        !text_parse_partition(words[1], spec->topic, sizeof spec->topic, &spec->partition)) {
-        err_set(text, "%.300s: expected TOPIC-PARTITION, such as orders-0", words[1]);
-        return ERR_INVALID;
-    }
+    *spec =
+        (struct action_spec){.id = ACTION_CONFIG, .partition = -1, .cordon = id == COMMAND_CORDON};
     if (length == 0 || length >= sizeof spec->directory) {
         err_set(text, "the log directory's path must have 1 to %d bytes", ACTION_PATH_BYTES - 1);
         return ERR_INVALID;
@@ -89,7 +55,6 @@ enum err action_spec_parse(struct action_spec *spec, const struct command *c,
     const char *first = count > 1 ? words[1] : "";
     const char *second = count > 2 ? words[2] : "";
     char rest[640];
-    int32_t broker = 0;
     if (!command_check_count(c, argument_count, text)) {
         return ERR_INVALID;
     }
@@ -100,15 +65,6 @@ enum err action_spec_parse(struct action_spec *spec, const struct command *c,
     case COMMAND_RESET:
         snprintf(rest, sizeof rest, "%.300s %.300s", second, count > 3 ? words[3] : "");
         return action_spec_reset(spec, first, rest, now_ms, text);
-    case COMMAND_EVACUATE:
-    case COMMAND_RESTORE:
-        if (read_broker(first, &broker, text) != ERR_NONE) {
-            return ERR_INVALID;
-        }
-        action_spec_evacuate(spec, broker);
-        return ERR_NONE;
-    case COMMAND_MOVE_DIR:
-    case COMMAND_EMPTY_DIR:
     case COMMAND_CORDON:
     case COMMAND_UNCORDON:
         return parse_dir_command(spec, c->id, words, count, text);
@@ -118,16 +74,8 @@ enum err action_spec_parse(struct action_spec *spec, const struct command *c,
         return action_spec_abort(spec, second, text);
     case COMMAND_SKIP_DAMAGE:
         return action_spec_skip_damage(spec, words + 2, count - 2, text);
-    case COMMAND_THROTTLE:
-        return action_spec_throttle(spec, first, text);
-    case COMMAND_REBALANCE:
-        return action_spec_rebalance(spec, words, count, text);
-    case COMMAND_RESOURCE:
-        return action_spec_resource(spec, words, count, text);
     default:
-        return c->id == COMMAND_ELECT && strchr(first, ':') == NULL
-                   ? action_spec_elect_many(spec, first, MODEL_NO_BROKER, text)
-                   : parse_partition_command(spec, c->id, first, second, text);
+        return action_spec_resource(spec, words, count, text);
     }
 }
 
@@ -135,13 +83,11 @@ void action_spec_resolve_partition(struct action_spec *spec, const struct model 
 {
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition = 0;
-    bool ambiguous =
-        spec->id == ACTION_ELECT_MANY || (spec->id == ACTION_RESET && spec->partition < 0);
+    bool ambiguous = spec->id == ACTION_RESET && spec->partition < 0;
     if (ambiguous && model_find_topic(m, spec->topic) == NULL &&
         text_parse_partition(spec->topic, topic, sizeof topic, &partition) &&
         model_find_topic(m, topic) != NULL) {
         snprintf(spec->topic, sizeof spec->topic, "%s", topic);
         spec->partition = partition;
-        spec->id = spec->id == ACTION_ELECT_MANY ? ACTION_ELECT : spec->id;
     }
 }

@@ -46,11 +46,6 @@ static bool parse_topic_command(struct action_spec *spec, const char *const word
         spec->id = ACTION_TOPIC_GROW;
         return count == 4 && parse_number(words[3], 1000000, &spec->count) && spec->count > 0;
     }
-    if (strcmp(words[1], "replicas") == 0) {
-        spec->id = ACTION_TOPIC_REPLICAS;
-        return count == 4 && parse_number(words[3], ACTION_MAX_REPLICAS, &spec->count) &&
-               spec->count > 0;
-    }
     spec->id = ACTION_TOPIC_CREATE;
     spec->count = -1;
     return strcmp(words[1], "create") == 0 && count <= 5 &&

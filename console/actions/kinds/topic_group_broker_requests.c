@@ -138,128 +138,6 @@ static void send_config(struct admin_request *o, struct admin_client *a,
          WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, r);
 }
 
-/* One of the IncrementalAlterConfigs requests that change the replication throttle. Each broker's
- * rate needs its own request, and all topic configs share one. */
-struct part {
-    struct admin_request *request;
-    int count; /* The number of resources in the request. */
-};
-
-/* Reports the combined result once every request has completed. */
-static void complete_throttle(struct admin_request *o)
-{
-    struct action_response response = {.why = o->message.text, .message = o->message.text};
-    response.error = o->result.error;
-    response.not_sent = !o->any_sent;
-    response.code = o->result.code;
-    response.done =
-        o->result.code == KAFKA_NONE && o->result.error == ERR_NONE ? 0 : o->result.done;
-    /* A throttle change goes to several brokers. If only some were unreachable, convert the
-     * connection error to a Kafka error code. A connection error would make the caller ignore the
-     * other brokers' results. */
-    if (o->result.error != ERR_NONE &&
-        (o->result.done > 0 || (o->result.not_sent && o->any_sent))) {
-        response.error = ERR_NONE;
-        response.code = o->result.not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT;
-    }
-    o->result = response;
-    admin_request_complete(o);
-}
-
-static void on_part(void *ctx, const struct client_result *from)
-{
-    struct part *p = ctx;
-    struct admin_request *o = p->request;
-    const struct incremental_alter_configs_response *r = from->response;
-    bool no_error_yet = o->result.error == ERR_NONE && o->result.code == KAFKA_NONE;
-    int succeeded = 0;
-    o->any_sent = o->any_sent || !from->not_sent;
-    /* Keep the first error, unless this request was sent and got no response. That takes priority,
-     * because the operator must know that the change may have been applied. */
-    if (from->error != ERR_NONE && (no_error_yet || !from->not_sent)) {
-        o->result.error = from->error;
-        o->result.not_sent = from->not_sent;
-        o->result.code = KAFKA_NONE;
-        err_set(&o->message, "%s", from->error_message);
-    }
-    for (int32_t i = 0; from->error == ERR_NONE && i < r->responses.count; i++) {
-        const struct incremental_alter_configs_response_response *one = &r->responses.items[i];
-        succeeded += one->error_code == KAFKA_NONE;
-        if (one->error_code != KAFKA_NONE &&
-            (no_error_yet || action_error_is_ambiguous(one->error_code))) {
-            no_error_yet = false;
-            o->result.error = ERR_NONE;
-            admin_request_set_error(o, one->error_code, one->error_message);
-        }
-    }
-    if (from->error == ERR_NONE && r->responses.count < p->count) {
-        o->result.error = ERR_NONE;
-        set_missing_result(o);
-    }
-    o->result.done += succeeded;
-    if (--o->pending == 0) {
-        complete_throttle(o);
-    }
-}
-
-/* Adds the leader and follower throttle configs of one broker or topic (`row`) to request `r`. */
-static void add_throttle(struct admin_request *o, struct incremental_alter_configs_request *r,
-                         const struct action_row *row)
-{
-    static const char *const names[2][2] = {
-        {"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"},
-        {"leader.replication.throttled.rate", "follower.replication.throttled.rate"}};
-    struct incremental_alter_configs_request_resource *to =
-        &r->resources.items[r->resources.count++];
-    to->resource_type = row->end != 0 ? RESOURCE_BROKER : RESOURCE_TOPIC;
-    to->resource_name = wire_str(arena_strdup(&o->arena, row->topic));
-    to->configs.items = arena_array(&o->arena, 2, sizeof *to->configs.items);
-    to->configs.count = 2;
-    for (int k = 0; k < 2; k++) {
-        to->configs.items[k].name = wire_str(names[row->end != 0][k]);
-        const char *value = k == 1 && row->end == 0 ? row->to_followers : row->to_text;
-        to->configs.items[k].config_operation = value == NULL ? DELETE : SET;
-        to->configs.items[k].value =
-            value == NULL ? WIRE_STR_NULL : wire_str(arena_strdup(&o->arena, value));
-    }
-}
-
-static void send_part(struct admin_request *o, struct admin_client *a,
-                      const struct action_plan *plan, int from, int to)
-{
-    const struct action_row *first = &plan->rows[from];
-    struct part *p = arena_alloc(&o->arena, sizeof *p);
-    struct incremental_alter_configs_request *r = arena_alloc(&o->arena, sizeof *r);
-    wire_defaults(&wire_incremental_alter_configs_request, r);
-    r->resources.items = arena_array(&o->arena, (size_t)(to - from), sizeof *r->resources.items);
-    for (int i = from; i < to; i++) {
-        add_throttle(o, r, &plan->rows[i]);
-    }
-    *p = (struct part){o, to - from};
-    o->pending++;
-    struct client_request request =
-        client_request_of(WIRE_INCREMENTAL_ALTER_CONFIGS, r, ADMIN_CLIENT_TIMEOUT_MS, on_part, p);
-    admin_client_send(a,
-                      first->end != 0 ? cluster_broker((int32_t)strtol(first->topic, NULL, 10))
-                                      : cluster_any(),
-                      &request);
-}
-
-/* Sends one throttle request per broker, then a single request for all topics. This relies on
- * plan->rows listing the brokers first. */
-static void send_throttle(struct admin_request *o, struct admin_client *a,
-                          const struct action_plan *plan)
-{
-    int i = 0;
-    while (i < plan->row_count && plan->rows[i].end != 0) {
-        send_part(o, a, plan, i, i + 1);
-        i++;
-    }
-    if (i < plan->row_count) {
-        send_part(o, a, plan, i, plan->row_count);
-    }
-}
-
 static void send_group(struct admin_request *o, struct admin_client *a,
                        const struct action_spec *spec)
 {
@@ -295,9 +173,6 @@ void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
         break;
     case ACTION_CONFIG:
         send_config(o, a, spec, plan);
-        break;
-    case ACTION_THROTTLE:
-        send_throttle(o, a, plan);
         break;
     case ACTION_GROUP_DELETE:
         send_group(o, a, spec);

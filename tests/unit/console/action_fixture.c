@@ -9,6 +9,32 @@
 #include <string.h>
 #include <cmocka.h>
 
+enum err parse_arguments(struct action_spec *spec, const struct action_ops *ops,
+                         const char *arguments, struct err_text *why)
+{
+    char line[TEXT_MAX] = "";
+    const char *words[COMMANDS_MAX_WORDS] = {""};
+    int count = 0;
+    text_add(line, "%s", arguments);
+    for (char *rest = line[0] == '\0' ? NULL : line; rest != NULL;) {
+        words[count++] = strsep(&rest, " ");
+    }
+    return action_parse(spec, ops, words, count, 0, NULL, why);
+}
+
+struct action_spec spec_of(const struct action_ops *ops, const char *format, ...)
+{
+    char line[TEXT_MAX];
+    struct action_spec spec;
+    struct err_text why;
+    va_list values;
+    va_start(values, format);
+    vsnprintf(line, sizeof line, format, values);
+    va_end(values);
+    assert_int_equal(parse_arguments(&spec, ops, line, &why), ERR_NONE);
+    return spec;
+}
+
 char state_dir[64];
 
 void state_dir_create(void)

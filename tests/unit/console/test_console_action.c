@@ -76,7 +76,7 @@ static struct action opened(struct cluster_state s)
     struct err_text why;
     struct action_spec spec;
     const struct model *m = model_of(s);
-    assert_int_equal(action_spec_elect(&spec, "orders", 1, &why), ERR_NONE);
+    spec = spec_of(&action_elect, "orders:1");
     assert_int_equal(action_open(&a, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
     assert_int_equal(a.state, ACTION_PREVIEW);
@@ -205,15 +205,15 @@ static void test_open_errors(void **state)
     char long_name[300];
     memset(long_name, 'x', sizeof long_name);
     long_name[sizeof long_name - 1] = '\0';
-    assert_int_equal(action_spec_elect(&spec, long_name, 1, &why), ERR_INVALID);
-    action_spec_elect(&spec, "orders", 0, &why);
+    assert_int_equal(parse_arguments(&spec, &action_elect, long_name, &why), ERR_INVALID);
+    spec = spec_of(&action_elect, "orders:0");
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
-    action_spec_elect(&spec, "other", 1, &why);
+    spec = spec_of(&action_elect, "other:1");
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     assert_false(action_is_open(&a));
     action_free(&a);
     a = in_flight();
-    action_spec_elect(&spec, "orders", 1, &why);
+    spec = spec_of(&action_elect, "orders:1");
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_BUSY);
     model_unref(m);
     action_free(&a);

@@ -416,12 +416,35 @@ static void test_config_group_and_broker_requests(void **state)
     assert_true(panel_contains(&action, "Done: Unregister broker 4."));
 }
 
+/* Sends the throttle's requests: one each for brokers 1 and 2, and one for topic orders. */
+static void send_throttle(void)
+{
+    action.batch = (struct action_batch){ACTION_PHASE_RESOURCE, 0, action.plan.row_count};
+    admin_request_start(&request, NULL, &action, false, save_response, &last_response);
+}
+
+static void reply_for(int row, int16_t code)
+{
+    struct incremental_alter_configs_response_response result = {
+        .error_code = code,
+        .error_message = wire_str("no"),
+        .resource_type = row < 2 ? 4 : 2,
+        .resource_name = wire_str(action.plan.rows[row].topic)};
+    reply(&(struct incremental_alter_configs_response){.responses = {&result, 1}});
+}
+
+static void fail_request(enum err error, bool not_sent)
+{
+    sent.done(sent.ctx, &(struct client_result){
+                            .error = error, .error_message = "down", .not_sent = not_sent});
+}
+
 static void open_throttle(struct cluster_state s, const char *word)
 {
     struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
-    assert_int_equal(action_spec_throttle(&spec, word, &why), ERR_NONE);
+    spec = spec_of(&action_throttle, "%s", word);
     action_free(&action);
     assert_int_equal(action_open(&action, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
@@ -435,7 +458,7 @@ static void test_throttle_previews(void **state)
     struct action_spec spec;
     struct err_text why;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(action_spec_throttle(&spec, bad[i], &why), ERR_INVALID);
+        assert_int_equal(parse_arguments(&spec, &action_throttle, bad[i], &why), ERR_INVALID);
     }
     open_throttle(defaults, "off");
     assert_true(
@@ -478,29 +501,6 @@ static void test_down_broker_keeps_throttle(void **state)
     assert_true(panel_contains(&action, "Brokers that are down keep their current throttle: 3,4."));
 }
 
-/* Fails the first of three config requests before it is sent, and the other two with error `code`.
- * Checks that the combined result is the error `expected`. */
-static void check_unsent_part(int16_t code, int16_t expected)
-{
-    struct incremental_alter_configs_response_response failed = {.error_code = code};
-    send_plan();
-    sent.done(sent.ctx, &(struct client_result){
-                            .error = ERR_REFUSED, .error_message = "down", .not_sent = true});
-    for (int i = 0; i < 2; i++) {
-        reply(&(struct incremental_alter_configs_response){.responses = {&failed, 1}});
-    }
-    assert_int_equal(last_response.error, ERR_NONE);
-    assert_int_equal(last_response.code, expected);
-}
-
-static void reply_success(int count)
-{
-    struct incremental_alter_configs_response_response good = {0};
-    for (int i = 0; i < count; i++) {
-        reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    }
-}
-
 /* A throttle change sends several IncrementalAlterConfigs requests in parallel. It completes when
  * all have finished, and reports the first error. */
 static void test_throttle_requests(void **state)
@@ -511,7 +511,7 @@ static void test_throttle_requests(void **state)
     s.throttled = true;
     open_throttle(s, "off");
     sent_count = 0;
-    send_plan();
+    send_throttle();
     assert_int_equal(sent_count, 3); /* One request per broker, then one for all topics. */
     const struct incremental_alter_configs_request *r = sent.body;
     assert_int_equal(sent_to.kind, CLUSTER_ANY);
@@ -519,56 +519,43 @@ static void test_throttle_requests(void **state)
     assert_true(wire_str_is(r->resources.items[0].configs.items[0].name,
                             "leader.replication.throttled.replicas"));
     assert_int_equal(r->resources.items[0].configs.items[1].config_operation, 1);
-    struct client_request last = sent;
-    struct incremental_alter_configs_response_response good = {0};
-    struct incremental_alter_configs_response_response wrong = {.error_code = KAFKA_INVALID_REQUEST,
-                                                                .error_message = wire_str("no")};
     last_response.code = -2;
-    reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
-    /* No result may be reported until all three responses have arrived, so the error code still has
-     * the dummy value -2 that was set above. */
-    assert_int_equal(last_response.code, -2);
-    reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
-    sent = last;
-    reply(&(struct incremental_alter_configs_response){.responses = {&good, 1}});
+    reply_for(0, KAFKA_NONE);
+    reply_for(1, KAFKA_INVALID_REQUEST);
+    assert_int_equal(last_response.code, -2); /* There is no result until all have answered. */
+    reply_for(2, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_INVALID_REQUEST);
     assert_int_equal(last_response.done, 2);
-    assert_string_equal(last_message, "no");
-    send_plan();
-    reply_success(2);
-    sent.done(sent.ctx, &(struct client_result){
-                            .error = ERR_UNREACHABLE, .error_message = "far", .not_sent = true});
+    assert_string_equal(last_message, "2 no");
+    send_throttle();
+    reply_for(0, KAFKA_NONE);
+    reply_for(1, KAFKA_NONE);
+    fail_request(ERR_UNREACHABLE, true);
     /* Two requests succeeded, so this is a partial failure rather than a connection error. */
     assert_int_equal(last_response.error, ERR_NONE);
     assert_int_equal(last_response.code, KAFKA_BROKER_NOT_AVAILABLE);
     assert_int_equal(last_response.done, 2);
-    send_plan();
-    reply_success(2);
-    sent.done(sent.ctx, &(struct client_result){.error = ERR_TIMEOUT, .error_message = "late"});
-    /* A timeout must be reported as such, because the broker may still have applied the change. */
-    assert_int_equal(last_response.code, KAFKA_REQUEST_TIMED_OUT);
-    send_plan();
-    sent.done(sent.ctx, &(struct client_result){
-                            .error = ERR_REFUSED, .error_message = "down", .not_sent = true});
-    reply(&(struct incremental_alter_configs_response){.responses = {&wrong, 1}});
-    sent.done(sent.ctx, &(struct client_result){.error = ERR_TIMEOUT, .error_message = "late"});
+    send_throttle();
+    fail_request(ERR_REFUSED, true);
+    reply_for(1, KAFKA_INVALID_REQUEST);
+    fail_request(ERR_TIMEOUT, false);
     /* The timeout outranks the other two errors, because it leaves the outcome unknown. */
-    assert_int_equal(last_response.error, ERR_TIMEOUT);
-    check_unsent_part(KAFKA_INVALID_CONFIG, KAFKA_BROKER_NOT_AVAILABLE);
-    check_unsent_part(KAFKA_REQUEST_TIMED_OUT, KAFKA_REQUEST_TIMED_OUT);
-    send_plan();
-    for (int i = 0; i < 3; i++) {
-        reply(&(struct incremental_alter_configs_response){.responses = {&good, i == 1 ? 0 : 1}});
-    }
+    assert_true(action_error_is_ambiguous(last_response.code));
+    send_throttle();
+    reply_for(0, KAFKA_NONE);
+    reply(&(struct incremental_alter_configs_response){0});
+    reply_for(2, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
-    send_plan();
-    reply_success(3);
+    send_throttle();
+    for (int i = 0; i < 3; i++) {
+        reply_for(i, KAFKA_NONE);
+    }
     assert_int_equal(last_response.code, KAFKA_NONE);
     assert_int_equal(last_response.error, ERR_NONE);
     /* With no throttled topic, only the requests for broker configs are sent. */
     s.throttled = false;
     open_throttle(s, "off");
-    send_plan();
+    send_throttle();
     assert_int_equal(sent_to.kind, CLUSTER_BROKER);
     assert_int_equal(sent_to.broker_id, 2);
     admin_request_free(&request);

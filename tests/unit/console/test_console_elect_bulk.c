@@ -60,7 +60,8 @@ static void open_for(struct action *a, struct cluster_state s, const char *topic
     struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
-    assert_int_equal(action_spec_elect_many(&spec, topic, broker, &why), ERR_NONE);
+    spec = spec_of(&action_elect, "%s", topic);
+    spec.broker = broker;
     assert_int_equal(action_open(a, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
 }
@@ -119,9 +120,10 @@ static void test_ineligible_partitions_are_skipped(void **state)
     struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(defaults);
-    assert_int_equal(action_spec_elect_many(&spec, "c", MODEL_NO_BROKER, &why), ERR_NONE);
+    spec = spec_of(&action_elect, "c");
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
-    assert_int_equal(action_spec_elect_many(&spec, "", 9, &why), ERR_NONE);
+    spec = spec_of(&action_elect, "%s", "");
+    spec.broker = 9;
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     model_unref(m);
 }

@@ -36,7 +36,7 @@ static int teardown(void **state)
 static void evacuate(int32_t broker)
 {
     struct action_spec spec;
-    action_spec_evacuate(&spec, broker);
+    spec = spec_of(&action_evacuate, "%d", (int)broker);
     bulk_confirm(&cluster, &action, &spec);
 }
 
@@ -46,7 +46,7 @@ static void preview(int32_t broker)
     struct err_text why;
     const struct model *m = bulk_snapshot(&cluster);
     action_free(&action);
-    action_spec_evacuate(&spec, broker);
+    spec = spec_of(&action_evacuate, "%d", (int)broker);
     assert_int_equal(action_open(&action, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
 }
@@ -72,7 +72,7 @@ static void test_preview(void **state)
     struct err_text why;
     const struct model *m = bulk_snapshot(&cluster);
     action_free(&action);
-    action_spec_evacuate(&spec, 9);
+    spec = spec_of(&action_evacuate, "9");
     assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NOT_FOUND);
     model_unref(m);
 }
@@ -398,7 +398,7 @@ static void test_set_leader(void **state)
     (void)state;
     struct action_spec spec;
     struct err_text why;
-    assert_int_equal(action_spec_set_leader(&spec, "orders", 0, 3, &why), ERR_NONE);
+    spec = spec_of(&action_set_leader, "orders-0 3");
     bulk_confirm(&cluster, &action, &spec);
     assert_true(panel_contains(&action, "Make broker 3 the leader of orders-0"));
     assert_true(panel_contains(&action, "1,2,3 -> 3,1,2"));
@@ -416,8 +416,7 @@ static void test_set_leader(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const struct model *m = bulk_snapshot(&cluster);
         action_free(&action);
-        assert_int_equal(action_spec_set_leader(&spec, "orders", 0, cases[i].broker, &why),
-                         ERR_NONE);
+        spec = spec_of(&action_set_leader, "orders-0 %d", (int)cases[i].broker);
         assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
         assert_true(panel_contains(&action, cases[i].words));
         assert_false(action.plan.possible);
@@ -500,7 +499,7 @@ static void test_unclean_election(void **state)
     struct err_text why;
     struct admin_request e = {0};
     const struct model *m = bulk_snapshot(&cluster);
-    assert_int_equal(action_spec_unclean(&spec, "orders", 0, &why), ERR_NONE);
+    spec = spec_of(&action_unclean, "orders-0");
     assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
     model_unref(m);
     assert_true(
@@ -545,7 +544,7 @@ static void test_quit_warns_about_running_action(void **state)
     (void)state;
     ui_init(&ui, &command_table, "", 2000);
     bulk_init(&cluster, 180);
-    action_spec_evacuate(&spec, 1);
+    spec = spec_of(&action_evacuate, "1");
     bulk_confirm(&cluster, &ui.action, &spec);
     bulk_apply_batch(&cluster, &ui.action);
     ui_key(&ui, 'q', 24);

@@ -17,7 +17,7 @@
 #include "console/actions/journal/journal_files.h"
 #include "console/actions/journal/journal.h"
 #include "tests/console/driver/simulated_clock.h"
-#include "console/app/journal_lookup.h"
+#include "console/ui/action_dialog.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 #include "common/base/utf8.h"
@@ -79,7 +79,7 @@ static void assert_word(const json_t *o, const char *name, const char *word)
 static void evacuate(void)
 {
     struct action_spec spec;
-    action_spec_evacuate(&spec, 1);
+    spec = spec_of(&action_evacuate, "1");
     bulk_confirm(&cluster, &action, &spec);
 }
 
@@ -277,14 +277,15 @@ static void test_resume_prompt_waits_for_typing(void **state)
     interrupt_evacuation();
     const struct model *m = bulk_snapshot(&cluster);
     ui_init(&ui, &command_table, "", 2000);
+    ui.journal = journal;
     ui_key(&ui, ':', 24);
     ui_show(&ui, m);
     model_unref(m);
-    assert_false(journal_lookup_offer_resume(&ui, journal));
+    assert_false(action_dialog_offer_resume(&ui));
     ui_key(&ui, 'c', 24);
     assert_string_equal(ui.prompt.text, "c");
     ui_key(&ui, KEY_CODE_ESCAPE, 24);
-    assert_true(journal_lookup_offer_resume(&ui, journal));
+    assert_true(action_dialog_offer_resume(&ui));
     assert_int_equal(ui.action.state, ACTION_RESUME_PROMPT);
     ui_free(&ui);
 }
@@ -393,7 +394,7 @@ static void test_undo_cancels_ongoing_reassignment(void **state)
     struct action_spec spec;
     const struct bulk_partition before = {.leader = 2, .replicas = {1, 2}};
     cluster.p[0] = before;
-    assert_int_equal(action_spec_reassign(&spec, "orders", 0, "4,2", &why), ERR_NONE);
+    spec = spec_of(&action_reassign, "orders-0 4,2");
     bulk_confirm(&cluster, &action, &spec);
     step(RESPONSE_MS);
     /* The reassignment cannot be undone while the partition is offline, because there is no leader
@@ -427,7 +428,7 @@ static void test_cancellation_cannot_be_undone(void **state)
     struct journal_entry *r = NULL;
     cluster.p[0].replicas[0] = 4;
     cluster.p[0].leaving = 3;
-    assert_int_equal(action_spec_reassign(&spec, "orders", 0, "cancel", &why), ERR_NONE);
+    spec = spec_of(&action_reassign, "orders-0 cancel");
     bulk_confirm(&cluster, &action, &spec);
     step(RESPONSE_MS);
     assert_int_equal(action.result, ACTION_DONE);

@@ -96,7 +96,6 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
         keys(tries[i]);
         assert_false(ui.prompt.open);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
-        assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
         assert_non_null(strstr(ui.message, "press U to unmark"));
     }
 }
@@ -111,11 +110,11 @@ static void test_single_mark_overrides_cursor(void **state)
     assert_string_equal(ui.prompt.text, "topic delete orders");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     keys("2g E");
-    assert_int_equal(ui.lookup_broker, 1);
+    assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
+    keys("n");
     keys("4g m\n");
     assert_string_equal(ui.action.plan.title, "Reassign the replicas of orders-0");
     keys("n");
-    ui.lookup = UI_LOOKUP_NOTHING;
 }
 
 static void test_bulk_actions_use_marked_rows(void **state)
@@ -393,10 +392,8 @@ static void test_explicit_and_default_command_targets(void **state)
         keys("n");
     }
     keys("2g:evacuate\n");
-    assert_int_equal(ui.lookup_broker, 1);
-    keys(":broker restore 2\n");
-    assert_int_equal(ui.lookup_broker, 2);
-    ui.lookup = UI_LOOKUP_NOTHING;
+    assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
+    keys("n");
     static const char *const invalid[][2] = {
         {"1:partition lead 2\n", "lead needs TOPIC-PARTITION"},
         {"1:group reset latest\n", "group reset needs a group"},

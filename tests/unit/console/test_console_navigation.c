@@ -95,7 +95,8 @@ static void test_screens_keep_cursor_and_filter(void **state)
     (void)state;
     ui_show(&ui, model);
     keys("2j12E");
-    assert_int_equal(ui.lookup_broker, 2);
+    assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 2");
+    keys("n");
     keys("3/ord\n-----3");
     assert_line("1 of 3 rows.*filter /ord");
     /* The partitions of one topic are a separate view from the list of all partitions. */

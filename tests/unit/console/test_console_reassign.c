@@ -97,7 +97,7 @@ static struct action opened(struct cluster_state s, const char *words)
     struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
-    assert_int_equal(action_spec_reassign(&spec, "orders", 1, words, &why), ERR_NONE);
+    spec = spec_of(&action_reassign, "orders-1 %s", words);
     assert_int_equal(action_open(&a, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
     return a;
@@ -133,14 +133,13 @@ static void test_parsing(void **state)
                                       "2,x", "-1", "2;3", "99999999999", "cancel 1", too_many};
     struct action_spec w;
     struct err_text why;
-    assert_int_equal(action_spec_reassign(&w, "orders", 1, "4,0,2147483647", &why), ERR_NONE);
-    assert_int_equal(w.replica_count, 3);
-    assert_int_equal(w.replicas[0], 4);
-    assert_int_equal(w.replicas[2], INT32_MAX);
-    assert_int_equal(action_spec_reassign(&w, "orders", 1, "cancel", &why), ERR_NONE);
-    assert_int_equal(w.replica_count, 0);
+    w = spec_of(&action_reassign, "orders-1 4,0,2147483647");
+    assert_true(action_brokers_equal(*(struct action_brokers *)w.data,
+                                     (struct action_brokers){(int32_t[]){4, 0, INT32_MAX}, 3}));
+    action_spec_free(&w);
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(action_spec_reassign(&w, "orders", 1, bad[i], &why), ERR_INVALID);
+        const char *const args[] = {"orders-1", bad[i]};
+        assert_int_equal(action_parse(&w, &action_reassign, args, 2, 0, NULL, &why), ERR_INVALID);
         assert_non_null(strstr(why.text, "preferred leader first (2,3,1)"));
     }
 }

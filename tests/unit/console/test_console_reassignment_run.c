@@ -12,7 +12,7 @@
 
 static struct cluster_state cluster;
 static struct action action;
-static const struct action_spec drain = {.id = ACTION_DRAIN, .partition = -1, .broker = 1};
+static const struct action_spec drain = {.ops = &action_drain, .partition = -1, .broker = 1};
 
 /* Twelve partitions of 1 MiB move from brokers 2,1 to brokers 2,4, in two batches. */
 static int setup(void **state)
@@ -143,7 +143,7 @@ static void test_other_throttled_replicas_are_kept(void **state)
         respond(KAFKA_NONE);
         poll_after(500);
         assert_string_equal(update->rows[0].to_text, "*");
-        assert_string_equal(update->rows[0].to_followers, batch == 0 ? "10:4,11:4,12:4" : "12:4");
+        assert_string_equal(update->rows[0].detail, batch == 0 ? "10:4,11:4,12:4" : "12:4");
     }
 }
 
@@ -198,17 +198,17 @@ static void test_only_the_current_batch_is_throttled(void **state)
     const struct action_plan *update = &action.throttle.update;
     cluster.rate = "51200";
     bulk_confirm(&cluster, &action, &drain);
-    assert_string_equal(update->rows[0].to_followers, "0:4,1:4,2:4,3:4,4:4,5:4,6:4,7:4,8:4,9:4");
+    assert_string_equal(update->rows[0].detail, "0:4,1:4,2:4,3:4,4:4,5:4,6:4,7:4,8:4,9:4");
     respond(KAFKA_NONE);
     respond(KAFKA_NONE);
     poll_after(500);
     assert_string_equal(update->rows[0].to_text, "10:2,10:1,11:2,11:1");
-    assert_string_equal(update->rows[0].to_followers, "10:4,11:4");
+    assert_string_equal(update->rows[0].detail, "10:4,11:4");
     respond(KAFKA_NONE);
     respond(KAFKA_NONE);
     poll_after(500);
     assert_true(action.throttle.updating && update->row_count == 1);
-    assert_true(update->rows[0].to_text == NULL && update->rows[0].to_followers == NULL);
+    assert_true(update->rows[0].to_text == NULL && update->rows[0].detail == NULL);
     respond(KAFKA_NONE);
     assert_true(panel_contains(&action, "Done: 12 partitions"));
     assert_string_equal(action.advice, "");
@@ -225,7 +225,7 @@ static void test_throttle_is_set_during_the_run(void **state)
     poll_after(500);
     assert_int_equal(update->row_count, 4);
     assert_string_equal(update->rows[0].to_text, "2048");
-    assert_string_equal(update->rows[3].to_followers, "3:4");
+    assert_string_equal(update->rows[3].detail, "3:4");
     respond(KAFKA_NONE);
     assert_int_equal(action.state, ACTION_VERIFYING);
     assert_true(panel_contains(&action, "2.0 KiB/s per broker"));

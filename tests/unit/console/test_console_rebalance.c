@@ -6,6 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/actions/journal/journal.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 #include "console/actions/engine/broker_load.h"
@@ -29,18 +30,9 @@ static int teardown(void **state)
     return 0;
 }
 
-static struct action_spec parse_spec(const char *word, const char *of)
+static void preview(const struct action_ops *ops, const char *of)
 {
-    const char *const words[] = {word, of};
-    struct action_spec spec;
-    struct err_text why;
-    assert_int_equal(action_spec_rebalance(&spec, words, 2, &why), ERR_NONE);
-    return spec;
-}
-
-static void preview(const char *word, const char *of)
-{
-    struct action_spec spec = parse_spec(word, of);
+    struct action_spec spec = spec_of(ops, "%s", of);
     struct err_text why;
     const struct model *m = bulk_snapshot(&cluster);
     action_free(&action);
@@ -62,27 +54,25 @@ static int count_replicas(int32_t broker)
 static void test_parsing(void **state)
 {
     (void)state;
-    static const char *const bad[][2] = {
-        {"drain", "x"}, {"drain", ""}, {"balance", "1"}, {"balance", "sizes"}, {"spread", "-1"}};
+    static const char *const bad[] = {"x", "", "-1"};
     struct action_spec spec;
     struct err_text why;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(action_spec_rebalance(&spec, bad[i], 2, &why), ERR_INVALID);
-        assert_int_equal(strncmp(why.text, "usage: ", 7), 0);
-        assert_int_equal(strncmp(why.text + 7, bad[i][0], strlen(bad[i][0])), 0);
+        assert_int_equal(parse_arguments(&spec, &action_drain, bad[i], &why), ERR_INVALID);
+        assert_non_null(strstr(why.text, "expected a broker id"));
     }
 }
 
 static void test_drain(void **state)
 {
     (void)state;
-    preview("drain", "1");
+    preview(&action_drain, "1");
     assert_true(panel_contains(&action, "Drain broker 1 of all replicas"));
     assert_true(panel_contains(&action, "12 replicas, 12.0 MiB in total, 10 partitions per batch"));
     assert_true(panel_contains(&action, "orders-0  1,2,3 -> 4,2,3; 1.0 MiB"));
     assert_true(panel_contains(
         &action, "1          ############ 12.0 MiB    ............ 0 B         12 -> 0    4 -> 0"));
-    struct action_spec spec = parse_spec("drain", "1");
+    struct action_spec spec = spec_of(&action_drain, "1");
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
     assert_int_equal(action.batch.to, 10);
@@ -90,7 +80,7 @@ static void test_drain(void **state)
     assert_int_equal(action.result, ACTION_DONE);
     assert_int_equal(count_replicas(1), 0);
     assert_int_equal(count_replicas(4), 12);
-    preview("drain", "1");
+    preview(&action_drain, "1");
     assert_true(panel_contains(&action, "Nothing to do"));
 }
 
@@ -98,11 +88,11 @@ static void test_no_destination_broker(void **state)
 {
     (void)state;
     cluster.down = 4;
-    preview("drain", "1");
+    preview(&action_drain, "1");
     assert_true(panel_contains(&action, "1,2,3, skipped: every live broker already has a replica"));
     assert_true(panel_contains(&action, "Cannot reassign any partition"));
     assert_false(action.plan.possible);
-    preview("spread", "4");
+    preview(&action_spread, "4");
     assert_true(panel_contains(&action, "broker 4 is down"));
     assert_false(action.plan.possible);
 }
@@ -114,14 +104,14 @@ static void test_offline_partitions_are_skipped(void **state)
     (void)state;
     cluster.down = 1;
     cluster.p[0].leader = MODEL_NO_BROKER;
-    preview("drain", "1");
+    preview(&action_drain, "1");
     assert_true(panel_contains(&action, "orders-0  1,2,3, skipped: the partition is offline"));
     assert_true(panel_contains(&action, "11 replicas, 11.0 MiB in total"));
     assert_true(panel_contains(&action, "1 partition will be skipped; see the reasons above."));
-    preview("spread", "4");
+    preview(&action_spread, "4");
     assert_false(panel_contains(&action, "orders-0"));
     bulk_init(&cluster, 12);
-    preview("drain", "1");
+    preview(&action_drain, "1");
     action_mark_drawn(&action, true, 12);
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     cluster.p[0].leader = MODEL_NO_BROKER; /* The partition goes offline after confirmation. */
@@ -132,7 +122,7 @@ static void test_offline_partitions_are_skipped(void **state)
 static void test_spread(void **state)
 {
     (void)state;
-    struct action_spec spec = parse_spec("spread", "4");
+    struct action_spec spec = spec_of(&action_spread, "4");
     bulk_confirm(&cluster, &action, &spec);
     bulk_run(&cluster, &action);
     for (int32_t broker = 1; broker <= 4; broker++) {
@@ -151,11 +141,11 @@ static void test_spread(void **state)
 static void test_expected_under_min_isr_does_not_stop(void **state)
 {
     (void)state;
-    struct action_spec spec = parse_spec("drain", "1");
+    struct action_spec spec = spec_of(&action_drain, "1");
     for (int i = 0; i < 12; i++) {
         cluster.p[i] = (struct bulk_partition){.leader = 1, .replicas = {1}};
     }
-    preview("drain", "1");
+    preview(&action_drain, "1");
     assert_true(panel_contains(&action,
                                "12 partitions will reject acks=all writes until the new replicas"));
     action_free(&action);
@@ -180,7 +170,7 @@ static void test_expected_under_min_isr_does_not_stop(void **state)
 static void test_last_batch_is_awaited(void **state)
 {
     (void)state;
-    struct action_spec spec = parse_spec("drain", "1");
+    struct action_spec spec = spec_of(&action_drain, "1");
     bulk_init(&cluster, 3);
     bulk_confirm(&cluster, &action, &spec);
     bulk_apply_batch(&cluster, &action);
@@ -202,14 +192,14 @@ static void test_insufficient_disk_space(void **state)
 {
     (void)state;
     cluster.full = 4;
-    preview("drain", "1");
+    preview(&action_drain, "1");
     assert_false(action.plan.possible);
     assert_true(panel_contains(&action,
                                "Cannot reassign: 12.0 MiB would be copied to broker 4, which does "
                                "not have enough free disk space."));
     bulk_init(&cluster, 2);
     cluster.full = 4;
-    preview("drain", "1");
+    preview(&action_drain, "1");
     assert_true(action.plan.possible);
 }
 
@@ -218,19 +208,19 @@ static void test_balance_needs_all_sizes(void **state)
     (void)state;
     /* Broker 3 has not reported its replica sizes, so balancing by bytes must wait. */
     cluster.size_unknown = 3;
-    preview("balance", "bytes");
+    preview(&action_balance_bytes, "");
     assert_true(panel_contains(&action, "Waiting for broker 3 to report its replica sizes."));
     assert_true(action.plan.pending);
     assert_false(action.plan.possible);
     cluster.down = 3; /* The plan does not wait for a broker that is down. */
-    preview("balance", "bytes");
+    preview(&action_balance_bytes, "");
     assert_false(action.plan.pending);
 }
 
 static void test_balance(void **state)
 {
     (void)state;
-    struct action_spec spec = parse_spec("balance", "bytes");
+    struct action_spec spec = spec_of(&action_balance_bytes, "%s", "");
     bulk_confirm(&cluster, &action, &spec);
     bulk_run(&cluster, &action);
     for (int32_t broker = 1; broker <= 4; broker++) {
@@ -240,9 +230,9 @@ static void test_balance(void **state)
     for (int i = 0; i < 12; i++) {
         cluster.p[i].leader = 1;
     }
-    preview("balance", "leaders");
+    preview(&action_balance_leaders, "");
     assert_true(panel_contains(&action, "none; no data is copied"));
-    spec = parse_spec("balance", "leaders");
+    spec = spec_of(&action_balance_leaders, "%s", "");
     action_free(&action);
     bulk_confirm(&cluster, &action, &spec);
     bulk_run(&cluster, &action);
@@ -259,14 +249,19 @@ static void test_restore_without_a_journal_entry(void **state)
 {
     (void)state;
     struct action_spec spec;
-    action_spec_evacuate(&spec, 2);
+    spec = spec_of(&action_evacuate, "2");
     bulk_confirm(&cluster, &action, &spec);
     bulk_run(&cluster, &action);
-    preview("spread", "4"); /* Other plans leave an evacuated broker without leaders. */
+    preview(&action_spread, "4"); /* Other plans leave an evacuated broker without leaders. */
     assert_int_equal(action.plan.loads[1].after.leaders, 0);
     action_free(&action);
-    action_spec_restore(&spec, 2);
+    struct journal *journal = journal_new();
+    state_dir_create();
+    spec = spec_of(&action_restore, "2");
+    spec.journal = journal;
     bulk_confirm(&cluster, &action, &spec);
+    journal_free(journal);
+    state_dir_remove();
     assert_true(panel_contains(&action, "No active evacuation of broker 2 is recorded"));
     assert_int_equal(action.plan.change_count, 4);
     for (int i = 0; i < 3; i++) {
@@ -277,7 +272,7 @@ static void test_restore_without_a_journal_entry(void **state)
 static void test_name_typed_too_early_stays_in_the_dialog(void **state)
 {
     (void)state;
-    preview("drain", "1");
+    preview(&action_drain, "1");
     action.protected_name = "prod-eq";
     action_mark_drawn(&action, true, 12);
     assert_true(panel_contains(&action, "Press y, then type the name to confirm."));
@@ -288,18 +283,9 @@ static void test_name_typed_too_early_stays_in_the_dialog(void **state)
     assert_false(action_handle_key(&action, '\033', CONFIRMED_MS));
 }
 
-static struct action_spec replication_factor_spec(const char *count)
-{
-    const char *const words[] = {"topic", "replicas", "orders", count};
-    struct action_spec spec;
-    struct err_text why;
-    assert_int_equal(action_spec_resource(&spec, words, 4, &why), ERR_NONE);
-    return spec;
-}
-
 static void open_replicas(const char *count)
 {
-    struct action_spec spec = replication_factor_spec(count);
+    struct action_spec spec = spec_of(&action_topic_replicas, "orders %s", count);
     struct err_text why;
     const struct model *m = bulk_snapshot(&cluster);
     action_free(&action);
@@ -341,7 +327,7 @@ static void test_replication_factor_change(void **state)
 static void test_slow_copy_does_not_time_out(void **state)
 {
     (void)state;
-    struct action_spec spec = parse_spec("drain", "1");
+    struct action_spec spec = spec_of(&action_drain, "1");
     bulk_confirm(&cluster, &action, &spec);
     bulk_apply_batch(&cluster, &action);
     action_on_response(&action, &success, RESPONSE_MS);
@@ -363,7 +349,7 @@ static void test_previewed_placement_is_kept(void **state)
     (void)state;
     for (int i = 0; i < 2; i++) {
         bulk_init(&cluster, 12);
-        preview("drain", "1");
+        preview(&action_drain, "1");
         action_mark_drawn(&action, true, 12);
         assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
         cluster.p[7].leader = 2; /* A leader change does not invalidate the plan. */
@@ -372,7 +358,7 @@ static void test_previewed_placement_is_kept(void **state)
         assert_int_equal(action.state, i == 0 ? ACTION_READY : ACTION_PREVIEW);
     }
     bulk_init(&cluster, 12);
-    preview("drain", "1");
+    preview(&action_drain, "1");
     action_mark_drawn(&action, true, 12);
     assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
     cluster.down = 4; /* The destination broker fails. */
@@ -398,7 +384,7 @@ static void test_needed_replica_is_not_removed(void **state)
         assert_int_equal(action.state, i == 0 ? ACTION_READY : ACTION_PREVIEW);
     }
     /* The replicas to remove are also rechecked before each later batch of partitions is sent. */
-    struct action_spec spec = replication_factor_spec("2");
+    struct action_spec spec = spec_of(&action_topic_replicas, "orders 2");
     action_free(&action);
     /* Broker 2 is out of sync for partition 11 (replicas 3,1,2), so the console plans to remove
      * that replica. After the user confirms, broker 2 becomes the only in-sync follower and must be
@@ -418,7 +404,7 @@ static void test_needed_replica_is_not_removed(void **state)
 static void test_external_cancellation_times_out(void **state)
 {
     (void)state;
-    struct action_spec spec = parse_spec("drain", "1");
+    struct action_spec spec = spec_of(&action_drain, "1");
     for (int i = 0; i < 2; i++) {
         const int64_t ended_ms = RESPONSE_MS + 10 * ACTION_VERIFY_TIMEOUT_MS;
         action_free(&action);

@@ -9,7 +9,7 @@
 
 #include "console/app/command_table.h"
 #include "console/actions/journal/journal.h"
-#include "console/app/journal_lookup.h"
+#include "console/ui/action_dialog.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 
@@ -42,7 +42,7 @@ static int teardown(void **state)
 static void evacuate(void)
 {
     struct action_spec spec;
-    action_spec_evacuate(&spec, 1);
+    spec = spec_of(&action_evacuate, "1");
     bulk_confirm(&cluster, &action, &spec);
 }
 
@@ -162,13 +162,13 @@ static void press_evacuate(struct ui *ui)
     const struct model *m = bulk_snapshot(&cluster);
     ui_show(ui, m);
     model_unref(m);
-    ui->lookup = UI_LOOKUP_EVACUATE;
-    ui->lookup_broker = 1;
-    journal_lookup_run(ui, journal);
+    ui->journal = journal;
+    ui_key(ui, '2', 24);
+    ui_key(ui, 'E', 24);
 }
 
-/* Pressing E on a broker whose leaders were moved away offers to move them back. If the topic has
- * been recreated since, E starts a new evacuation instead. */
+/* Pressing E on a broker whose leaders were moved away offers to move them back. If another
+ * operator has done that, E starts a new evacuation instead. */
 static void test_obsolete_evacuation_is_ignored(void **state)
 {
     struct ui ui;
@@ -177,14 +177,13 @@ static void test_obsolete_evacuation_is_ignored(void **state)
     run();
     ui_init(&ui, &command_table, "", 2000);
     press_evacuate(&ui);
-    assert_int_equal(ui.action.spec.id, ACTION_REPLAY);
+    assert_string_equal(ui.action.plan.title, "Undo: Evacuate the leaders of broker 1");
     ui_free(&ui);
     bulk_init(&cluster, 9);
-    cluster.recreated = 8; /* The topic has been recreated. */
     ui_init(&ui, &command_table, "", 2000);
     press_evacuate(&ui);
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
-    assert_int_equal(ui.action.spec.id, ACTION_EVACUATE);
+    assert_ptr_equal(ui.action.spec.ops, &action_evacuate);
     assert_true(ui.action.plan.possible);
     ui_free(&ui);
 }
@@ -197,7 +196,7 @@ static void test_completed_reassignment_changes_undo_plan(void **state)
     struct action_spec spec;
     (void)state;
     cluster.p[0] = (struct bulk_partition){.leader = 2, .replicas = {1, 2}};
-    assert_int_equal(action_spec_reassign(&spec, "orders", 0, "4,2", &why), ERR_NONE);
+    spec = spec_of(&action_reassign, "orders-0 4,2");
     bulk_confirm(&cluster, &action, &spec);
     step();
     action_free(&action);
@@ -218,6 +217,7 @@ static void test_completed_reassignment_changes_undo_plan(void **state)
 /* A new action must not append to the plan file of the previous one. */
 static void test_each_action_gets_own_entry(void **state)
 {
+    struct journal_entry *r = NULL;
     char id[ACTION_ENTRY_ID_BYTES];
     (void)state;
     evacuate();
@@ -284,10 +284,9 @@ static void test_inherited_config_is_not_an_override(void **state)
 static void test_resume_keeps_batch_size(void **state)
 {
     struct action_spec spec;
-    static const char *const words[] = {"drain", "1"};
     (void)state;
     bulk_init(&cluster, 180);
-    assert_int_equal(action_spec_rebalance(&spec, words, 2, &why), ERR_NONE);
+    spec = spec_of(&action_drain, "1");
     bulk_confirm(&cluster, &action, &spec);
     int batch_size = action.batch.to;
     assert_true(batch_size < ACTION_BATCH_ROWS);

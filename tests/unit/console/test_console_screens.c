@@ -7,22 +7,11 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/journal/journal.h"
 #include "console/term/screen.h"
 #include "console/model/causes.h"
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
-
-/* Before the console moves the leaders off a broker, it searches the journal for an earlier
- * evacuation to undo instead. This helper simulates a search that finds none, which opens the
- * dialog for a new evacuation. */
-static void complete_journal_lookup(void)
-{
-    assert_int_equal(ui.lookup, UI_LOOKUP_EVACUATE);
-    assert_int_equal(ui.lookup_broker, 1);
-    ui.lookup = UI_LOOKUP_NOTHING;
-    ui_evacuate(&ui, ui.lookup_broker);
-}
 
 static void offer_resume(void)
 {
@@ -56,7 +45,6 @@ static void test_golden(void **state)
     check("elect-many");
     keys("n");
     keys("2gE");
-    complete_journal_lookup();
     check("evacuate");
     keys("n");
     offer_resume();
@@ -409,30 +397,25 @@ static void test_overview_opens_affected_objects(void **state)
 static void test_interrupted_change_is_offered(void **state)
 {
     (void)state;
+    setenv("XDG_STATE_HOME", "/nonexistent", 1);
+    ui.journal = journal_new();
     ui_show(&ui, model);
     offer_resume();
     keys("c");
-    assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
     assert_true(shows("postponed; use :change resume, :change undo or :change forget 20261123"));
     offer_resume();
     assert_true(shows("r: resume   b: undo   c: forget"));
     keys("c");
-    assert_int_equal(ui.lookup, UI_LOOKUP_FORGET);
-    assert_string_equal(ui.lookup_id, "20261123-065131-00");
-    ui.lookup = UI_LOOKUP_NOTHING;
+    assert_true(shows("20261123-065131-00 is not in the journal"));
     offer_resume();
     free(dump());
-    /* Resuming (r) must fail, because the interrupted change was made on a different cluster. */
     keys("r");
-    assert_true(shows("20261123-065131-00 was run on another cluster"));
-    keys(":change undo 20261123-065131-00\n");
-    assert_int_equal(ui.lookup, UI_LOOKUP_UNDO);
+    assert_true(shows("20261123-065131-00 is not in the journal"));
     keys(":broker restore 2\n");
-    assert_int_equal(ui.lookup, UI_LOOKUP_RESTORE);
-    assert_int_equal(ui.lookup_broker, 2);
-    ui.lookup = UI_LOOKUP_NOTHING;
+    assert_string_equal(ui.action.plan.title, "Restore an even share of leaders to broker 2");
+    keys("n");
+    journal_free(ui.journal);
     keys(":broker evacuate x\n4E");
-    assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
     assert_true(shows("select a broker in the brokers view"));
 }
 
@@ -454,7 +437,6 @@ static void test_a_read_only_console_changes_nothing(void **state)
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
         keys(tries[i]);
         assert_int_equal(ui.action.state, ACTION_CLOSED);
-        assert_int_equal(ui.lookup, UI_LOOKUP_NOTHING);
         assert_true(shows("this console is read-only; actions are disabled"));
         keys("g");
     }
@@ -490,7 +472,6 @@ static void test_all_changes_are_shown_if_they_fit(void **state)
     (void)state;
     ui_show(&ui, model);
     keys("2gE");
-    complete_journal_lookup();
     ui.panel.row_top = 1;
     assert_true(shows("orders-0 "));
     assert_true(shows("offsets-0  leader 1 -> 2"));

@@ -5,15 +5,16 @@
  *
  * Failure modes: a future replica that disappears counts as a failed move. Resume and undo compare
  * the journal with the current directories, so an undo also cancels the unfinished moves. */
+#include <stdlib.h>
 #include <string.h>
 
-#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
 #include "console/model/dir_contents.h"
 
 /* Kafka can list neither copy of a replica for a moment while it swaps them. */
 enum { MISSING_GRACE_MS = 3000 };
+
+extern const struct action_ops action_move_dir;
 
 struct planner {
     struct action_plan *plan;
@@ -22,6 +23,27 @@ struct planner {
     int64_t *planned_bytes; /* The bytes that each directory has yet to receive. */
     const char *obstacle;   /* Why the plan cannot run, or NULL. */
 };
+
+/* Parses [TOPIC-PARTITION] BROKER DIR. spec->data is DIR: the destination or "cancel" for one
+ * partition, and otherwise the directory to empty. */
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    action_spec_set_kind(spec, &action_move_dir);
+    char *path = spec->data = arena_strdup(&spec->arena, args[count - 1]);
+    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/'; length--) {
+        path[length - 1] = '\0';
+    }
+    enum err e = count == 3 ? action_spec_set_partition(spec, args[0], text) : ERR_NONE;
+    return e == ERR_NONE ? action_spec_set_broker(spec, args[count - 2], text) : e;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    scope->parts |= 1u << MODEL_LOG_DIRS | 1u << MODEL_SETTINGS;
+    scope->dir_contents[scope->dir_contents_count++] = spec->broker;
+    poll_scope_add_settings(scope, "", spec->broker);
+}
 
 static void skip(struct planner *p, struct action_row *row, const char *reason)
 {
@@ -68,9 +90,8 @@ static bool plan_one(struct planner *p, const struct action_spec *spec, struct e
                 (int)spec->partition);
         return false;
     }
-    const struct model_dir *to = strcmp(spec->directory, "cancel") == 0
-                                     ? at.dir
-                                     : action_find_dir(p->broker, spec->directory, text);
+    const struct model_dir *to =
+        strcmp(spec->data, "cancel") == 0 ? at.dir : action_find_dir(p->broker, spec->data, text);
     action_resource_begin(p->plan, 1);
     if (to != NULL) {
         add_move(p, at, to);
@@ -81,7 +102,7 @@ static bool plan_one(struct planner *p, const struct action_spec *spec, struct e
 static bool plan_emptying(struct planner *p, const struct action_spec *spec,
                           const struct action_plan *previewed, struct err_text *text)
 {
-    const struct model_dir *dir = action_find_dir(p->broker, spec->directory, text);
+    const struct model_dir *dir = action_find_dir(p->broker, spec->data, text);
     if (dir == NULL) {
         return false;
     }
@@ -148,11 +169,11 @@ static void set_title(char title[TEXT_MAX], const struct action_spec *spec)
     if (spec->entry != NULL) {
         text_add(title, "%s", text_sanitize(spec->entry->title, safe));
     } else if (spec->topic[0] == '\0') {
-        text_add(title, "Empty %s on broker %d", text_sanitize(spec->directory, safe),
+        text_add(title, "Empty %s on broker %d", text_sanitize(spec->data, safe),
                  (int)spec->broker);
     } else {
         text_add(title, "%s %s-%d on broker %d",
-                 strcmp(spec->directory, "cancel") == 0 ? "Cancel the move of" : "Move",
+                 strcmp(spec->data, "cancel") == 0 ? "Cancel the move of" : "Move",
                  text_sanitize(spec->topic, safe), (int)spec->partition, (int)spec->broker);
     }
 }
@@ -161,9 +182,8 @@ static bool plan_moves(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, const struct action_plan *previewed,
                        struct err_text *text)
 {
-    struct planner p = {.plan = plan, .model = m, .broker = model_find_broker(m, spec->broker)};
+    struct planner p = {.plan = plan, .model = m, .broker = action_find_broker(spec, m, text)};
     if (p.broker == NULL) {
-        err_set(text, "broker %d does not exist", (int)spec->broker);
         return false;
     }
     set_title(plan->title, spec);
@@ -178,6 +198,7 @@ static bool plan_moves(struct action_plan *plan, const struct action_spec *spec,
         return false;
     }
     plan->needs_verification = true;
+    plan->volatile_rows = spec->entry != NULL;
     plan->possible = p.obstacle == NULL && plan->change_count > 0;
     plan->already_applied = p.obstacle == NULL && plan->change_count == 0;
     if (p.obstacle != NULL) {
@@ -284,19 +305,101 @@ static const char *advice(int16_t code)
     }
 }
 
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct alter_replica_log_dirs_response *response = body;
+    for (int32_t i = 0; i < response->results.count; i++) {
+        const struct alter_replica_log_dirs_response_result *t = &response->results.items[i];
+        for (int32_t k = 0; k < t->partitions.count; k++) {
+            admin_request_add_result(r, t->topic_name, t->partitions.items[k].partition_index,
+                                     t->partitions.items[k].error_code, WIRE_STR_NULL);
+        }
+    }
+}
+
+/* Directories and topics are keys in Kafka's request, so each must appear only once. The rows of a
+ * topic are adjacent. */
+static void add_row(struct admin_request *r, struct alter_replica_log_dirs_request *body, int index)
+{
+    const struct action_row *row = &r->plan->rows[index];
+    struct alter_replica_log_dirs_request_dir *dir = body->dirs.items;
+    while (dir->topics.count > 0 && !wire_str_is(dir->path, row->to_text)) {
+        dir++;
+    }
+    if (dir->topics.count == 0) {
+        body->dirs.count++;
+        dir->path = wire_str(row->to_text);
+        dir->topics.items =
+            arena_array(&r->arena, (size_t)r->plan->row_count, sizeof *dir->topics.items);
+    }
+    if (dir->topics.count == 0 ||
+        !wire_str_is(dir->topics.items[dir->topics.count - 1].name, row->topic)) {
+        size_t capacity = (size_t)action_rows_of_topic(r->plan, index);
+        dir->topics.items[dir->topics.count++] = (struct alter_replica_log_dirs_request_topic){
+            .name = wire_str(row->topic),
+            .partitions = {arena_array(&r->arena, capacity, sizeof(int32_t)), 0}};
+    }
+    struct alter_replica_log_dirs_request_topic *topic = &dir->topics.items[dir->topics.count - 1];
+    topic->partitions.items[topic->partitions.count++] = row->partition;
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct alter_replica_log_dirs_request *body = arena_alloc(&r->arena, sizeof *body);
+    body->dirs.items = arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *body->dirs.items);
+    for (int i = 0; i < a->plan.row_count; i++) {
+        if (a->plan.rows[i].skip_reason == NULL) {
+            add_row(r, body, i);
+        }
+    }
+    admin_request_send(r, cluster_broker(a->spec.broker), WIRE_ALTER_REPLICA_LOG_DIRS, INT16_MAX,
+                       body);
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    (void)a;
+    bytes_printf(out, "kafka-reassign-partitions.sh --execute --reassignment-json-file FILE, with "
+                      "\"log_dirs\" for each partition");
+}
+
+static int64_t copy_rate(const struct action_spec *spec, const struct model *m)
+{
+    const struct model_settings *s = model_find_settings(m, NULL, spec->broker);
+    if (s == NULL || s->read_ms == 0) {
+        return MODEL_UNKNOWN;
+    }
+    const struct model_setting *setting = model_find_setting(s, DIR_MOVE_THROTTLE_CONFIG);
+    if (setting != NULL && setting->value == NULL) {
+        return MODEL_UNKNOWN;
+    }
+    int64_t rate = setting == NULL ? INT64_MAX : strtoll(setting->value, NULL, 10);
+    return rate == INT64_MAX ? MODEL_NONE : rate > 0 ? rate : 1;
+}
+
 const struct action_ops action_move_dir = {
     .name = "move-dir",
-    .reversible = true,
-    .plan = plan_moves,
+    .parse = parse,
+    .poll_scope = poll_scope,
     .is_fresh = dirs_fresh,
-    .confirm_hint = "y: apply",
+    .awaited_node = "the broker",
+    .plan = plan_moves,
+    .row = format_row,
+    .kafka_command = kafka_command,
+    .send = send_request,
+    .read_response = read_response,
+    .advance = track_moves,
+    .local_copy_rate = copy_rate,
+    .verify = verify_moves,
+    .state_label = "replicas",
     .failed = "Move failed",
     .api = "AlterReplicaLogDirs",
-    .state_label = "replicas",
-    .row = format_row,
-    .done = action_resource_done,
     .unknown = "The broker may still be moving the replicas. Resume the action to follow them.",
     .advice = advice,
-    .verify = verify_moves,
-    .advance = track_moves,
+    .undo = action_replan,
+    .resume = action_replan,
+    .checks_topic_ids = true,
 };
+ACTION_REGISTER(action_move_dir);
+
+const struct action_ops action_empty_dir = {.parse = parse};

@@ -3,97 +3,18 @@
  * The remaining work is derived from the cluster's current state, not from recorded responses. A
  * partition is changed only if it still has the expected starting assignment. It is skipped if it
  * already has the desired assignment, or if another client has reassigned it. */
-#include <stdio.h>
-#include <string.h>
+#include "console/actions/kinds/partition_replay.h"
 
-#include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/kinds/placement.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS };
 
-/* The messages for partitions that can never be resumed or undone. They are named constants because
- * is_obsolete() compares their addresses. */
 static const char skip_unchanged[] = "not changed by the original action";
+static const char skip_done[] = "already done";
 static const char skip_deleted[] = "the partition was deleted";
 static const char skip_recreated[] = "the topic was deleted and recreated";
 static const char skip_modified[] = "the replicas have changed since the original action";
-
-/* Returns true if the journaled action consists of a single request, and so cannot be resumed. This
- * covers offset, topic, group and config changes, where the console cannot tell whether the request
- * was applied. It also covers unclean elections, which are unsafe to repeat. */
-static bool is_one_request(const struct journal_entry *r)
-{
-    return (r->phases & (1u << ACTION_PHASE_RESOURCE | 1u << ACTION_PHASE_OFFSETS)) != 0 ||
-           strcmp(r->kind, action_unclean.name) == 0;
-}
-
-enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entry, bool undo,
-                            struct err_text *text)
-{
-    if (undo && !entry->reversible) {
-        err_set(text, "action %s (%s) cannot be undone", entry->id, entry->title);
-        return ERR_UNSUPPORTED;
-    }
-    if (undo && entry->undone_by[0] != '\0') {
-        err_set(text, "action %s was already undone by %s", entry->id,
-                journal_status_text(entry->undone_by));
-        return ERR_UNSUPPORTED;
-    }
-    /* There is nothing to undo if the journal says that the action's only request had no effect.
-     * Reassignments skip this check, because their undo is computed from the current cluster
-     * metadata. */
-    if (undo && is_one_request(entry) && strcmp(entry->status, JOURNAL_CHANGED_NOTHING) == 0) {
-        err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", entry->id,
-                entry->title);
-        return ERR_UNSUPPORTED;
-    }
-    const struct action_ops *ops = action_kind_named(entry->kind);
-    if (ops != NULL && (undo ? ops->undo : ops->resume) != NULL) {
-        action_spec_init(spec, ops);
-        snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);
-        snprintf(spec->group, sizeof spec->group, "%s", entry->group);
-        spec->broker = entry->broker;
-        spec->entry = entry;
-        spec->undo = undo;
-        enum err e = (undo ? ops->undo : ops->resume)(spec, text);
-        if (e != ERR_NONE) {
-            spec->entry = NULL;
-            action_spec_free(spec);
-        }
-        return e;
-    }
-    *spec = (struct action_spec){.id = ACTION_REPLAY, .partition = -1, .broker = entry->broker};
-    spec->entry = entry;
-    spec->undo = undo;
-    if (strcmp(entry->kind, action_move_dir.name) == 0) {
-        spec->id = ACTION_MOVE_DIR;
-        return ERR_NONE;
-    }
-    if (undo && strcmp(entry->kind, "config") == 0) {
-        enum err e = action_spec_undo_config(spec, entry, text);
-        spec->entry = e == ERR_NONE ? entry : NULL;
-        spec->undo = true;
-        return e;
-    }
-    if (undo && strcmp(entry->kind, action_security.name) == 0) {
-        action_spec_undo_security(spec, entry);
-    }
-    if (!undo && is_one_request(entry)) {
-        err_set(text,
-                "action %s was a single request and cannot be resumed; check its result and rerun "
-                "it if needed",
-                entry->id);
-        return ERR_UNSUPPORTED;
-    }
-    if ((entry->phases & MOVES) == 0 && entry->group[0] != '\0') {
-        spec->id = ACTION_RESET;
-        spec->reset_target = ACTION_TO_JOURNAL;
-        snprintf(spec->group, sizeof spec->group, "%s", entry->group);
-    }
-    return ERR_NONE;
-}
 
 /* Returns the leader that the partition will end up with. A preferred election can elect only the
  * first replica, so this is `wanted` if it is first in the replica list `order`. Otherwise it is
@@ -193,8 +114,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     if (original->skip_reason != NULL) {
         row->skip_reason = skip_unchanged;
     } else if (row->skip_reason == NULL && !action_row_changes(plan, row)) {
-        row->skip_reason = "already done";
-        row->end = 1;
+        row->skip_reason = skip_done;
     }
     bool copied =
         row->skip_reason == NULL && (row->cancel_first || continues || adds_replica(p, order));
@@ -205,20 +125,6 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     plan->copies_data = plan->copies_data || copied;
 }
 
-/* Returns true if nothing is left to resume or undo: every planned change is either already applied
- * or can never be applied (for example, because its topic was deleted). */
-static bool is_obsolete(const struct action_plan *plan)
-{
-    bool all = true;
-    for (int i = 0; i < plan->row_count; i++) {
-        const char *note = plan->rows[i].skip_reason;
-        all = all && note != NULL &&
-              (plan->rows[i].end == 1 || note == skip_unchanged || note == skip_deleted ||
-               note == skip_recreated || note == skip_modified);
-    }
-    return all;
-}
-
 static void validate(struct action_plan *plan, int matching)
 {
     int skipped = plan->row_count - plan->change_count - matching;
@@ -227,7 +133,6 @@ static void validate(struct action_plan *plan, int matching)
              plan->change_count, matching, skipped);
     plan->possible = plan->change_count > 0;
     plan->already_applied = plan->change_count == 0 && skipped == 0;
-    plan->obsolete = !plan->already_applied && is_obsolete(plan);
     if (plan->already_applied) {
         text_add(plan->notice, "Nothing to do: all partitions already match the plan.");
     } else if (plan->change_count == 0) {
@@ -247,6 +152,12 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     (void)previewed;
     (void)text;
     text_add(plan->title, "%s", text_sanitize(entry->title, safe));
+    const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
+    if (moves->state == MODEL_UNREAD && moves->error == NULL) {
+        plan->pending = true;
+        text_add(plan->notice, "Waiting for the reassignments in progress.");
+        return true;
+    }
     plan->phases = entry->phases;
     plan->needs_verification = true;
     text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id,
@@ -257,7 +168,7 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     int matching = 0;
     for (int i = 0; i < entry->row_count; i++) {
         add_row(plan, spec, m, &entry->rows[i]);
-        matching += plan->rows[i].skip_reason != NULL && plan->rows[i].end == 1;
+        matching += plan->rows[i].skip_reason == skip_done;
     }
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     validate(plan, matching);
@@ -275,10 +186,6 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              action_progress(a).done, action_plural(action_progress(a).done));
 }
 
-static const char unknown_advice[] =
-    "The last request may have succeeded and will not be retried. Repeating the command is safe: "
-    "completed partitions are skipped.";
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int matching = 0;
@@ -295,18 +202,23 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     return matching == a->plan.change_count;
 }
 
-const struct action_ops action_replay = {
+static const struct action_ops replay = {
     .name = "replay",
-    .reversible = true,
+    .poll_scope = action_poll_replica_sizes,
     .plan = plan_replay,
-    .is_fresh = action_reassignments_fresh,
-    .confirm_hint = "y: apply",
-    .failed = "Request failed",
-    .api = "AlterPartitionReassignments",
-    .state_label = "partitions",
     .row = action_format_leader_row,
-    .done = format_success,
-    .unknown = unknown_advice,
-    .advice = action_reassign_advice,
     .verify = verify,
+    .state_label = "partitions",
+    .done = format_success,
+    .failed = "Request failed",
+    .checks_topic_ids = true,
+    PARTITION_REPLAY_OPS,
 };
+ACTION_REGISTER(replay);
+
+enum err partition_replay_begin(struct action_spec *spec, struct err_text *text)
+{
+    (void)text;
+    action_spec_set_kind(spec, &replay);
+    return ERR_NONE;
+}

@@ -4,16 +4,10 @@
  * replica is elected. The evacuated broker goes last, so automatic leader rebalancing does not move
  * leadership back. The new leader is the candidate that leads the fewest partitions. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/actions/engine/action_ops.h"
-
-void action_spec_evacuate(struct action_spec *spec, int32_t broker)
-{
-    *spec = (struct action_spec){.id = ACTION_EVACUATE, .partition = -1, .broker = broker};
-}
+#include "console/actions/kinds/partition_replay.h"
 
 struct leader_counts {
     const struct model *m;
@@ -154,8 +148,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     char word[TEXT_MAX];
     (void)previewed;
     text_add(plan->title, "Evacuate the leaders of broker %d", (int)spec->broker);
-    if (model_find_broker(m, spec->broker) == NULL) {
-        err_set(text, "broker %d does not exist", (int)spec->broker);
+    if (action_find_broker(spec, m, text) == NULL) {
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
@@ -178,6 +171,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
                  plan->row_count - plan->change_count,
                  action_plural(plan->row_count - plan->change_count));
     }
+    action_warn_hidden_topics(plan, m);
     return true;
 }
 
@@ -188,9 +182,6 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              action_progress(a).done, action_plural(action_progress(a).done), (int)a->spec.broker,
              (int)a->spec.broker);
 }
-
-static const char unknown_advice[] = "The last request may have succeeded and will not be retried. "
-                                     "Resuming is safe: completed partitions are skipped.";
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
@@ -203,16 +194,14 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_evacuate = {
     .name = "evacuate",
-    .reversible = true,
+    .parse = action_parse_broker,
     .plan = plan_evacuation,
-    .is_fresh = action_reassignments_fresh,
-    .confirm_hint = "y: evacuate",
-    .failed = "Evacuation failed",
-    .api = "AlterPartitionReassignments",
-    .state_label = "leaders",
     .row = action_format_leader_row,
-    .done = format_success,
-    .unknown = unknown_advice,
-    .advice = action_reassign_advice,
+    .confirm_hint = "y: evacuate",
     .verify = verify,
+    .state_label = "leaders",
+    .done = format_success,
+    .failed = "Evacuation failed",
+    PARTITION_REPLAY_OPS,
 };
+ACTION_REGISTER(action_evacuate);

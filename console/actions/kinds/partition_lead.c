@@ -1,15 +1,13 @@
 /* Makes a given broker the leader of a partition. Kafka can only elect the preferred leader, so the
  * broker is first moved to the front of the replica list. */
-#include <stdio.h>
-#include <string.h>
+#include "console/actions/kinds/partition_replay.h"
 
-#include "console/actions/engine/action_ops.h"
-
-enum err action_spec_set_leader(struct action_spec *spec, const char *topic, int32_t partition,
-                                int32_t broker, struct err_text *text)
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
 {
-    *spec = (struct action_spec){.id = ACTION_SET_LEADER, .partition = partition, .broker = broker};
-    return action_spec_set_topic(spec, topic, text);
+    (void)count;
+    enum err e = action_spec_set_partition(spec, args[0], text);
+    return e == ERR_NONE ? action_spec_set_broker(spec, args[1], text) : e;
 }
 
 static void validate(struct action_plan *plan, const struct action_spec *spec,
@@ -47,17 +45,15 @@ static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
 {
     char safe[TEXT_MAX];
     char word[TEXT_MAX];
-    const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
+    const struct model_partition *p = action_find_partition(spec, m, text);
     (void)previewed;
     text_add(plan->title, "Make broker %d the leader of %s-%d", (int)spec->broker,
              text_sanitize(spec->topic, safe), (int)spec->partition);
     if (p == NULL) {
-        err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
     plan->needs_verification = true;
-    plan->new_leader = spec->broker;
     validate(plan, spec, m, p);
     struct action_row *row = action_add_single_row(plan, p, spec->broker);
     row->replicas = action_replicas_of(plan, p);
@@ -82,10 +78,6 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              text_sanitize(a->spec.topic, safe), (int)a->spec.partition);
 }
 
-static const char unknown_advice[] =
-    "The request may have succeeded and will not be retried. Check the "
-    "partition's replicas and leader.";
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
@@ -98,15 +90,13 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_set_leader = {
     .name = "lead",
-    .reversible = true,
+    .parse = parse,
     .plan = plan_lead,
-    .is_fresh = action_reassignments_fresh,
     .confirm_hint = "y: change leader",
-    .failed = "Request failed",
-    .api = "AlterPartitionReassignments",
+    .verify = verify,
     .state_label = "leader",
     .done = format_success,
-    .unknown = unknown_advice,
-    .advice = action_reassign_advice,
-    .verify = verify,
+    .failed = "Request failed",
+    PARTITION_REPLAY_OPS,
 };
+ACTION_REGISTER(action_set_leader);

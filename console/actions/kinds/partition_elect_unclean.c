@@ -1,16 +1,14 @@
 /* Unclean leader election for an offline partition. This is a last resort: records that the new
  * leader lacks are lost, and their offsets are reused. */
 #include <stdio.h>
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 
-enum err action_spec_unclean(struct action_spec *spec, const char *topic, int32_t partition,
-                             struct err_text *text)
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
 {
-    enum err e = action_spec_elect(spec, topic, partition, text);
-    spec->id = ACTION_UNCLEAN;
-    return e;
+    (void)count;
+    return action_spec_set_partition(spec, args[0], text);
 }
 
 /* Appends the ids of the replicas on live brokers and returns their count. */
@@ -32,12 +30,11 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
                          struct err_text *text)
 {
     char safe[TEXT_MAX];
-    const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
+    const struct model_partition *p = action_find_partition(spec, m, text);
     (void)previewed;
     text_add(plan->title, "Unclean leader election for %s-%d", text_sanitize(spec->topic, safe),
              (int)spec->partition);
     if (p == NULL) {
-        err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
     plan->phases = 1u << ACTION_PHASE_LEADERS;
@@ -75,9 +72,6 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
              (int)a->spec.partition);
 }
 
-static const char unknown_advice[] =
-    "The election may have succeeded and will not be retried. Check the current leader.";
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
@@ -90,14 +84,16 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_unclean = {
     .name = "unclean-elect",
+    .parse = parse,
     .plan = plan_unclean,
-    .is_fresh = action_cluster_fresh,
     .confirm_hint = "y: elect",
     .failed = "Election failed",
     .api = "ElectLeaders version 1",
     .state_label = "leader",
     .done = format_success,
-    .unknown = unknown_advice,
+    .unknown = "The election may have succeeded and will not be retried. Check the current leader.",
     .advice = action_elect_advice,
     .verify = verify,
+    .irreversible = "the records that the new leader lacks are lost",
 };
+ACTION_REGISTER(action_unclean);

@@ -1,0 +1,21 @@
+/* Moves all replicas off a broker. */
+#include "console/actions/kinds/rebalance.h"
+
+static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, const struct action_plan *previewed,
+                       struct err_text *text)
+{
+    const struct model_broker *b = action_find_broker(spec, m, text);
+    if (b == NULL || rebalance_reuse(plan, m, previewed)) {
+        return b != NULL;
+    }
+    text_add(plan->title, "Drain broker %d of all replicas", (int)b->id);
+    rebalance_plan(plan, m, (struct placement_goal){.kind = PLACEMENT_DRAIN, .broker = b->id},
+                   false);
+    action_warn_hidden_topics(plan, m);
+    return true;
+}
+
+const struct action_ops action_drain = {
+    .name = "drain", .parse = action_parse_broker, .plan = plan_drain, REBALANCE_OPS};
+ACTION_REGISTER(action_drain);

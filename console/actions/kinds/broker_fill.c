@@ -1,0 +1,25 @@
+/* Moves replicas to a new broker until it has an even share. */
+#include "console/actions/kinds/rebalance.h"
+#include "console/model/dir_contents.h"
+
+static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
+                      const struct model *m, const struct action_plan *previewed,
+                      struct err_text *text)
+{
+    const struct model_broker *b = action_find_broker(spec, m, text);
+    if (b == NULL || rebalance_reuse(plan, m, previewed)) {
+        return b != NULL;
+    }
+    bool cordoned = model_broker_is_cordoned(b);
+    if (cordoned) {
+        text_add(plan->notice, "Cannot reassign: broker %d is cordoned.", (int)b->id);
+    }
+    text_add(plan->title, "Move an even share of replicas to broker %d", (int)b->id);
+    rebalance_plan(plan, m, (struct placement_goal){.kind = PLACEMENT_SPREAD, .broker = b->id},
+                   cordoned || rebalance_refuses_broker(plan, b));
+    return true;
+}
+
+const struct action_ops action_spread = {
+    .name = "spread", .parse = action_parse_broker, .plan = plan_fill, REBALANCE_OPS};
+ACTION_REGISTER(action_spread);

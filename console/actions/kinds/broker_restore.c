@@ -1,0 +1,49 @@
+/* Moves leaderships back to a broker by undoing its evacuation. If the journal has none, as when
+ * another operator evacuated the broker, the broker gets an even share of leaders instead. */
+#include "console/actions/journal/journal.h"
+#include "console/actions/kinds/rebalance.h"
+
+static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+{
+    const char *cluster_id = m->cluster_id == NULL ? "" : m->cluster_id;
+    struct journal_entry *entry = journal_find_evacuation(spec->journal, cluster_id, spec->broker);
+    if (entry == NULL) {
+        return ERR_NONE;
+    }
+    action_spec_free(spec);
+    enum err e = action_spec_replay(spec, entry, true, text);
+    if (e != ERR_NONE) {
+        journal_entry_free(entry);
+    }
+    return e;
+}
+
+static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, const struct action_plan *previewed,
+                       struct err_text *text)
+{
+    const struct model_broker *b = action_find_broker(spec, m, text);
+    if (b == NULL || rebalance_reuse(plan, m, previewed)) {
+        return b != NULL;
+    }
+    text_add(plan->title, "Restore an even share of leaders to broker %d", (int)b->id);
+    text_add(action_add_detail(plan, "note"),
+             "No active evacuation of broker %d is recorded on this machine, so its earlier "
+             "leaderships are not known. To even out all brokers, use: cluster balance-leaders",
+             (int)b->id);
+    bool unavailable = rebalance_refuses_broker(plan, b);
+    if (!unavailable && b->out_of_sync > 0) {
+        text_add(plan->notice, "Cannot restore broker %d until all its replicas are in sync.",
+                 (int)b->id);
+    }
+    rebalance_plan(plan, m, (struct placement_goal){.kind = PLACEMENT_LEADERS, .broker = b->id},
+                   unavailable || b->out_of_sync > 0);
+    return true;
+}
+
+const struct action_ops action_restore = {.name = "balance-leaders",
+                                          .parse = action_parse_broker,
+                                          .resolve = resolve,
+                                          .plan = plan_share,
+                                          REBALANCE_OPS};
+ACTION_REGISTER(action_restore);

@@ -1,0 +1,57 @@
+/* Evens out leaders or disk usage across the brokers. */
+#include "console/actions/kinds/rebalance.h"
+
+static bool plan_leaders(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, const struct action_plan *previewed,
+                         struct err_text *text)
+{
+    (void)text;
+    if (!rebalance_reuse(plan, m, previewed)) {
+        text_add(plan->title, "Balance the brokers by leaders");
+        rebalance_plan(plan, m,
+                       (struct placement_goal){.kind = PLACEMENT_LEADERS, .broker = spec->broker},
+                       false);
+    }
+    return true;
+}
+
+const struct action_ops action_balance_leaders = {
+    .name = "balance-leaders", .plan = plan_leaders, REBALANCE_OPS};
+ACTION_REGISTER(action_balance_leaders);
+
+/* Returns true, and explains why in plan->notice, if a live broker has not reported its disk usage.
+ * Balancing cannot proceed then, because that broker would appear to be empty. */
+static bool await_sizes(struct action_plan *plan, const struct model *m)
+{
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_broker *b = &m->brokers[i];
+        if (b->alive && !model_known(b->size_bytes)) {
+            plan->pending = b->size_bytes != MODEL_DENIED;
+            text_add(plan->notice,
+                     plan->pending ? "Waiting for broker %d to report its replica sizes."
+                                   : "Cannot balance: not authorized to describe the log "
+                                     "directories of broker %d.",
+                     (int)b->id);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, const struct action_plan *previewed,
+                       struct err_text *text)
+{
+    (void)text;
+    if (!rebalance_reuse(plan, m, previewed)) {
+        text_add(plan->title, "Balance the brokers by bytes");
+        rebalance_plan(plan, m,
+                       (struct placement_goal){.kind = PLACEMENT_BYTES, .broker = spec->broker},
+                       await_sizes(plan, m));
+    }
+    return true;
+}
+
+const struct action_ops action_balance_bytes = {
+    .name = "balance-bytes", .plan = plan_bytes, REBALANCE_OPS};
+ACTION_REGISTER(action_balance_bytes);

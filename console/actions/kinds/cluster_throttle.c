@@ -1,0 +1,250 @@
+/* Sets or removes the replication throttle of all brokers; see replication_throttle.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/replication_throttle.h"
+#include "console/model/units.h"
+
+enum { MIN_RATE = 1000, LOW_RATE = 1000 * 1000 };
+
+/* Returns the requested bytes per second, or 0 to remove the throttle. */
+static int64_t rate_of(const struct action_spec *spec)
+{
+    return *(const int64_t *)spec->data;
+}
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    char size[32];
+    const char *word = args[0];
+    size_t length = strlen(word);
+    (void)count;
+    if (strcmp(word, "off") == 0) {
+        return ERR_NONE;
+    }
+    length -= length > 2 && strcmp(word + length - 2, "/s") == 0 ? 2 : 0;
+    snprintf(size, sizeof size, "%.*s", (int)length, word);
+    if (length >= sizeof size || !text_parse_size(size, spec->data) || rate_of(spec) < MIN_RATE) {
+        err_set(text,
+                "throttle %.40s: expected a rate with a unit (1KB or more), such as 20MB, or off",
+                word);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    (void)spec;
+    scope->parts |= 1u << MODEL_SETTINGS;
+    scope->broker_settings = true;
+}
+
+static bool amend(struct action *running, const struct action_spec *spec)
+{
+    return throttle_request_rate(running, rate_of(spec));
+}
+
+/* Returns true if both of the broker's rates equal `rate`, where 0 stands for none. */
+static bool has_rate(const struct model *m, int32_t broker, int64_t rate)
+{
+    int64_t wanted = rate > 0 ? rate : MODEL_NONE;
+    return throttle_rate_of(m, broker, THROTTLE_LEADER) == wanted &&
+           throttle_rate_of(m, broker, THROTTLE_FOLLOWER) == wanted;
+}
+
+/* Plans setting the throttle rate of every live broker to `rate` (0 removes the throttle). Returns
+ * false if some broker's current configs have not been fetched. */
+static bool add_brokers(struct action_plan *plan, const struct model *m, int64_t rate)
+{
+    for (int i = 0; i < m->broker_count; i++) {
+        char id[16];
+        char resource[32];
+        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
+        if (!m->brokers[i].alive) {
+            continue;
+        }
+        snprintf(id, sizeof id, "%d", (int)m->brokers[i].id);
+        if (s == NULL || s->read_ms == 0) {
+            snprintf(resource, sizeof resource, "broker %s", id);
+            action_await_settings(plan, s, resource);
+            return false;
+        }
+        if (!has_rate(m, m->brokers[i].id, rate)) {
+            throttle_add_broker(plan, m, m->brokers[i].id, rate);
+        }
+    }
+    return true;
+}
+
+/* Warns that brokers that are down will keep their old throttle rate, because a broker config
+ * change must be sent to that broker. */
+static void warn_down_brokers(struct action_plan *plan, const struct model *m)
+{
+    int count = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        if (!m->brokers[i].alive) {
+            text_add(count == 0 ? action_add_notice(plan) : plan->notice, "%s%d",
+                     count == 0 ? "Brokers that are down keep their current throttle: " : ",",
+                     (int)m->brokers[i].id);
+            count++;
+        }
+    }
+    text_add(plan->notice, "%s", count > 0 ? "." : "");
+}
+
+static bool plan_throttle(struct action_plan *plan, const struct action_spec *spec,
+                          const struct model *m, const struct action_plan *previewed,
+                          struct err_text *text)
+{
+    char size[TEXT_MAX];
+    bool off = rate_of(spec) == 0;
+    (void)previewed;
+    (void)text;
+    action_resource_begin(plan, m->broker_count + m->topic_count + 1);
+    plan->volatile_rows = true; /* The partitions that are moving change from poll to poll. */
+    text_add(plan->title, "%s",
+             off ? "Remove all replication throttles" : "Set a replication throttle");
+    text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : text_size(rate_of(spec), size),
+             off ? "" : "/s per broker, for both leader and follower traffic");
+    if (!off) {
+        text_add(
+            action_add_detail(plan, "applies to"),
+            "partitions that are being reassigned, now or later, until `cluster throttle off`");
+    }
+    if (!off && rate_of(spec) < LOW_RATE) {
+        text_add(action_add_detail(plan, "warning"),
+                 "a partition that is written faster than this will never finish moving");
+    }
+    int throttled = 0;
+    bool read = add_brokers(plan, m, rate_of(spec));
+    for (int i = 0; read && i < m->topic_count; i++) {
+        const struct model_topic *t = &m->topics[i];
+        throttled += t->throttled;
+        if (!off) {
+            throttle_change_lists(plan, t, &(struct throttle_list_change){.enabled = true});
+        } else if (t->throttled) {
+            action_resource_row(plan, t->name, "throttled", NULL);
+        }
+    }
+    if (!off && throttled > 0) {
+        text_add(action_add_detail(plan, "note"),
+                 "the rate also applies to the replicas already listed as throttled in %d topic%s",
+                 throttled, action_plural(throttled));
+    }
+    plan->possible = read && plan->change_count > 0;
+    plan->already_applied = read && plan->change_count == 0;
+    text_add(plan->notice, "%s",
+             plan->already_applied ? "Nothing to do: the throttles are already set as requested."
+                                   : "");
+    if (read) {
+        warn_down_brokers(plan, m);
+    }
+    return true;
+}
+
+static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX])
+{
+    if (!action_cluster_fresh(spec, m, since_ms, why) ||
+        m->parts[MODEL_CONFIGS].read_ms < since_ms) {
+        return false;
+    }
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
+        if (m->brokers[i].alive && (s == NULL || s->read_ms < since_ms)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void add_rate(char out[TEXT_MAX], const char *rate)
+{
+    char size[TEXT_MAX];
+    if (rate == NULL) {
+        text_add(out, "not throttled");
+    } else {
+        text_add(out, "%s/s", text_size(strtoll(rate, NULL, 10), size));
+    }
+}
+
+static void format_row(const struct action_row *r, char out[TEXT_MAX])
+{
+    if (!throttle_row_is_broker(r)) {
+        text_add(out, "%s",
+                 r->to_text == NULL ? "throttled -> not throttled"
+                                    : "throttle the partitions that are moving");
+        return;
+    }
+    out[0] = '\0';
+    text_add(out, "broker %s  ", r->topic);
+    add_rate(out, r->from_text);
+    text_add(out, " -> ");
+    add_rate(out, r->to_text);
+}
+
+static void format_success(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "%s: updated %d broker or topic resource%s.",
+             rate_of(&a->spec) == 0 ? "Throttles removed" : "Throttle set", a->plan.change_count,
+             action_plural(a->plan.change_count));
+}
+
+static const char *error_advice(int16_t code)
+{
+    if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED || code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+        return "Changing throttles requires the ALTER_CONFIGS permission.";
+    }
+    return action_resource_advice(code);
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    (void)a;
+    bytes_printf(out, "kafka-reassign-partitions.sh (--throttle sets a throttle, --verify removes "
+                      "it), or kafka-configs.sh for each broker and topic");
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    bool applied = true;
+    int brokers = 0;
+    int topics = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        brokers += model_known(throttle_rate_of(m, m->brokers[i].id, THROTTLE_LEADER));
+        applied =
+            applied && (!m->brokers[i].alive || has_rate(m, m->brokers[i].id, rate_of(&a->spec)));
+    }
+    for (int i = 0; i < m->topic_count; i++) {
+        topics += m->topics[i].throttled;
+    }
+    text_add(now, "%d broker%s and %d topic%s are throttled", brokers, action_plural(brokers),
+             topics, action_plural(topics));
+    return applied && (rate_of(&a->spec) > 0 || topics == 0);
+}
+
+const struct action_ops action_throttle = {
+    .name = "throttle",
+    .data_size = sizeof(int64_t),
+    .parse = parse,
+    .poll_scope = poll_scope,
+    .is_fresh = is_fresh,
+    .plan = plan_throttle,
+    .amend = amend,
+    .row = format_row,
+    .kafka_command = kafka_command,
+    .send = throttle_send,
+    .verify = verify,
+    .state_label = "throttles",
+    .done = format_success,
+    .failed = "Throttle change failed",
+    .api = "IncrementalAlterConfigs",
+    .unknown =
+        "The request may have succeeded and will not be retried. Repeating the command is safe.",
+    .advice = error_advice,
+    .irreversible = "the previous lists of throttled replicas are not recorded",
+};
+ACTION_REGISTER(action_throttle);

@@ -1,0 +1,262 @@
+/* Starts or cancels the reassignment of one partition (KIP-455).
+ *
+ * Removed replicas are deleted only after the added ones have joined the ISR. Until then,
+ * cancelling restores the original replicas. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "console/actions/kinds/partition_replay.h"
+
+/* Returns the new assignment, preferred leader first. An empty one cancels the reassignment. */
+static struct action_brokers target_of(const struct action_spec *spec)
+{
+    return *(const struct action_brokers *)spec->data;
+}
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    struct action_brokers *target = spec->data;
+    int32_t *ids = arena_array(&spec->arena, ACTION_MAX_REPLICAS, sizeof *ids);
+    char *rest = strcmp(args[1], "cancel") == 0 ? NULL : arena_strdup(&spec->arena, args[1]);
+    (void)count;
+    for (target->ids = ids; rest != NULL; target->count++) {
+        int32_t *id = &ids[target->count];
+        if (target->count == ACTION_MAX_REPLICAS ||
+            action_parse_number(strsep(&rest, ","), "", 0, INT32_MAX, id, text) != ERR_NONE ||
+            action_brokers_contain(*target, *id)) {
+            err_set(text, "expected distinct broker ids with the preferred leader first (2,3,1), "
+                          "or 'cancel'");
+            return ERR_INVALID;
+        }
+    }
+    return action_spec_set_partition(spec, args[0], text);
+}
+
+/* Appends the replicas with adding and removing ones marked, as in "1,2,+4,-3". */
+static void add_replicas(char text[TEXT_MAX], const struct model_partition *p)
+{
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        text_add(text, "%s%s%d", i == 0 ? "" : ",",
+                 r->adding     ? "+"
+                 : r->removing ? "-"
+                               : "",
+                 (int)r->broker);
+    }
+}
+
+static void add_leader(char text[TEXT_MAX], const struct model_partition *p)
+{
+    if (p->leader == MODEL_NO_BROKER) {
+        text_add(text, ", offline");
+    } else {
+        text_add(text, ", leader %d", (int)p->leader);
+    }
+}
+
+/* Returns true if the ongoing reassignment must be cancelled before the new one is submitted. This
+ * works around Apache Kafka's behaviour when the new assignment adds no replica: the controller
+ * keeps waiting for the replicas that the old reassignment was adding. */
+static bool needs_cancellation(struct action_brokers target, const struct model_partition *p)
+{
+    bool unwanted = false;
+    for (int i = 0; i < p->replica_count; i++) {
+        unwanted = unwanted || (p->replicas[i].adding &&
+                                !action_brokers_contain(target, p->replicas[i].broker));
+    }
+    for (int i = 0; i < target.count; i++) {
+        unwanted = unwanted && model_find_replica(p, target.ids[i]) != NULL;
+    }
+    return unwanted && target.count > 0;
+}
+
+/* Returns true if `broker` has a replica of `p`. A replica that is still being added does not count
+ * if its reassignment is about to be cancelled. */
+static bool has_replica(struct action_brokers target, const struct model_partition *p,
+                        int32_t broker)
+{
+    const struct model_replica *r = model_find_replica(p, broker);
+    return r != NULL && !(r->adding && needs_cancellation(target, p));
+}
+
+static void add_target(struct action_plan *plan, struct action_brokers target,
+                       const struct model_partition *p)
+{
+    char *to = action_add_detail(plan, "to");
+    if (target.count == 0) {
+        text_add(to, "the original replicas");
+        return;
+    }
+    action_brokers_list(to, target);
+    if (p->leader != MODEL_NO_BROKER && !action_brokers_contain(target, p->leader)) {
+        text_add(to, " (the leader will change)");
+    }
+}
+
+/* Describes the added and removed replicas, and returns the number added. */
+static int describe_changes(struct action_plan *plan, struct action_brokers target,
+                            const struct model_partition *p)
+{
+    char size[TEXT_MAX];
+    int added = 0;
+    int removed = 0;
+    char *adds = action_add_detail(plan, "adds");
+    for (int i = 0; i < target.count; i++) {
+        if (!has_replica(target, p, target.ids[i])) {
+            text_add(adds, "%s%d", added++ == 0 ? "" : ",", (int)target.ids[i]);
+        }
+    }
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    int64_t bytes = leader == NULL ? MODEL_UNKNOWN : leader->size_bytes;
+    text_add(adds, "%s", added == 0 ? "none; no data is copied" : "");
+    if (added > 0 && model_known(bytes)) {
+        text_add(adds, " (%s to copy)", text_size(bytes * added, size));
+    } else if (added > 0) {
+        text_add(adds, " (size to copy unknown)");
+    }
+    char *removes = action_add_detail(plan, "removes");
+    for (int i = 0; i < p->replica_count; i++) {
+        int32_t broker = p->replicas[i].broker;
+        if (!action_brokers_contain(target, broker) && has_replica(target, p, broker)) {
+            text_add(removes, "%s%d", removed++ == 0 ? "" : ",", (int)broker);
+        }
+    }
+    text_add(removes, "%s", removed == 0 ? "none" : ", once the target replicas are in the ISR");
+    return added;
+}
+
+/* Appends warnings that do not block the reassignment. `adds` is the number of new replicas. */
+static void add_warnings(char notice[TEXT_MAX], struct action_brokers target,
+                         const struct model_partition *p, int adds)
+{
+    if (target.count == 0) {
+        return;
+    }
+    action_warn_replicas(notice, target.count, p->replica_count, p->topic->min_insync);
+    if (adds > 0 && action_copy_blocks_writes(p)) {
+        text_add(notice,
+                 "%sWrites with acks=all will fail until the new replicas catch up, because "
+                 "min.insync.replicas=%" PRId64 ".",
+                 notice[0] == '\0' ? "" : " ", p->topic->min_insync);
+    }
+    if (adds > 0 && p->leader == MODEL_NO_BROKER) {
+        text_add(notice, "%sThe partition is offline; copying starts when it has a leader.",
+                 notice[0] == '\0' ? "" : " ");
+    }
+    if (model_is_reassigning(p)) {
+        text_add(notice, "%sA reassignment is already in progress and will be %s.",
+                 notice[0] == '\0' ? "" : " ",
+                 needs_cancellation(target, p) ? "cancelled first" : "replaced");
+    }
+}
+
+static void validate(struct action_plan *plan, struct action_brokers target, const struct model *m,
+                     const struct model_partition *p, int adds)
+{
+    char *notice = plan->notice;
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    for (int i = 0; i < target.count; i++) {
+        const struct model_broker *b = model_find_broker(m, target.ids[i]);
+        if (b == NULL || b->host == NULL) {
+            text_add(notice, "Cannot reassign: broker %d does not exist.", (int)target.ids[i]);
+            return;
+        }
+        if (!b->alive && !has_replica(target, p, target.ids[i])) {
+            text_add(notice, "Cannot reassign: broker %d is down.", (int)target.ids[i]);
+            return;
+        }
+        if (leader != NULL && !has_replica(target, p, b->id) &&
+            action_lacks_disk_space(b, leader->size_bytes)) {
+            text_add(notice, "Cannot reassign: broker %d does not have enough free disk space.",
+                     (int)b->id);
+            return;
+        }
+    }
+    if (target.count == 0 && !model_is_reassigning(p)) {
+        text_add(notice, "Nothing to do: the partition is not being reassigned.");
+        plan->already_applied = true;
+    } else if (action_has_target_replicas(p, target)) {
+        text_add(notice, "Nothing to do: %s.",
+                 model_is_reassigning(p) ? "this reassignment is already in progress"
+                                         : "the partition already has these replicas");
+        plan->already_applied = true;
+    } else {
+        plan->possible = true;
+        add_warnings(notice, target, p, adds);
+    }
+}
+
+static void add_row(struct action_plan *plan, struct action_brokers target,
+                    const struct model_partition *p)
+{
+    struct action_row *row =
+        action_add_single_row(plan, p, p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader);
+    plan->phases = 1u << ACTION_PHASE_REPLICAS;
+    row->replicas = action_target_replicas(plan, p);
+    row->to_replicas = target;
+    row->cancel_first = needs_cancellation(target, p);
+}
+
+static bool plan_reassignment(struct action_plan *plan, const struct action_spec *spec,
+                              const struct model *m, const struct action_plan *previewed,
+                              struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    struct action_brokers target = target_of(spec);
+    (void)previewed;
+    text_add(plan->title, "%s of %s-%d",
+             target.count == 0 ? "Cancel the reassignment" : "Reassign the replicas",
+             text_sanitize(spec->topic, safe), (int)spec->partition);
+    const struct model_partition *p = action_find_partition(spec, m, text);
+    if (p == NULL) {
+        return false;
+    }
+    text_add(action_add_detail(plan, "partition"), "%s-%d", safe, (int)p->partition);
+    char *from = action_add_detail(plan, "from");
+    add_replicas(from, p);
+    add_leader(from, p);
+    add_target(plan, target, p);
+    int adds = target.count > 0 ? describe_changes(plan, target, p) : 0;
+    validate(plan, target, m, p, adds);
+    add_row(plan, target, p);
+    plan->copies_data = adds > 0;
+    plan->irreversible = target.count == 0;
+    return true;
+}
+
+static void format_success(const struct action *a, char headline[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    text_add(headline, "%s: %s-%d. The partitions view shows its state.",
+             target_of(&a->spec).count == 0 ? "Reassignment cancelled" : "Reassignment started",
+             text_sanitize(a->spec.topic, safe), (int)a->spec.partition);
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
+    if (p == NULL) {
+        return false;
+    }
+    add_replicas(now, p);
+    add_leader(now, p);
+    text_add(now, "%s", model_is_reassigning(p) ? "; reassignment in progress" : "");
+    return !model_is_reassigning(p) &&
+           (target_of(&a->spec).count == 0 || action_has_target_replicas(p, target_of(&a->spec)));
+}
+
+const struct action_ops action_reassign = {
+    .name = "move",
+    .data_size = sizeof(struct action_brokers),
+    .parse = parse,
+    .poll_scope = action_poll_replica_sizes,
+    .plan = plan_reassignment,
+    .verify = verify,
+    .state_label = "replicas",
+    .done = format_success,
+    .failed = "Reassignment failed",
+    PARTITION_REPLAY_OPS,
+};
+ACTION_REGISTER(action_reassign);

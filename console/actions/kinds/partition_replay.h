@@ -1,0 +1,18 @@
+/* Undo and resume for the kinds that change the replicas or leaders of partitions. */
+#ifndef CONSOLE_ACTIONS_KINDS_PARTITION_REPLAY_H
+#define CONSOLE_ACTIONS_KINDS_PARTITION_REPLAY_H
+
+#include "console/actions/engine/action_ops.h"
+
+/* The `undo` and `resume` operation of these kinds. */
+enum err partition_replay_begin(struct action_spec *spec, struct err_text *text);
+
+/* The operations of every kind that sends AlterPartitionReassignments. */
+#define PARTITION_REPLAY_OPS                                                                       \
+    .is_fresh = action_reassignments_fresh, .api = "AlterPartitionReassignments",                  \
+    .unknown = "The last request may have succeeded and will not be retried. Resuming is safe: "   \
+               "completed partitions are skipped.",                                                \
+    .advice = action_reassign_advice, .undo = partition_replay_begin,                              \
+    .resume = partition_replay_begin
+
+#endif

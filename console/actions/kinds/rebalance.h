@@ -1,0 +1,27 @@
+/* The plan of a bulk reassignment, shared by the kinds that let placement.h choose the replicas. */
+#ifndef CONSOLE_ACTIONS_KINDS_REBALANCE_H
+#define CONSOLE_ACTIONS_KINDS_REBALANCE_H
+
+#include "console/actions/kinds/partition_replay.h"
+#include "console/actions/kinds/placement.h"
+
+/* Copies `previewed`, which may be NULL, to `plan` and returns true if all its reassignments are
+ * still valid. Partition sizes change constantly, so a new plan would never match the preview. */
+bool rebalance_reuse(struct action_plan *plan, const struct model *m,
+                     const struct action_plan *previewed);
+/* Plans `goal`. If `refused`, plan->notice already says why the plan cannot run. */
+void rebalance_plan(struct action_plan *plan, const struct model *m, struct placement_goal goal,
+                    bool refused);
+/* Returns true, and sets plan->notice, if the broker cannot take over replicas or leaders. */
+bool rebalance_refuses_broker(struct action_plan *plan, const struct model_broker *b);
+
+void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX]);
+void rebalance_done(const struct action *a, char headline[TEXT_MAX]);
+bool rebalance_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
+
+#define REBALANCE_OPS                                                                              \
+    .poll_scope = action_poll_replica_sizes, .row = rebalance_format_row,                          \
+    .confirm_hint = "y: start", .verify = rebalance_verify, .state_label = "partitions",           \
+    .done = rebalance_done, .failed = "Reassignment failed", PARTITION_REPLAY_OPS
+
+#endif

@@ -1,0 +1,42 @@
+/* Changes a topic's replication factor. */
+#include "console/actions/kinds/rebalance.h"
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    (void)count;
+    enum err e = action_spec_set_topic(spec, args[0], text);
+    return e != ERR_NONE ? e
+                         : action_parse_number(args[1], "a replication factor", 1,
+                                               ACTION_MAX_REPLICAS, spec->data, text);
+}
+
+static bool plan_replicas(struct action_plan *plan, const struct action_spec *spec,
+                          const struct model *m, const struct action_plan *previewed,
+                          struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char warning[TEXT_MAX] = "";
+    int factor = *(const int32_t *)spec->data;
+    const struct model_topic *t = action_find_topic(plan, spec, m, text);
+    if (t == NULL || rebalance_reuse(plan, m, previewed)) {
+        return t != NULL;
+    }
+    text_add(plan->title, "Set the replication factor of topic %s to %d",
+             text_sanitize(spec->topic, safe), factor);
+    rebalance_plan(
+        plan, m, (struct placement_goal){PLACEMENT_REPLICATION_FACTOR, MODEL_NO_BROKER, t, factor},
+        false);
+    action_warn_replicas(warning, factor, factor + 1, t->min_insync);
+    if (plan->possible && warning[0] != '\0') {
+        text_add(action_add_notice(plan), "%s", warning);
+    }
+    return true;
+}
+
+const struct action_ops action_topic_replicas = {.name = "topic-replicas",
+                                                 .data_size = sizeof(int32_t),
+                                                 .parse = parse,
+                                                 .plan = plan_replicas,
+                                                 REBALANCE_OPS};
+ACTION_REGISTER(action_topic_replicas);
