@@ -47,43 +47,7 @@ static void send(struct executor *executor)
         throttle_send(&executor->request, a);
         return;
     }
-    if (a->spec.id == ACTION_CONVERTED || action_ops_of(a)->send != NULL) {
-        admin_request_start(&executor->request, executor->client, a, false, on_response, executor);
-        return;
-    }
-    if (a->spec.id == ACTION_SECURITY) {
-        admin_send_security(&executor->request, executor->client, a, false, on_response, executor);
-        return;
-    }
-    if (a->spec.id == ACTION_ABORT_TRANSACTION) {
-        admin_send_abort(&executor->request, executor->client, &a->plan, on_response, executor);
-        return;
-    }
-    if (a->spec.id == ACTION_SKIP_DAMAGE) {
-        admin_send_skip_damage(&executor->request, executor->client, &a->plan, on_response,
-                               executor);
-        return;
-    }
-    switch (a->batch.phase) {
-    case ACTION_PHASE_REPLICAS:
-        admin_send_reassignments(&executor->request, executor->client, &a->plan, a->batch,
-                                 on_response, executor);
-        break;
-    case ACTION_PHASE_LEADERS:
-        admin_send_elections(&executor->request, executor->client, &a->plan, a->batch, on_response,
-                             executor);
-        break;
-    case ACTION_PHASE_OFFSETS:
-        admin_send_offsets(&executor->request, executor->client, a->spec.group, &a->plan,
-                           on_response, executor);
-        break;
-    case ACTION_PHASE_RESOURCE:
-        admin_send_resource_change(&executor->request, executor->client, &a->spec, &a->plan,
-                                   on_response, executor);
-        break;
-    case ACTION_PHASE_COUNT:
-        UNREACHABLE("invalid admin request type");
-    }
+    admin_request_start(&executor->request, executor->client, a, false, on_response, executor);
 }
 
 static void on_cluster_id(void *ctx, const struct client_result *from)
@@ -147,25 +111,12 @@ void executor_advance(struct executor *executor)
 
 bool executor_validate(struct executor *executor, admin_request_done_fn *done)
 {
-    struct action_spec spec = executor->action->spec;
     if (action_ops_of(executor->action)->can_validate) {
         admin_request_start(&executor->request, executor->client, executor->action, true, done,
                             executor->ctx);
         return true;
     }
-    if (spec.id == ACTION_SECURITY && spec.security_kind == SECURITY_QUOTA) {
-        admin_send_security(&executor->request, executor->client, executor->action, true, done,
-                            executor->ctx);
-        return true;
-    }
-    if (spec.id != ACTION_TOPIC_CREATE && spec.id != ACTION_TOPIC_GROW &&
-        spec.id != ACTION_CONFIG) {
-        return false;
-    }
-    spec.validate_only = true;
-    admin_send_resource_change(&executor->request, executor->client, &spec, &executor->action->plan,
-                               done, executor->ctx);
-    return true;
+    return false;
 }
 
 void executor_stop(struct executor *executor)

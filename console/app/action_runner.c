@@ -332,7 +332,7 @@ static void run_loop(struct runner *p)
 {
     uv_timer_init(&p->loop, &p->timeout);
     p->timeout.data = p;
-    int64_t extra_ms = action_spec_ops(p->spec)->extra_timeout_ms;
+    int64_t extra_ms = p->spec->ops->extra_timeout_ms;
     uv_timer_start(&p->timeout, on_timeout, (uint64_t)(p->options->timeout_ms + extra_ms), 0);
     uv_signal_init(&p->loop, &p->interrupt);
     p->interrupt.data = p;

@@ -106,9 +106,10 @@ void print_progress_end(struct progress_printer *p)
 
 static void print_option(const char *dashes, const char *name, const char *value, FILE *to)
 {
-    char word[TEXT_MAX] = "";
-    action_add_shell_word(word, value);
-    fprintf(to, " %s%s %s", dashes, name, word);
+    struct bytes word = {0};
+    kafka_command_option(&word, "", value);
+    fprintf(to, " %s%s%s", dashes, name, (const char *)word.data);
+    bytes_free(&word);
 }
 
 /* Prints a command with the options that it needs to reach the same cluster. */

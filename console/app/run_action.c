@@ -4,7 +4,6 @@
 
 #include "common/secrets/secrets.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/kinds/offsets_csv.h"
 #include "console/app/json_output.h"
 #include "console/app/print_action.h"
 #include "console/cluster/config/password_source.h"
@@ -44,8 +43,7 @@ static int report(const struct action_run *run, int status)
         return run_action_fail(o, status, run->message);
     }
     if (o->format == FORMAT_CSV && status == RUN_ACTION_DONE) {
-        (action_ops_of(a)->print_csv != NULL ? action_ops_of(a)->print_csv
-                                             : offsets_csv_write)(&a->plan, stdout);
+        action_ops_of(a)->print_csv(&a->plan, stdout);
     } else if (o->format == FORMAT_JSON) {
         json_print_action(a, status, run->message, stdout);
         if (action_resumable(a)) {
@@ -111,9 +109,7 @@ static int run_command(const struct options *o, struct journal *journal)
     }
     const struct command *c = o->command;
     enum err e =
-        c->action != NULL
-            ? action_parse(&spec, c->action, o->words, o->word_count, clock_ms(), journal, &text)
-            : action_spec_parse(&spec, c, o->words, o->word_count, clock_ms(), &text);
+        action_parse(&spec, c->action, o->words, o->word_count, clock_ms(), journal, &text);
     if (e != ERR_NONE) {
         return run_action_fail(o, e == ERR_INVALID ? RUN_ACTION_USAGE : RUN_ACTION_FAILED,
                                text.text);

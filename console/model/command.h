@@ -21,13 +21,7 @@ enum { COMMANDS_MAX_WORDS = 24 }; /* The most words in a command, including its 
 
 enum command_id {
     COMMAND_NONE,
-    COMMAND_RESET,
     COMMAND_RESOURCE, /* The topic, config, group and unregister commands. */
-    COMMAND_SECURITY, /* The user, acl and quota commands that make changes. */
-    COMMAND_ABORT,
-    COMMAND_CORDON,
-    COMMAND_UNCORDON,
-    COMMAND_SKIP_DAMAGE,
 };
 
 enum command_where { COMMAND_IN_SHELL = 1, COMMAND_AT_PROMPT = 2 };

@@ -124,11 +124,9 @@ static bool parse(struct ui *ui, struct action_spec *spec, const struct command 
     if (is_forbidden(ui)) {
         return false;
     }
-    bool valid = c->action == NULL
-                     ? action_spec_parse(spec, c, words, count, ui->now_ms, &why) == ERR_NONE
-                     : command_check_count(c, count, &why) &&
-                           action_parse(spec, c->action, words, count, ui->now_ms, ui->journal,
-                                        &why) == ERR_NONE;
+    bool valid =
+        command_check_count(c, count, &why) &&
+        action_parse(spec, c->action, words, count, ui->now_ms, ui->journal, &why) == ERR_NONE;
     if (!valid) {
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     }

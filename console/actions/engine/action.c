@@ -23,29 +23,9 @@
 
 static unsigned preview_count;
 
-const struct action_ops *action_spec_ops(const struct action_spec *spec)
-{
-    static const struct action_ops *const table[] = {
-        [ACTION_RESET] = &action_reset,
-        [ACTION_TOPIC_CREATE] = &action_topic_create,
-        [ACTION_TOPIC_GROW] = &action_topic_grow,
-        [ACTION_CONFIG] = &action_config,
-        [ACTION_SECURITY] = &action_security,
-        [ACTION_GROUP_DELETE] = &action_group_delete,
-        [ACTION_UNREGISTER] = &action_unregister,
-        [ACTION_ABORT_TRANSACTION] = &action_abort_transaction,
-        [ACTION_SKIP_DAMAGE] = &action_skip_damage,
-    };
-    if (spec->ops != NULL) {
-        return spec->ops;
-    }
-    ASSERT(spec->id < sizeof table / sizeof *table && table[spec->id] != NULL);
-    return table[spec->id];
-}
-
 const struct action_ops *action_ops_of(const struct action *a)
 {
-    return action_spec_ops(&a->spec);
+    return a->spec.ops;
 }
 
 bool action_same_text(const char *a, const char *b)
@@ -64,8 +44,6 @@ static bool same_rows(const struct action_plan *a, const struct action_plan *b)
                uuid_equal(&x->topic_id, &y->topic_id) &&
                action_same_text(x->from_text, y->from_text) &&
                action_same_text(x->to_text, y->to_text) && action_same_text(x->detail, y->detail) &&
-               action_same_text(x->from_inherited, y->from_inherited) &&
-               action_same_text(x->to_inherited, y->to_inherited) &&
                action_brokers_equal(x->replicas, y->replicas) &&
                action_brokers_equal(x->to_replicas, y->to_replicas) &&
                x->cancel_first == y->cancel_first &&
@@ -232,7 +210,6 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
         action_free(&next);
         return ERR_BUSY;
     }
-    action_spec_resolve_partition(&next.spec, m);
     const struct action_ops *ops = action_ops_of(&next);
     enum err e = ops->resolve == NULL ? ERR_NONE : ops->resolve(&next.spec, m, text);
     if (e != ERR_NONE) {
@@ -284,41 +261,9 @@ void action_free(struct action *a)
     explicit_bzero(a, sizeof *a);
 }
 
-static void legacy_poll_scope(const struct action_spec *spec, struct poll_scope *scope)
-{
-    if (spec->id == ACTION_MOVE_DIR || spec->directory[0] != '\0') {
-        scope->parts |= 1u << MODEL_LOG_DIRS | 1u << MODEL_SETTINGS;
-        scope->dir_contents[scope->dir_contents_count++] = spec->broker;
-    }
-    if (spec->id == ACTION_MOVE_DIR || spec->id == ACTION_CONFIG) {
-        scope->parts |= 1u << MODEL_SETTINGS;
-        poll_scope_add_settings(scope, spec->id == ACTION_CONFIG ? spec->topic : "", spec->broker);
-    } else if (spec->id == ACTION_SKIP_DAMAGE) {
-        scope->parts |= 1u << MODEL_LOG_DIRS;
-        scope->current_damage = true;
-    } else if (spec->id == ACTION_THROTTLE) {
-        scope->parts |= 1u << MODEL_SETTINGS;
-        scope->broker_settings = true;
-    } else if (spec->id == ACTION_SECURITY) {
-        scope->parts |= MODEL_SECURITY_PARTS;
-    } else if (spec->id == ACTION_ABORT_TRANSACTION) {
-        scope->parts |= 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM;
-        scope->everything = true;
-    } else if (spec->group[0] != '\0') {
-        action_poll_group(spec, scope);
-        action_poll_group(&(struct action_spec){.entry = spec->selection}, scope);
-        scope->at_ms = spec->reset_target == ACTION_TO_TIME ? spec->offset : 0;
-    } else if (spec->id == ACTION_REASSIGN || spec->id == ACTION_REPLAY ||
-               (spec->id >= ACTION_DRAIN && spec->id <= ACTION_TOPIC_REPLICAS)) {
-        action_poll_replica_sizes(spec, scope);
-    }
-}
-
 void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
-    if (spec->ops == NULL) {
-        legacy_poll_scope(spec, scope);
-    } else if (spec->ops->poll_scope != NULL) {
+    if (spec->ops != NULL && spec->ops->poll_scope != NULL) {
         spec->ops->poll_scope(spec, scope);
     }
 }

@@ -29,6 +29,7 @@ enum {
     ACTION_GROUP_BYTES = 512,
     ACTION_MAX_DETAILS = 8,
     ACTION_MAX_REPLICAS = 32,
+    ACTION_MAX_PARTITIONS = 1000000,
     /* The default number of partitions to change at a time. Cluster health is checked in
      * between. */
     ACTION_BATCH_ROWS = 50,
@@ -47,7 +48,6 @@ enum {
     /* After the operator confirms an action, the console fetches fresh metadata. If that takes
      * longer than this, the UI shows which node it is waiting for. */
     ACTION_LATE_MS = 3000,
-    ACTION_CONFIGS_BYTES = 1024,
     ACTION_PASSWORD_BYTES = 512,
     ACTION_PATH_BYTES = 512,
     ACTION_CLUSTER_BYTES = 64,
@@ -59,7 +59,6 @@ struct action_query;
 struct broker_load;
 struct journal;
 struct poll_scope;
-struct damaged_range;
 struct journal_entry;
 
 enum action_id {
@@ -88,18 +87,6 @@ enum action_id {
     ACTION_MOVE_DIR,
     ACTION_THROTTLE,
     ACTION_SKIP_DAMAGE
-};
-
-enum action_reset_target {
-    ACTION_TO_EARLIEST,
-    ACTION_TO_LATEST,
-    ACTION_TO_OFFSET,
-    ACTION_TO_SHIFT,
-    ACTION_TO_TIME,    /* Reset to the first record at or after a timestamp. */
-    ACTION_TO_FILE,    /* Reset to the offsets listed in a CSV file. */
-    ACTION_TO_NOTHING, /* Delete the committed offsets. */
-    /* Undo an earlier reset by restoring the offsets saved in the action journal. */
-    ACTION_TO_JOURNAL
 };
 
 /* A table row that the operator marked: a partition; a whole topic (`number` is -1); or a broker
@@ -133,8 +120,6 @@ struct action_spec {
 
     /* Obsolete: these move into the `data` of their kinds. */
     enum action_id id;
-    char transaction[ACTION_GROUP_BYTES]; /* The name of the transaction to abort. */
-    enum action_reset_target reset_target;
     /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
      * throttle: bytes per second, or 0 to remove it. For ACTION_SKIP_DAMAGE: an offset in the
      * damaged range, or MODEL_NONE if the partition has only one. */
@@ -148,18 +133,10 @@ struct action_spec {
     struct journal_entry *selection;
     /* The requested partition count, or the new replication factor for ACTION_TOPIC_REPLICAS. */
     int32_t count;
-    /* The replication factor of a new topic, or -1 for the cluster's default. */
-    int32_t replication_factor;
-    /* Config changes, one per line: KEY=VALUE sets a config and KEY deletes it. For
-     * ACTION_SECURITY, the command in the syntax of security_syntax.h. */
-    char configs[ACTION_CONFIGS_BYTES];
     /* A log directory of `broker`. ACTION_MOVE_DIR moves the partition there, or empties it if
      * `topic` is empty. ACTION_CONFIG adds it to cordoned.log.dirs if `cordon` is set, and
      * otherwise removes it. */
     char directory[ACTION_PATH_BYTES];
-    bool cordon;
-    enum security_kind security_kind;
-    bool validate_only; /* The broker checks the request without applying it. */
 };
 
 /* Makes a spec of kind `ops` without a target. */
@@ -171,31 +148,6 @@ enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
                       struct err_text *text);
 void action_spec_free(struct action_spec *spec);
 
-/* Parses any action command except undo and resume. `words` are its arguments. Like the
- * constructors below, returns ERR_INVALID and sets `text` if the arguments are invalid. */
-enum err action_spec_parse(struct action_spec *spec, const struct command *c,
-                           const char *const words[], int count, int64_t now_ms,
-                           struct err_text *text);
-/* Specifies an offset reset. `words` is a target (earliest, latest, OFFSET, +N, -N, a time, @FILE
- * or none), optionally followed by TOPIC or TOPIC:PARTITION. */
-enum err action_spec_reset(struct action_spec *spec, const char *group, const char *words,
-                           int64_t now_ms, struct err_text *text);
-
-/* Parses a user, acl or quota command. */
-enum err action_spec_security(struct action_spec *spec, const char *const words[], int count,
-                              struct err_text *text);
-/* Parses a topic, config, group or unregister command. */
-enum err action_spec_resource(struct action_spec *spec, const char *const words[], int count,
-                              struct err_text *text);
-/* Fills in `spec` to restore the config values from before the change recorded in `entry`. Returns
- * ERR_TOO_LARGE if those values do not fit in spec->configs. */
-enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,
-                                 struct err_text *text);
-/* Specifies the abort of a transaction. `name` is a transactional id or "producer:ID". */
-enum err action_spec_abort(struct action_spec *spec, const char *name, struct err_text *text);
-/* Parses the two or three arguments TOPIC PARTITION [OFFSET] of partition skip-damage. */
-enum err action_spec_skip_damage(struct action_spec *spec, const char *const args[], int count,
-                                 struct err_text *text);
 /* Fills in `spec` to resume or undo the earlier action recorded in `entry`. On success, `spec` owns
  * `entry`. Returns ERR_UNSUPPORTED if that action cannot be resumed or undone; the caller then
  * still owns `entry`. */
@@ -245,18 +197,6 @@ struct action_brokers {
     int count;
 };
 
-/* One step in the abort of a transaction: a marker or, if `topic` is NULL, fencing the producer. */
-struct abort_step {
-    int32_t broker;     /* The partition's leader, or the coordinator. */
-    int32_t timeout_ms; /* The transaction timeout, which fencing preserves. */
-    const char *topic;
-    int32_t partition;
-    int64_t first_offset;
-    int64_t producer_id;
-    int16_t producer_epoch;
-    int32_t coordinator_epoch;
-};
-
 /* One planned change of a partition or, if `partition` is -1, of the object that `topic` names.
  * Pointers refer to the plan's arena, or to memory that outlives it. */
 struct action_row {
@@ -282,11 +222,6 @@ struct action_row {
 
     /* Obsolete: these move into the `data` of their kinds. */
     int64_t end;
-    const char *from_inherited;
-    const char *to_inherited;
-    const struct security_entry *security;
-    const struct abort_step *abort;
-    const struct damaged_range *damage;
 };
 
 /* The list of changes that an action will make, which the operator previews and confirms. Before

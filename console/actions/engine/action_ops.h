@@ -145,46 +145,26 @@ const struct model_broker *action_find_broker(const struct action_spec *spec, co
 char *action_add_notice(struct action_plan *plan);
 /* Warns that a plan for all partitions of a broker lacks those that the user may not describe. */
 void action_warn_hidden_topics(struct action_plan *plan, const struct model *m);
+/* Describes the topic in `now`. Returns true if it has `count` partitions, or any if that is -1. */
+bool action_verify_partition_count(const struct model *m, const char *topic, int32_t count,
+                                   char now[TEXT_MAX]);
 /* poll_scope operations: the members and offsets of spec->group, with the log offsets of the
  * marked and journaled partitions; and the sizes of all replicas. */
 void action_poll_group(const struct action_spec *spec, struct poll_scope *scope);
 void action_poll_replica_sizes(const struct action_spec *spec, struct poll_scope *scope);
 
-extern const struct action_ops action_reset;
-extern const struct action_ops action_topic_create;
-extern const struct action_ops action_topic_grow;
-extern const struct action_ops action_topic_delete;
-extern const struct action_ops action_config;
-extern const struct action_ops action_security;
-extern const struct action_ops action_group_delete;
-extern const struct action_ops action_unregister;
-extern const struct action_ops action_abort_transaction;
-extern const struct action_ops action_skip_damage;
-
-const struct action_ops *action_spec_ops(const struct action_spec *spec);
 const struct action_ops *action_ops_of(const struct action *a);
 /* Returns the name to display for the node that the action is waiting on, such as "the active
  * controller". */
 const char *action_awaited_node(const struct action *a);
 /* Compares two strings, either of which may be NULL. */
 bool action_same_text(const char *a, const char *b);
-/* Makes `spec`, which already refers to `entry`, restore users, ACLs or quotas. */
-void action_spec_undo_security(struct action_spec *spec, const struct journal_entry *entry);
 /* Adds a labelled line to the preview and returns its empty text buffer. */
 char *action_add_detail(struct action_plan *plan, const char *label);
 /* Formats a broker as "3@host:9092", sanitized for display. */
 void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX]);
 /* Appends the partition's leader, or a note that the partition is offline. */
 void action_leader_text(const struct model *m, const struct model_partition *p, char out[TEXT_MAX]);
-/* For commands that accept a topic or a partition, reads a name such as "orders-3" as a partition,
- * unless the cluster has a topic of that name. */
-void action_spec_resolve_partition(struct action_spec *spec, const struct model *m);
-/* Appends KEY=VALUE or KEY to spec->configs, converting a duration or size with a unit to a plain
- * number. Returns ERR_INVALID and sets `text` if `word` is malformed or does not fit. */
-enum err action_spec_add_config(struct action_spec *spec, const char *word, struct err_text *text);
-/* Appends a warning if spec->configs sets min.insync.replicas so high that a topic with `replicas`
- * replicas cannot tolerate the loss of one. */
-void action_warn_min_isr(char notice[TEXT_MAX], const struct action_spec *spec, int replicas);
 /* Allocates plan->rows with enough capacity to change every partition in the cluster. */
 void action_reserve_rows(struct action_plan *plan, const struct model *m);
 /* Appends an entry for partition `p` to the plan and returns it. The entry's old and new leader

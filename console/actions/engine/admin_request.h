@@ -46,6 +46,11 @@ struct admin_request {
     enum action_id id;
 };
 
+/* Gives an array in a request body `size` zeroed elements, and evaluates to the first. */
+#define ADMIN_ARRAY(r, array, size)                                                                \
+    ((array).count = (size),                                                                       \
+     (array).items = arena_array(&(r)->arena, (size_t)(size) + 1, sizeof *(array).items))
+
 /* Prepares `r` for the rows of `batch`. `plan` must stay valid until `done` runs. */
 void admin_request_init(struct admin_request *r, struct admin_client *client,
                         const struct action_plan *plan, struct action_batch batch,
@@ -75,26 +80,6 @@ void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
 void admin_send_elections(struct admin_request *r, struct admin_client *a,
                           const struct action_plan *plan, struct action_batch batch,
                           admin_request_done_fn *done, void *ctx);
-/* Sends OffsetCommit (KIP-122) or OffsetDelete (KIP-496) to the coordinator of an inactive group.
- * Copies what it needs from `plan`. */
-void admin_send_offsets(struct admin_request *r, struct admin_client *a, const char *group,
-                        const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
-/* Sends CreateTopics, CreatePartitions, DeleteTopics, IncrementalAlterConfigs (KIP-339),
- * DeleteGroups or UnregisterBroker. Copies what it needs from its arguments. */
-void admin_send_resource_change(struct admin_request *o, struct admin_client *a,
-                                const struct action_spec *spec, const struct action_plan *plan,
-                                admin_request_done_fn *done, void *ctx);
-/* Sends the changes of an ACTION_SECURITY, whose plan must stay valid until `done` runs. Only
- * quotas can be validated without being applied. */
-void admin_send_security(struct admin_request *r, struct admin_client *client,
-                         const struct action *a, bool validate_only, admin_request_done_fn *done,
-                         void *ctx);
-/* Sends InitProducerId and WriteTxnMarkers (KIP-664). `plan` must stay valid until `done` runs. */
-void admin_send_abort(struct admin_request *r, struct admin_client *client,
-                      const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
-/* Sends barnabasd's SkipDamage. `plan` must stay valid until `done` runs. */
-void admin_send_skip_damage(struct admin_request *r, struct admin_client *client,
-                            const struct action_plan *plan, admin_request_done_fn *done, void *ctx);
 /* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
 void admin_request_free(struct admin_request *r);
 

@@ -111,13 +111,7 @@ char *action_kafka_command(const struct action *a)
     if (ops->kafka_command != NULL) {
         ops->kafka_command(a, &out);
     } else {
-        char legacy[TEXT_MAX];
-        action_format_kafka_cli(a, legacy);
-        if (legacy[0] != '\0') {
-            bytes_printf(&out, "%s", legacy);
-        } else {
-            kafka_command_partitions(a, &out);
-        }
+        kafka_command_partitions(a, &out);
     }
     bytes_printf(&out, "%s", out.size == 0 ? "(none)" : "");
     return (char *)out.data;

@@ -20,8 +20,4 @@ void kafka_command_file(struct bytes *out, const char *option, const char *conte
 /* Appends the commands for the plan's reassignments and elections. This is the default. */
 void kafka_command_partitions(const struct action *a, struct bytes *out);
 
-/* Obsolete: the commands of kinds without a kafka_command operation. */
-void action_add_shell_word(char out[TEXT_MAX], const char *word);
-void action_format_kafka_cli(const struct action *a, char out[TEXT_MAX]);
-
 #endif

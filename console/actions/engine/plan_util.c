@@ -441,3 +441,15 @@ const char *action_elect_advice(int16_t code)
 
 const char action_resource_unknown[] =
     "The request may have succeeded and will not be retried. Check the current state.";
+
+bool action_verify_partition_count(const struct model *m, const char *topic, int32_t count,
+                                   char now[TEXT_MAX])
+{
+    const struct model_topic *t = model_find_topic(m, topic);
+    if (t == NULL) {
+        text_add(now, "the topic does not exist");
+    } else {
+        text_add(now, "%d partition%s", t->partition_count, action_plural(t->partition_count));
+    }
+    return t != NULL && (count < 0 || t->partition_count == count);
+}

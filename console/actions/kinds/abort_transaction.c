@@ -4,31 +4,51 @@
  * one partition would not stop the others from committing. Only a hanging transaction gets abort
  * markers (KIP-664). If its producer's epoch is still valid, the producer could join the partition
  * just before the marker and lose new records, so it is fenced first. */
-#include <stdio.h>
 #include <string.h>
 
-#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/transactions.h"
 
-enum err action_spec_abort(struct action_spec *spec, const char *name, struct err_text *text)
+enum { FENCE_RETRY_MS = 100, FENCE_ATTEMPTS = ADMIN_TIMEOUT_MS / FENCE_RETRY_MS };
+
+/* The data of a row: a marker or, if `topic` is NULL, fencing the producer. */
+struct abort_step {
+    int32_t broker;     /* The partition's leader, or the coordinator. */
+    int32_t timeout_ms; /* The transaction timeout, which fencing preserves. */
+    const char *topic;
+    int32_t partition;
+    int64_t first_offset;
+    int64_t producer_id;
+    int16_t producer_epoch;
+    int32_t coordinator_epoch;
+};
+
+/* The spec's data is the name of the transaction: a transactional id or "producer:ID". */
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
 {
-    *spec = (struct action_spec){
-        .id = ACTION_ABORT_TRANSACTION, .partition = -1, .broker = MODEL_NO_BROKER};
-    if (name[0] == '\0' || strlen(name) >= sizeof spec->transaction) {
-        err_set(text, "expected a transactional id of 1 to %zu bytes, or producer:ID",
-                sizeof spec->transaction - 1);
+    (void)count;
+    if (args[0][0] == '\0' || strlen(args[0]) >= ACTION_GROUP_BYTES) {
+        err_set(text, "expected a transactional id of 1 to %d bytes, or producer:ID",
+                ACTION_GROUP_BYTES - 1);
         return ERR_INVALID;
     }
-    snprintf(spec->transaction, sizeof spec->transaction, "%s", name);
+    spec->data = arena_strdup(&spec->arena, args[0]);
     return ERR_NONE;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    (void)spec;
+    scope->parts |= 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM;
+    scope->everything = true;
 }
 
 static void add_fence(struct action_plan *plan, const struct model_transaction *t)
 {
     struct abort_step step = {.broker = t->coordinator, .timeout_ms = (int32_t)t->timeout_ms};
     struct action_row *row = action_resource_row(plan, t->name, NULL, "fence the producer");
-    row->abort = arena_dup(&plan->arena, &step, sizeof step);
+    row->data = arena_dup(&plan->arena, &step, sizeof step);
     text_add(plan->fingerprint, "coordinator %d", (int)t->coordinator);
 }
 
@@ -63,7 +83,7 @@ static void plan_markers(struct action_plan *plan, const struct model *m,
             arena_printf(&plan->arena, "abort marker for offset %lld, epoch %d, on broker %d",
                          (long long)p->first_offset, (int)p->producer_epoch, (int)part->leader));
         row->topic_id = part->topic->id;
-        row->abort = arena_dup(&plan->arena, &step, sizeof step);
+        row->data = arena_dup(&plan->arena, &step, sizeof step);
     }
     text_add(action_add_detail(plan, "status"), "hanging: %s",
              t->coordinator == MODEL_NO_BROKER ? "no coordinator knows this producer"
@@ -94,10 +114,11 @@ static bool plan_abort(struct action_plan *plan, const struct action_spec *spec,
                        struct err_text *text)
 {
     char safe[TEXT_MAX];
+    const char *name = spec->data;
     const struct model_part *part = &m->parts[MODEL_TRANSACTIONS];
-    const struct model_transaction *t = transaction_find(m, spec->transaction);
+    const struct model_transaction *t = transaction_find(m, name);
     (void)previewed;
-    text_add(plan->title, "Abort transaction %s", text_sanitize(spec->transaction, safe));
+    text_add(plan->title, "Abort transaction %s", text_sanitize(name, safe));
     if (part->read_ms == 0 ||
         (t != NULL && transaction_count_partitions(t, TRANSACTION_SUSPECT) > 0)) {
         plan->pending = true;
@@ -127,7 +148,7 @@ static bool plan_abort(struct action_plan *plan, const struct action_spec *spec,
     }
     plan->possible = plan->row_count > 0;
     if (plan->possible) {
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", spec->transaction);
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
     }
     return true;
 }
@@ -144,9 +165,125 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
     text_add(out, "%s", row->to_text);
 }
 
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct abort_step *step = a->plan.rows[i].data;
+        kafka_command_begin(out, a, "kafka-transactions.sh");
+        if (step->topic == NULL) {
+            kafka_command_option(out, "forceTerminateTransaction --transactionalId",
+                                 a->plan.rows[i].topic);
+        } else {
+            kafka_command_option(out, "abort --topic", step->topic);
+            bytes_printf(out, " --partition %d --start-offset %lld", (int)step->partition,
+                         (long long)step->first_offset);
+        }
+    }
+}
+
+static void send_step(void *ctx);
+
+static int16_t marker_error(const struct write_txn_markers_response *r)
+{
+    if (r->markers.count != 1 || r->markers.items->topics.count != 1 ||
+        r->markers.items->topics.items->partitions.count != 1) {
+        return KAFKA_UNKNOWN_SERVER_ERROR;
+    }
+    int16_t code = r->markers.items->topics.items->partitions.items->error_code;
+    /* These errors can also follow the append, so the marker may still be committed. */
+    return code == KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND || code == KAFKA_NOT_LEADER_OR_FOLLOWER
+               ? KAFKA_REQUEST_TIMED_OUT
+               : code;
+}
+
+static void on_response(void *ctx, const struct client_result *from)
+{
+    struct admin_request *r = ctx;
+    const struct action_row *row = &r->plan->rows[r->result.done];
+    const struct abort_step *step = row->data;
+    int *fence_attempts = r->data;
+    const struct init_producer_id_response *fence = from->response;
+    int16_t code = from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_NETWORK_EXCEPTION;
+    if (from->error == ERR_NONE) {
+        code = step->topic == NULL ? action_map_coordinator_error(fence->error_code)
+                                   : marker_error(from->response);
+    }
+    /* The coordinator responds with this error until it has written its markers. */
+    if (code == KAFKA_CONCURRENT_TRANSACTIONS && ++*fence_attempts < FENCE_ATTEMPTS) {
+        admin_client_defer(r->client, FENCE_RETRY_MS, send_step, r);
+        return;
+    }
+    if (code == KAFKA_NONE) {
+        r->failed[r->result.done++] = false;
+    } else if (step->topic == NULL && *fence_attempts > 0) {
+        r->result.code = KAFKA_REQUEST_TIMED_OUT;
+        err_set(&r->message, "the coordinator has not finished the transaction (%s)",
+                kafka_error_name(code));
+    } else {
+        admin_request_set_error(
+            r, code, wire_str(from->error == ERR_NONE ? row->topic : from->error_message));
+    }
+    if (code == KAFKA_NONE && r->result.done < r->plan->row_count) {
+        send_step(r);
+    } else {
+        admin_request_complete(r);
+    }
+}
+
+static const void *build_marker(struct arena *arena, const struct abort_step *step)
+{
+    struct write_txn_markers_request_topic topic = {
+        .name = wire_str(step->topic),
+        .partition_indexes = {arena_dup(arena, &step->partition, sizeof step->partition), 1}};
+    struct write_txn_markers_request_marker marker = {
+        .producer_id = step->producer_id,
+        .producer_epoch = step->producer_epoch,
+        .transaction_result = false,
+        .topics = {arena_dup(arena, &topic, sizeof topic), 1},
+        .coordinator_epoch = step->coordinator_epoch};
+    struct write_txn_markers_request body = {
+        .markers = {arena_dup(arena, &marker, sizeof marker), 1}};
+    return arena_dup(arena, &body, sizeof body);
+}
+
+static const void *build_fence(struct arena *arena, const struct action_row *row)
+{
+    const struct abort_step *step = row->data;
+    struct init_producer_id_request body = {.transactional_id = wire_str(row->topic),
+                                            .transaction_timeout_ms = step->timeout_ms,
+                                            .producer_id = -1,
+                                            .producer_epoch = -1};
+    return arena_dup(arena, &body, sizeof body);
+}
+
+static void send_step(void *ctx)
+{
+    struct admin_request *r = ctx;
+    const struct action_row *row = &r->plan->rows[r->result.done];
+    const struct abort_step *step = row->data;
+    bool fence = step->topic == NULL;
+    struct client_request request =
+        client_request_of(fence ? WIRE_INIT_PRODUCER_ID : WIRE_WRITE_TXN_MARKERS,
+                          fence ? build_fence(&r->arena, row) : build_marker(&r->arena, step),
+                          ADMIN_CLIENT_TIMEOUT_MS, on_response, r);
+    request.max_version = fence ? 4 : 1;
+    admin_client_send(r->client, cluster_broker(step->broker), &request);
+}
+
+/* Sends the steps in order, and stops at the first failure. A marker is therefore never written
+ * unless the fence before it has succeeded. */
+static void send_steps(struct admin_request *r, const struct action *a)
+{
+    (void)a;
+    r->data = arena_alloc(&r->arena, sizeof(int));
+    r->result.failed = r->failed;
+    send_step(r);
+}
+
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    bool fenced = a->plan.rows[0].abort->topic == NULL;
+    const struct abort_step *first = a->plan.rows[0].data;
+    bool fenced = first->topic == NULL;
     int markers = a->plan.row_count - fenced;
     if (markers == 0) {
         text_add(
@@ -172,7 +309,7 @@ static const char *advise(int16_t code)
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_transaction *t = transaction_find(m, a->spec.transaction);
+    const struct model_transaction *t = transaction_find(m, a->spec.data);
     if (m->parts[MODEL_TRANSACTIONS].state != MODEL_READ) {
         return false;
     }
@@ -184,7 +321,11 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 const struct action_ops action_abort_transaction = {
     .name = "abort-transaction",
     .extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
+    .parse = parse,
+    .poll_scope = poll_scope,
     .plan = plan_abort,
+    .kafka_command = kafka_command,
+    .send = send_steps,
     .is_fresh = is_fresh,
     .confirm_hint = "y: abort",
     .failed = "Abort failed",
@@ -195,4 +336,6 @@ const struct action_ops action_abort_transaction = {
     .unknown = "The abort may still take effect. Check the transaction before you try again.",
     .advice = advise,
     .verify = verify,
+    .irreversible = "an aborted transaction cannot be committed",
 };
+ACTION_REGISTER(action_abort_transaction);

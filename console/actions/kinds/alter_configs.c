@@ -1,70 +1,72 @@
 /* Alters the configs of a topic or a broker, or the cluster-wide broker defaults. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/kinds/config_list.h"
 #include "console/model/config_value.h"
-#include "console/model/units.h"
 
-/* Converts the value of a duration or size config, which its name identifies, to a plain number in
- * `number`. Leaves `number` empty if the value needs no conversion. */
-static enum err convert_unit(const char *key, const char *value, char number[TEXT_MAX],
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
+
+struct config_spec {
+    struct config_list changes;
+    /* Instead of `changes`: the log directory to add to cordoned.log.dirs or to remove, or NULL. */
+    const char *directory;
+    bool cordons;
+};
+
+/* The data of a row: the values that apply without an override, such as "604800000 (default)". */
+struct inherited_values {
+    const char *before;
+    const char *after;
+};
+
+static const struct action_ops alter_configs;
+extern const struct action_ops action_cordon;
+
+static enum err parse_changes(struct action_spec *spec, const char *const args[], int count,
+                              struct err_text *text)
+{
+    struct config_spec *c = action_spec_set_kind(spec, &alter_configs);
+    return config_list_parse(&c->changes, &spec->arena, args, count, true, text);
+}
+
+static enum err parse_topic(struct action_spec *spec, const char *const args[], int count,
+                            struct err_text *text)
+{
+    enum err e = action_spec_set_topic(spec, args[0], text);
+    return e != ERR_NONE ? e : parse_changes(spec, args + 1, count - 1, text);
+}
+
+static enum err parse_broker(struct action_spec *spec, const char *const args[], int count,
                              struct err_text *text)
 {
-    int64_t n = 0;
-    bool duration = config_value_unit(key) == CONFIG_UNIT_MS;
-    bool size = config_value_unit(key) == CONFIG_UNIT_BYTES;
-    if (!(duration || size) || (value[0] != '\0' && value[strspn(value, "-0123456789")] == '\0')) {
-        return ERR_NONE;
-    }
-    if (!(duration ? text_parse_duration(value, &n) : text_parse_size(value, &n))) {
-        err_set(text, "%.100s=%.100s: expected %s", key, value,
-                duration ? "milliseconds, or a duration such as 30s, 15m, 12h or 7d"
-                         : "bytes, or a size such as 512MiB or 10GB");
-        return ERR_INVALID;
-    }
-    text_add(number, "%lld", (long long)n);
-    return ERR_NONE;
+    enum err e = action_spec_set_broker(spec, args[0], text);
+    return e != ERR_NONE ? e : parse_changes(spec, args + 1, count - 1, text);
 }
 
-enum err action_spec_add_config(struct action_spec *spec, const char *word, struct err_text *text)
+static enum err parse_cordon(struct action_spec *spec, const char *const args[], int count,
+                             struct err_text *text)
 {
-    char key[ACTION_CONFIGS_BYTES];
-    char number[TEXT_MAX] = "";
-    size_t size = strcspn(word, "=");
-    bool has_value = word[size] == '=';
-    const char *value = word + size + has_value;
-    snprintf(key, sizeof key, "%.*s", (int)size, word);
-    if (size == 0 || strchr(word, '\n') != NULL || (!has_value && spec->id != ACTION_CONFIG)) {
-        err_set(text, "%.100s: expected a config as KEY=VALUE", word);
-        return ERR_INVALID;
+    bool cordons = spec->ops == &action_cordon;
+    struct config_spec *c = action_spec_set_kind(spec, &alter_configs);
+    char *path = arena_strdup(&spec->arena, args[1]);
+    (void)count;
+    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/';) {
+        path[--length] = '\0';
     }
-    if (has_value && convert_unit(key, value, number, text) != ERR_NONE) {
-        return ERR_INVALID;
-    }
-    size_t used = strlen(spec->configs);
-    size_t left = sizeof spec->configs - used;
-    if (snprintf(spec->configs + used, left, "%s%s%s%s", used == 0 ? "" : "\n", key,
-                 has_value ? "=" : "", number[0] != '\0' ? number : value) >= (int)left) {
-        err_set(text, "the configs exceed %d bytes; change fewer at a time", ACTION_CONFIGS_BYTES);
-        return ERR_INVALID;
-    }
-    return ERR_NONE;
+    *c = (struct config_spec){.directory = path, .cordons = cordons};
+    return action_spec_set_broker(spec, args[0], text);
 }
 
-void action_warn_min_isr(char notice[TEXT_MAX], const struct action_spec *spec, int replicas)
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
-    static const char key[] = "min.insync.replicas=";
-    const char *found = strstr(spec->configs, key);
-    long min_isr = found == NULL ? 0 : strtol(found + strlen(key), NULL, 10);
-    if (replicas > 0 && min_isr > 1 && min_isr >= replicas) {
-        text_add(notice,
-                 "%smin.insync.replicas=%ld %s the replication factor of %d: acks=all writes will "
-                 "fail whenever one replica is down.",
-                 notice[0] == '\0' ? "" : " ", min_isr, min_isr > replicas ? "exceeds" : "equals",
-                 replicas);
+    const struct config_spec *c = spec->data;
+    scope->parts |= 1u << MODEL_SETTINGS;
+    poll_scope_add_settings(scope, spec->topic, spec->broker);
+    if (c->directory != NULL) {
+        scope->parts |= 1u << MODEL_LOG_DIRS;
+        scope->dir_contents[scope->dir_contents_count++] = spec->broker;
     }
 }
 
@@ -88,26 +90,16 @@ static const struct model_settings *find_settings(const struct action_spec *spec
     return model_find_settings(m, NULL, broker);
 }
 
-enum err action_spec_undo_config(struct action_spec *spec, const struct journal_entry *entry,
-                                 struct err_text *text)
+static enum err undo(struct action_spec *spec, struct err_text *text)
 {
-    *spec = (struct action_spec){.id = ACTION_CONFIG, .partition = -1, .broker = entry->broker};
-    snprintf(spec->topic, sizeof spec->topic, "%s", entry->topic);
-    for (int i = 0; i < entry->row_count; i++) {
-        const struct action_row *row = &entry->rows[i];
-        size_t used = strlen(spec->configs);
-        if (row->skip_reason != NULL) {
-            continue; /* This config was not changed, so there is nothing to undo. */
-        }
-        int size = snprintf(spec->configs + used, sizeof spec->configs - used, "%s%s%s%s",
-                            used == 0 ? "" : "\n", row->topic, row->from_text == NULL ? "" : "=",
-                            row->from_text == NULL ? "" : row->from_text);
-        if (size >= (int)(sizeof spec->configs - used)) {
-            err_set(text,
-                    "cannot undo action %s: its previous config values are too long; restore them "
-                    "manually",
-                    entry->id);
-            return ERR_TOO_LARGE;
+    struct config_list *list = &((struct config_spec *)spec->data)->changes;
+    (void)text;
+    list->items =
+        arena_array(&spec->arena, (size_t)spec->entry->row_count + 1, sizeof *list->items);
+    for (int i = 0; i < spec->entry->row_count; i++) {
+        const struct action_row *row = &spec->entry->rows[i];
+        if (row->skip_reason == NULL) {
+            list->items[list->count++] = (struct config_change){row->topic, row->from_text};
         }
     }
     return ERR_NONE;
@@ -166,14 +158,12 @@ static const char *own_value(const struct action_spec *spec, const struct model_
     return now->set && !elsewhere ? now->value : NULL;
 }
 
-/* Adds one config change to the plan. `word` is KEY=VALUE to set a config, or KEY to delete it.
- * Returns NULL on success, or the reason why the config cannot be altered. */
+/* Adds one config change to the plan. Returns NULL, or the reason why it is impossible. */
 static const char *add_setting(struct action_plan *plan, const struct action_spec *spec,
-                               const struct model_settings *s, const char *word, bool *loses_data)
+                               const struct model_settings *s, const struct config_change *change,
+                               bool *loses_data)
 {
-    char key[TEXT_MAX];
-    size_t size = strcspn(word, "=");
-    snprintf(key, sizeof key, "%.*s", (int)size, word);
+    const char *key = change->key;
     const struct model_setting *now = model_find_setting(s, key);
     /* Brokers list the replication throttle rates only while they are set. */
     static const struct model_setting unset = {.source = "default"};
@@ -184,8 +174,10 @@ static const char *add_setting(struct action_plan *plan, const struct action_spe
         now = &unset;
     }
     const char *from = own_value(spec, now);
-    const char *to = word[size] == '=' ? word + size + 1 : NULL;
+    const char *to = change->value;
+    struct inherited_values *values = arena_alloc(&plan->arena, sizeof *values);
     struct action_row *row = action_resource_row(plan, key, from, to);
+    row->data = values;
     if (now == NULL) {
         return "unknown config name";
     }
@@ -198,13 +190,14 @@ static const char *add_setting(struct action_plan *plan, const struct action_spe
         now = &shared;
     }
     if (from == NULL) {
-        row->from_inherited =
+        values->before =
             inherited(plan, now->value, now->source == NULL ? "inherited" : now->source);
     }
     if (to == NULL) {
-        row->to_inherited = inherited(plan, from != NULL ? now->fallback : now->value, "inherited");
+        values->after = inherited(plan, from != NULL ? now->fallback : now->value, "inherited");
     }
-    if ((from == NULL) == (to == NULL) && (from == NULL || strcmp(from, to) == 0)) {
+    row->detail = from == NULL ? values->before : values->after;
+    if (action_same_text(from, to)) {
         row->skip_reason = "unchanged";
         plan->change_count--;
     } else {
@@ -227,57 +220,50 @@ void action_await_settings(struct action_plan *plan, const struct model_settings
     }
 }
 
-/* Writes the change of cordoned.log.dirs that cordons or uncordons spec->directory. */
-static bool format_cordon(char word[ACTION_CONFIGS_BYTES], const struct action_spec *spec,
-                          const struct model_broker *b, const struct model_settings *s,
-                          struct err_text *text)
+/* Computes the change of cordoned.log.dirs that cordons or uncordons the spec's directory. */
+static bool derive_cordon(struct config_change *change, struct arena *arena,
+                          const struct action_spec *spec, const struct model_broker *b,
+                          const struct model_settings *s, struct err_text *text)
 {
     static const char key[] = "cordoned.log.dirs";
+    const struct config_spec *c = spec->data;
     const struct model_setting *now = model_find_setting(s, key);
-    bool all = strcmp(spec->directory, "*") == 0;
+    bool all = strcmp(c->directory, "*") == 0;
     if (now == NULL) {
         err_set(text, "broker %d does not support %s, which Kafka added in version 4.3", (int)b->id,
                 key);
         return false;
     }
-    if (!all && action_find_dir(b, spec->directory, text) == NULL) {
+    if (!all && action_find_dir(b, c->directory, text) == NULL) {
         return false;
     }
     /* The setting is consulted too, because an offline directory is never flagged as cordoned. */
-    struct arena arena = {0};
-    const char *current = arena_printf(&arena, ",%s,", now->value == NULL ? "" : now->value);
-    const char *list = all && spec->cordon ? "*" : "";
+    const char *current = arena_printf(arena, ",%s,", now->value == NULL ? "" : now->value);
+    const char *list = all && c->cordons ? "*" : "";
     for (int i = 0; !all && i < b->dir_count; i++) {
         const struct model_dir *d = &b->dirs[i];
         bool listed = d->cordoned || strcmp(current, ",*,") == 0 ||
-                      strstr(current, arena_printf(&arena, ",%s,", d->path)) != NULL;
-        if (strcmp(d->path, spec->directory) == 0 ? spec->cordon : listed) {
-            list = arena_printf(&arena, "%s%s%s", list, list[0] == '\0' ? "" : ",", d->path);
+                      strstr(current, arena_printf(arena, ",%s,", d->path)) != NULL;
+        if (strcmp(d->path, c->directory) == 0 ? c->cordons : listed) {
+            list = arena_printf(arena, "%s%s%s", list, list[0] == '\0' ? "" : ",", d->path);
         }
     }
     const char *in_file = own_value(spec, now) != NULL ? now->fallback : now->value;
     bool deletes = list[0] == '\0' && (in_file == NULL || in_file[0] == '\0');
-    int size = snprintf(word, ACTION_CONFIGS_BYTES, "%s%s%s", key, deletes ? "" : "=", list);
-    arena_free(&arena);
-    if (size >= ACTION_CONFIGS_BYTES) {
-        err_set(text, "%s would exceed %d bytes; use kafka-configs.sh", key, ACTION_CONFIGS_BYTES);
-    }
-    return size < ACTION_CONFIGS_BYTES;
+    *change = (struct config_change){key, deletes ? NULL : list};
+    return true;
 }
 
-static bool plan_config(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, const struct action_plan *previewed,
-                        struct err_text *text)
+static bool plan_changes(struct action_plan *plan, const struct action_spec *spec,
+                         const struct config_list *list, const struct model *m,
+                         struct err_text *text)
 {
     char safe[TEXT_MAX];
-    char words[sizeof spec->configs];
-    char *rest = NULL;
     const char *why = NULL;
     bool loses_data = false;
     bool topic = spec->topic[0] != '\0';
     bool cluster = is_cluster_wide(spec);
     const struct model_settings *s = find_settings(spec, m);
-    (void)previewed;
     const struct model_topic *t = topic ? model_find_topic(m, spec->topic) : NULL;
     const char *name = topic     ? spec->topic
                        : cluster ? "cluster"
@@ -287,7 +273,7 @@ static bool plan_config(struct action_plan *plan, const struct action_spec *spec
         err_set(text, "%s %s does not exist", topic ? "topic" : "broker", name);
         return false;
     }
-    action_resource_begin(plan, (int)sizeof words);
+    action_resource_begin(plan, list->count + 1);
     text_add(plan->title, "Alter configs of %s %s",
              topic     ? "topic"
              : cluster ? "the"
@@ -297,10 +283,8 @@ static bool plan_config(struct action_plan *plan, const struct action_spec *spec
         action_await_settings(plan, s, topic ? "the topic" : "the broker");
         return true;
     }
-    snprintf(words, sizeof words, "%s", spec->configs);
-    for (char *word = strtok_r(words, "\n", &rest); word != NULL;
-         word = strtok_r(NULL, "\n", &rest)) {
-        const char *blocker = add_setting(plan, spec, s, word, &loses_data);
+    for (int i = 0; i < list->count; i++) {
+        const char *blocker = add_setting(plan, spec, s, &list->items[i], &loses_data);
         plan->rows[plan->row_count - 1].topic_id = topic_id;
         if (blocker != NULL) {
             plan->rows[plan->row_count - 1].skip_reason = blocker;
@@ -320,7 +304,7 @@ static bool plan_config(struct action_plan *plan, const struct action_spec *spec
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
     }
     if (plan->possible && t != NULL && t->partition_count > 0) {
-        action_warn_min_isr(plan->notice, spec, model_replication_factor(&t->partitions[0]));
+        config_list_warn_min_isr(list, model_replication_factor(&t->partitions[0]), plan->notice);
     }
     return true;
 }
@@ -359,9 +343,10 @@ static void add_value(char out[TEXT_MAX], const char *key, const char *value, co
 
 static void config_row(const struct action_row *r, char out[TEXT_MAX])
 {
-    add_value(out, r->topic, r->from_text, r->from_inherited);
+    const struct inherited_values *values = r->data;
+    add_value(out, r->topic, r->from_text, values->before);
     text_add(out, " -> ");
-    add_value(out, r->topic, r->to_text, r->to_inherited);
+    add_value(out, r->topic, r->to_text, values->after);
     text_add(out, "%s%s", r->skip_reason == NULL ? "" : ": ",
              r->skip_reason == NULL ? "" : r->skip_reason);
 }
@@ -377,8 +362,7 @@ static bool verify_config(const struct action *a, const struct model *m, char no
         const char *value = own_value(&a->spec, current);
         text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
                  value == NULL ? "not set" : text_sanitize(value, safe));
-        matching += (value == NULL) == (row->to_text == NULL) &&
-                    (value == NULL || strcmp(value, row->to_text) == 0);
+        matching += action_same_text(value, row->to_text);
     }
     return matching == a->plan.row_count;
 }
@@ -391,32 +375,106 @@ static bool plan_config_or_cordon(struct action_plan *plan, const struct action_
     char safe[TEXT_MAX];
     const struct model_broker *b = model_find_broker(m, spec->broker);
     const struct model_settings *s = find_settings(spec, m);
-    if (spec->directory[0] == '\0' || b == NULL) {
-        return plan_config(plan, spec, m, previewed, text);
+    const struct config_spec *c = spec->data;
+    struct config_change change;
+    (void)previewed;
+    if (c->directory == NULL || b == NULL) {
+        return plan_changes(plan, spec, &c->changes, m, text);
     }
-    struct action_spec change = *spec;
     bool valid =
         action_awaits_dirs(plan, m, b) ||
-        ((s == NULL || s->read_ms == 0 || format_cordon(change.configs, spec, b, s, text)) &&
-         plan_config(plan, &change, m, previewed, text));
+        ((s == NULL || s->read_ms == 0 || derive_cordon(&change, &plan->arena, spec, b, s, text)) &&
+         plan_changes(plan, spec, &(struct config_list){&change, 1}, m, text));
     plan->title[0] = '\0';
-    text_add(plan->title, "%s %s on broker %d", spec->cordon ? "Cordon" : "Uncordon",
-             text_sanitize(spec->directory, safe), (int)b->id);
+    text_add(plan->title, "%s %s on broker %d", c->cordons ? "Cordon" : "Uncordon",
+             text_sanitize(c->directory, safe), (int)b->id);
     return valid;
 }
 
-const struct action_ops action_config = {
+/* Returns the changes that are not skipped. */
+static struct config_list list_changes(const struct action_plan *plan, struct arena *arena)
+{
+    struct config_list list = {arena_array(arena, (size_t)plan->row_count + 1, sizeof *list.items),
+                               0};
+    for (const struct action_row *row = plan->rows; row < plan->rows + plan->row_count; row++) {
+        if (row->skip_reason == NULL) {
+            list.items[list.count++] = (struct config_change){row->topic, row->to_text};
+        }
+    }
+    return list;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    struct arena scratch = {0};
+    struct config_list list = list_changes(&a->plan, &scratch);
+    kafka_command_begin(out, a, "kafka-configs.sh");
+    if (a->spec.topic[0] != '\0') {
+        kafka_command_option(out, "--alter --entity-type topics --entity-name", a->spec.topic);
+    } else if (is_cluster_wide(&a->spec)) {
+        bytes_printf(out, " --alter --entity-type brokers --entity-default");
+    } else {
+        bytes_printf(out, " --alter --entity-type brokers --entity-name %d", (int)a->spec.broker);
+    }
+    config_list_add_options(&list, out);
+    arena_free(&scratch);
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    const struct action_spec *spec = &a->spec;
+    bool one_broker = spec->topic[0] == '\0' && spec->broker != MODEL_NO_BROKER;
+    struct config_list list = list_changes(&a->plan, &r->arena);
+    struct incremental_alter_configs_request *body = arena_alloc(&r->arena, sizeof *body);
+    struct incremental_alter_configs_request_resource *to = ADMIN_ARRAY(r, body->resources, 1);
+    to->resource_type = spec->topic[0] != '\0' ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    /* An empty broker name selects the cluster-wide defaults. */
+    to->resource_name =
+        wire_str(one_broker ? arena_printf(&r->arena, "%d", (int)spec->broker) : spec->topic);
+    ADMIN_ARRAY(r, to->configs, list.count);
+    for (int i = 0; i < list.count; i++) {
+        const char *value = list.items[i].value;
+        to->configs.items[i] = (struct incremental_alter_configs_request_config){
+            .name = wire_str(list.items[i].key),
+            .config_operation = value == NULL ? DELETE : SET,
+            .value = value == NULL ? WIRE_STR_NULL : wire_str(value)};
+    }
+    body->validate_only = r->validate_only;
+    /* A broker's configs must be sent to that broker. */
+    admin_request_send(r, one_broker ? cluster_broker(spec->broker) : cluster_any(),
+                       WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, body);
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct incremental_alter_configs_response *response = body;
+    if (response->responses.count == 1) {
+        admin_request_set_result(r, response->responses.items[0].error_code,
+                                 response->responses.items[0].error_message);
+    }
+}
+
+static const struct action_ops alter_configs = {
     .name = "config",
-    .reversible = true,
-    .plan = plan_config_or_cordon,
+    .data_size = sizeof(struct config_spec),
+    .poll_scope = poll_scope,
     .is_fresh = config_fresh,
-    .confirm_hint = "y: apply",
+    .plan = plan_config_or_cordon,
+    .row = config_row,
+    .kafka_command = kafka_command,
+    .send = send_request,
+    .read_response = read_response,
+    .can_validate = true,
+    .verify = verify_config,
+    .state_label = "settings",
     .failed = "Config change failed",
     .api = "IncrementalAlterConfigs",
-    .state_label = "settings",
-    .row = config_row,
-    .verify = verify_config,
-    .done = action_resource_done,
-    .unknown = action_resource_unknown,
-    .advice = action_resource_advice,
+    .undo = undo,
 };
+ACTION_REGISTER(alter_configs);
+
+const struct action_ops action_cluster_config = {.parse = parse_changes};
+const struct action_ops action_broker_config = {.parse = parse_broker};
+const struct action_ops action_topic_config = {.parse = parse_topic};
+const struct action_ops action_cordon = {.parse = parse_cordon};
+const struct action_ops action_uncordon = {.parse = parse_cordon};

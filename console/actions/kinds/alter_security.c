@@ -3,29 +3,75 @@
  * A command or an undo yields the wanted value of each entry, and the plan is the difference from
  * the snapshot. A deletion therefore names exactly the previewed entries, never a broader filter.
  */
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "common/wire/kafka_error.h"
+#include "common/base/assert.h"
+#include "common/sasl/scram.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
+#include "console/actions/kinds/config_list.h"
 #include "console/model/acl_explanation.h"
 #include "console/model/security_syntax.h"
 
-_Static_assert((int)ACTION_CONFIGS_BYTES >= (int)SECURITY_LINE_BYTES, "a command fits in a spec");
+struct security_spec {
+    enum security_kind kind;
+    char command[SECURITY_LINE_BYTES]; /* In the syntax of security_syntax.h; empty for an undo. */
+};
 
-enum err action_spec_security(struct action_spec *spec, const char *const words[], int count,
-                              struct err_text *text)
+/* The tables differ only in that a broker can validate quotas. */
+static const struct action_ops users_and_acls;
+static const struct action_ops quotas;
+
+static struct security_spec *set_kind(struct action_spec *spec, enum security_kind kind)
 {
-    struct arena arena = {0};
+    struct security_spec *s =
+        action_spec_set_kind(spec, kind == SECURITY_QUOTA ? &quotas : &users_and_acls);
+    s->kind = kind;
+    return s;
+}
+
+static enum security_kind kind_of(const struct action_spec *spec)
+{
+    return ((const struct security_spec *)spec->data)->kind;
+}
+
+static const struct security_entry *entry_of(const struct action_row *row)
+{
+    return row->data;
+}
+
+static enum err parse(struct action_spec *spec, enum security_kind kind, const char *verb,
+                      const char *const args[], int count, struct err_text *text)
+{
+    struct security_spec *s = set_kind(spec, kind);
     struct security_command c = {0};
-    *spec = (struct action_spec){.id = ACTION_SECURITY, .partition = -1, .broker = MODEL_NO_BROKER};
-    bool valid = security_join(words, count, spec->configs, text) &&
-                 security_parse_command(&arena, spec->configs, &c, text);
-    spec->security_kind = c.kind;
-    spec->needs_password = c.kind == SECURITY_USER && c.verb != SECURITY_DELETE;
-    arena_free(&arena);
+    const char **words = arena_array(&spec->arena, (size_t)count + 2, sizeof *words);
+    words[0] = security_kinds[kind].command;
+    words[1] = verb;
+    memcpy(words + 2, args, (size_t)count * sizeof *args);
+    bool valid = security_join(words, count + 2, s->command, text) &&
+                 security_parse_command(&spec->arena, s->command, &c, text);
+    spec->needs_password = kind == SECURITY_USER && c.verb != SECURITY_DELETE;
     return valid ? ERR_NONE : ERR_INVALID;
+}
+
+static enum err undo(struct action_spec *spec, struct err_text *text)
+{
+    (void)text;
+    for (int kind = 0; spec->entry->row_count > 0 && kind < SECURITY_KINDS; kind++) {
+        const char *command = security_kinds[kind].command;
+        if (strncmp(spec->entry->rows[0].topic, command, strlen(command)) == 0) {
+            set_kind(spec, (enum security_kind)kind);
+        }
+    }
+    return ERR_NONE;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    (void)spec;
+    scope->parts |= MODEL_SECURITY_PARTS;
 }
 
 /* Adds a row that gives the entry a new value, or deletes it if `value` is NULL. */
@@ -37,7 +83,7 @@ static struct action_row *add_row(struct action_plan *plan, const struct model *
         action_resource_row(plan, e->name, now == NULL ? NULL : now->value, value);
     struct security_entry *copy = arena_dup(&plan->arena, e, sizeof *e);
     security_copy_entry(&plan->arena, copy);
-    row->security = copy;
+    row->data = copy;
     bool sets_password = e->kind == SECURITY_USER && value != NULL;
     if (!sets_password && action_same_text(row->from_text, value)) {
         row->skip_reason = "unchanged";
@@ -54,8 +100,7 @@ static bool add_undo_rows(struct action_plan *plan, const struct action_spec *sp
         const struct action_row *original = &spec->entry->rows[i];
         struct security_entry e;
         if (!security_parse_name(&plan->arena, original->topic, &e) ||
-            (e.kind == SECURITY_USER && original->from_text != NULL) ||
-            e.kind != spec->security_kind) {
+            (e.kind == SECURITY_USER && original->from_text != NULL) || e.kind != kind_of(spec)) {
             err_set(text, "cannot restore %.300s; use Kafka's tools", original->topic);
             return false;
         }
@@ -115,7 +160,7 @@ static void warn(struct action_plan *plan, const char *sentence)
 static void review_users(struct action_plan *plan, const struct model *m)
 {
     const struct action_row *row = &plan->rows[0];
-    const char *principal = row->security->principal;
+    const char *principal = entry_of(row)->principal;
     if (row->from_text == NULL && row->to_text != NULL) {
         if (security_of_principal(m->security.entries[SECURITY_ACL], principal).count > 0) {
             warn(plan, "ACLs for this name already exist, and will apply to the new user.");
@@ -158,7 +203,7 @@ static bool loses_control(const struct acl_index *before, const struct acl_index
 static void review_acl(struct action_plan *plan, const struct action_row *row,
                        const struct acl_index *before, const struct acl_index *after)
 {
-    const struct acl *acl = &row->security->acl;
+    const struct acl *acl = &entry_of(row)->acl;
     enum acl_outcome next = acl_decide(after, acl).outcome;
     bool allows = acl->permission_type == ACL_ALLOW;
     if (row->to_text != NULL && allows && next == ACL_DENIED) {
@@ -197,9 +242,9 @@ static void review_acls(struct action_plan *plan, const struct model *m)
         acl_index_add(after, &acl);
     }
     for (const struct action_row *row = plan->rows; row < plan->rows + plan->row_count; row++) {
-        const struct security_entry *old = security_find(now, row->security);
+        const struct security_entry *old = security_find(now, entry_of(row));
         if (old == NULL && row->to_text != NULL) {
-            acl_index_add(after, &row->security->acl);
+            acl_index_add(after, &entry_of(row)->acl);
         } else if (old != NULL && row->to_text == NULL) {
             struct acl acl = numbered_acl(now, old);
             acl_index_remove(after, &acl);
@@ -209,7 +254,7 @@ static void review_acls(struct action_plan *plan, const struct model *m)
     bool locks_out = self != NULL && loses_control(before, after, self, "*");
     for (int i = 0; self != NULL && !locks_out && i < now.count + plan->row_count; i++) {
         const struct acl *acl =
-            i < now.count ? &now.items[i].acl : &plan->rows[i - now.count].security->acl;
+            i < now.count ? &now.items[i].acl : &entry_of(&plan->rows[i - now.count])->acl;
         locks_out =
             acl->resource_type == ACL_CLUSTER && loses_control(before, after, self, acl->host);
     }
@@ -232,7 +277,7 @@ static void review_quotas(struct action_plan *plan, const struct model *m)
 {
     (void)m;
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
-        if (action_same_text(plan->rows[0].security->entity[i], "*")) {
+        if (action_same_text(entry_of(&plan->rows[0])->entity[i], "*")) {
             warn(plan, "A default applies to every client that has no more specific quota.");
         }
     }
@@ -277,16 +322,17 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
     char why[TEXT_MAX];
     struct security_command c = {0};
     struct err_text error;
-    const struct security_kind_info *info = &security_kinds[spec->security_kind];
+    const struct security_kind_info *info = &security_kinds[kind_of(spec)];
     (void)previewed;
     if (spec->undo) {
         text_add(plan->title, "%s", text_sanitize(spec->entry->title, safe));
-    } else if (security_parse_command(&plan->arena, spec->configs, &c, text)) {
+    } else if (security_parse_command(&plan->arena, ((struct security_spec *)spec->data)->command,
+                                      &c, text)) {
         add_title(plan, &c);
     } else {
         return false;
     }
-    if (security_unavailable(m, spec->security_kind, why) != NULL) {
+    if (security_unavailable(m, kind_of(spec), why) != NULL) {
         text_add(plan->notice, "Cannot continue: %s.", text_sanitize(why, safe));
     } else if (m->parts[info->part].state != MODEL_READ) {
         plan->pending = true;
@@ -300,27 +346,16 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
         text_add(plan->notice, "Nothing to do: the %ss are already as requested.", info->noun);
     } else {
         plan->possible = true;
-        kinds[spec->security_kind].review(plan, m);
+        kinds[kind_of(spec)].review(plan, m);
     }
     return true;
-}
-
-void action_spec_undo_security(struct action_spec *spec, const struct journal_entry *entry)
-{
-    spec->id = ACTION_SECURITY;
-    for (int kind = 0; entry->row_count > 0 && kind < SECURITY_KINDS; kind++) {
-        const char *command = security_kinds[kind].command;
-        if (strncmp(entry->rows[0].topic, command, strlen(command)) == 0) {
-            spec->security_kind = (enum security_kind)kind;
-        }
-    }
 }
 
 static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                      char why[TEXT_MAX])
 {
-    return security_unavailable(m, spec->security_kind, why) == NULL &&
-           m->parts[security_kinds[spec->security_kind].part].read_ms >= since_ms;
+    return security_unavailable(m, kind_of(spec), why) == NULL &&
+           m->parts[security_kinds[kind_of(spec)].part].read_ms >= since_ms;
 }
 
 static void add_limit(const struct action_row *row, const char *value, char out[TEXT_MAX])
@@ -328,7 +363,7 @@ static void add_limit(const struct action_row *row, const char *value, char out[
     if (value == NULL) {
         text_add(out, "not set");
     } else {
-        quota_format(row->security->quota, value, out);
+        quota_format(entry_of(row)->quota, value, out);
     }
 }
 
@@ -336,15 +371,308 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
     if (row->skip_reason != NULL) {
         text_add(out, "(%s)", row->skip_reason);
-    } else if (row->security->kind == SECURITY_QUOTA) {
+    } else if (entry_of(row)->kind == SECURITY_QUOTA) {
         add_limit(row, row->from_text, out);
         text_add(out, " -> ");
         add_limit(row, row->to_text, out);
-    } else if (row->security->kind == SECURITY_USER && row->to_text != NULL) {
+    } else if (entry_of(row)->kind == SECURITY_USER && row->to_text != NULL) {
         text_add(out, "(new password, %s iterations)", row->to_text);
     } else {
         text_add(out, "(%s)", row->to_text == NULL ? "delete" : "new");
     }
+}
+
+static void add_credential(struct bytes *out, const struct action *a, const struct action_row *row)
+{
+    const char *mechanism = sasl_mechanism_name(entry_of(row)->mechanism);
+    kafka_command_begin(out, a, "kafka-configs.sh");
+    kafka_command_option(out, "--alter --user", security_user_name(entry_of(row)->principal));
+    if (row->to_text == NULL) {
+        bytes_printf(out, " --delete-config %s", mechanism);
+    } else {
+        bytes_printf(out, " --add-config \"%s=[iterations=%s,password=$PASSWORD]\"", mechanism,
+                     row->to_text);
+    }
+}
+
+/* Appends a kafka-acls.sh command without its operations. */
+static void add_acl(struct bytes *out, const struct action *a, const struct action_row *row)
+{
+    const struct acl *acl = &entry_of(row)->acl;
+    bool allows = acl->permission_type == ACL_ALLOW;
+    kafka_command_begin(out, a, "kafka-acls.sh");
+    bytes_printf(out, " %s", row->to_text == NULL ? "--remove --force" : "--add");
+    kafka_command_option(out, allows ? "--allow-principal" : "--deny-principal", acl->principal);
+    if (strcmp(acl->host, "*") != 0) {
+        kafka_command_option(out, allows ? "--allow-host" : "--deny-host", acl->host);
+    }
+    bytes_printf(out, " --%s", security_resource_type_word(acl->resource_type));
+    if (acl->resource_type != ACL_CLUSTER) {
+        kafka_command_option(out, "", acl->resource_name);
+    }
+    bytes_printf(out, "%s",
+                 acl->pattern_type == ACL_PREFIXED ? " --resource-pattern-type prefixed" : "");
+}
+
+static void add_quotas(struct bytes *out, const struct action *a)
+{
+    struct arena arena = {0};
+    struct config_list list = {arena_array(&arena, (size_t)a->plan.row_count, sizeof *list.items),
+                               0};
+    kafka_command_begin(out, a, "kafka-configs.sh");
+    bytes_printf(out, " --alter");
+    for (int i = 0; i < QUOTA_ENTITIES; i++) {
+        const char *name = entry_of(a->plan.rows)->entity[i];
+        if (action_same_text(name, "*")) {
+            bytes_printf(out, " --entity-type %s --entity-default", quota_entities[i].cli_type);
+        } else if (name != NULL) {
+            kafka_command_option(out, "--entity-type", quota_entities[i].cli_type);
+            kafka_command_option(out, "--entity-name", security_unescape(&arena, name));
+        }
+    }
+    for (const struct action_row *row = a->plan.rows; row < a->plan.rows + a->plan.row_count;
+         row++) {
+        if (row->skip_reason == NULL) {
+            list.items[list.count++] = (struct config_change){entry_of(row)->quota, row->to_text};
+        }
+    }
+    config_list_add_options(&list, out);
+    arena_free(&arena);
+}
+
+static bool differ_only_in_operation(const struct acl *a, const struct acl *b)
+{
+    return a->permission_type == b->permission_type && a->resource_type == b->resource_type &&
+           a->pattern_type == b->pattern_type && strcmp(a->principal, b->principal) == 0 &&
+           strcmp(a->host, b->host) == 0 && strcmp(a->resource_name, b->resource_name) == 0;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    const struct acl *last = NULL;
+    for (const struct action_row *row = a->plan.rows; row < a->plan.rows + a->plan.row_count;
+         row++) {
+        const struct security_entry *e = entry_of(row);
+        if (e->kind == SECURITY_QUOTA) {
+            add_quotas(out, a);
+            return;
+        }
+        if (row->skip_reason == NULL && e->kind == SECURITY_USER) {
+            add_credential(out, a, row);
+        } else if (row->skip_reason == NULL) {
+            if (last == NULL || !differ_only_in_operation(last, &e->acl)) {
+                add_acl(out, a, row);
+            }
+            last = &e->acl;
+            kafka_command_option(out, "--operation", acl_operation_name(last->operation));
+        }
+    }
+}
+
+enum { SALT_BYTES = 32 };
+
+/* One request, and the rows of the plan that it changes. */
+struct step {
+    struct admin_request *request;
+    const struct action_row **rows;
+    int count;
+    int16_t api_key;
+    const void *body;
+    uint8_t salted_password[SCRAM_KEY_BYTES]; /* Sufficient for a login, so it is erased. */
+    struct step *next;
+};
+
+static void build_credential(struct step *s, struct arena *arena, const char *password)
+{
+    const struct security_entry *e = entry_of(s->rows[0]);
+    struct wire_str name = wire_str(security_user_name(e->principal));
+    struct alter_user_scram_credentials_request *r = arena_alloc(arena, sizeof *r);
+    s->api_key = WIRE_ALTER_USER_SCRAM_CREDENTIALS;
+    s->body = r;
+    if (s->rows[0]->to_text == NULL) {
+        *ADMIN_ARRAY(s->request, r->deletions, 1) =
+            (struct alter_user_scram_credentials_request_deletion){name, (int8_t)e->mechanism};
+        return;
+    }
+    int iterations = (int)strtol(s->rows[0]->to_text, NULL, 10);
+    uint8_t *salt = arena_alloc(arena, SALT_BYTES);
+    int failed = getentropy(salt, SALT_BYTES);
+    ASSERT(failed == 0 && password[0] != '\0');
+    /* A changed password keeps the count that the broker reported, which may be anything. */
+    if (iterations < SCRAM_MIN_ITERATIONS || iterations > SCRAM_MAX_ITERATIONS) {
+        iterations = SCRAM_MAX_ITERATIONS;
+    }
+    scram_salt_password(e->mechanism, password, (struct slice){.data = salt, .size = SALT_BYTES},
+                        iterations, s->salted_password);
+    *ADMIN_ARRAY(s->request, r->upsertions, 1) =
+        (struct alter_user_scram_credentials_request_upsertion){
+            .name = name,
+            .mechanism = (int8_t)e->mechanism,
+            .iterations = iterations,
+            .salt = {salt, SALT_BYTES},
+            .salted_password = {s->salted_password, (int32_t)scram_key_size(e->mechanism)}};
+}
+
+/* A creation and a deletion filter have the same fields in the same order. */
+#define ACL_FIELDS(acl)                                                                            \
+    (acl).resource_type, wire_str((acl).resource_name), (acl).pattern_type,                        \
+        wire_str((acl).principal), wire_str((acl).host), (acl).operation, (acl).permission_type
+
+static void build_acl_creations(struct step *s, struct arena *arena)
+{
+    struct create_acls_request *r = arena_alloc(arena, sizeof *r);
+    ADMIN_ARRAY(s->request, r->creations, s->count);
+    for (int i = 0; i < s->count; i++) {
+        r->creations.items[i] =
+            (struct create_acls_request_creation){ACL_FIELDS(entry_of(s->rows[i])->acl)};
+    }
+    s->api_key = WIRE_CREATE_ACLS;
+    s->body = r;
+}
+
+static void build_acl_deletions(struct step *s, struct arena *arena)
+{
+    struct delete_acls_request *r = arena_alloc(arena, sizeof *r);
+    ADMIN_ARRAY(s->request, r->filters, s->count);
+    for (int i = 0; i < s->count; i++) {
+        r->filters.items[i] =
+            (struct delete_acls_request_filter){ACL_FIELDS(entry_of(s->rows[i])->acl)};
+    }
+    s->api_key = WIRE_DELETE_ACLS;
+    s->body = r;
+}
+
+/* All quotas of a plan belong to one entity. */
+static void build_quotas(struct step *s, struct arena *arena)
+{
+    struct alter_client_quotas_request *r = arena_alloc(arena, sizeof *r);
+    struct alter_client_quotas_request_entry *entry = ADMIN_ARRAY(s->request, r->entries, 1);
+    entry->entity.items = arena_array(arena, QUOTA_ENTITIES, sizeof *entry->entity.items);
+    for (int i = 0; i < QUOTA_ENTITIES; i++) {
+        const char *name = entry_of(s->rows[0])->entity[i];
+        if (name != NULL) {
+            entry->entity.items[entry->entity.count++] =
+                (struct alter_client_quotas_request_entity){
+                    wire_str(quota_entities[i].type),
+                    strcmp(name, "*") == 0 ? WIRE_STR_NULL
+                                           : wire_str(security_unescape(arena, name))};
+        }
+    }
+    ADMIN_ARRAY(s->request, entry->ops, s->count);
+    for (int i = 0; i < s->count; i++) {
+        const char *limit = s->rows[i]->to_text;
+        entry->ops.items[i] = (struct alter_client_quotas_request_op){
+            .key = wire_str(entry_of(s->rows[i])->quota),
+            .value = limit == NULL ? 0 : strtod(limit, NULL),
+            .remove = limit == NULL};
+    }
+    r->validate_only = s->request->validate_only;
+    s->api_key = WIRE_ALTER_CLIENT_QUOTAS;
+    s->body = r;
+}
+
+struct result {
+    int16_t code;
+    struct wire_str message;
+};
+
+#define RESULT_AT(array, index)                                                                    \
+    ((index) < (array).count                                                                       \
+         ? (struct result){(array).items[index].error_code, (array).items[index].error_message}    \
+         : (struct result){KAFKA_UNKNOWN_SERVER_ERROR, wire_str("the response omits a result")})
+
+static struct result result_of(const struct step *s, const void *body, int row)
+{
+    if (s->api_key == WIRE_CREATE_ACLS) {
+        return RESULT_AT(((const struct create_acls_response *)body)->results, row);
+    }
+    if (s->api_key == WIRE_ALTER_CLIENT_QUOTAS) {
+        return RESULT_AT(((const struct alter_client_quotas_response *)body)->entries, 0);
+    }
+    if (s->api_key == WIRE_ALTER_USER_SCRAM_CREDENTIALS) {
+        return RESULT_AT(((const struct alter_user_scram_credentials_response *)body)->results, 0);
+    }
+    const struct delete_acls_response *r = body;
+    struct result filter = RESULT_AT(r->filter_results, row);
+    return filter.code != KAFKA_NONE || r->filter_results.items[row].matching_acls.count == 0
+               ? filter
+               : RESULT_AT(r->filter_results.items[row].matching_acls, 0);
+}
+
+static void send_step(struct step *s);
+
+static void on_response(void *ctx, const struct client_result *from)
+{
+    struct step *s = ctx;
+    struct admin_request *r = s->request;
+    for (int i = 0; from->error == ERR_NONE && i < s->count; i++) {
+        struct result result = result_of(s, from->response, i);
+        r->failed[s->rows[i] - r->plan->rows] = result.code != KAFKA_NONE;
+        r->result.done += result.code == KAFKA_NONE;
+        if (action_error_takes_priority(result.code, r->result.code)) {
+            admin_request_set_error(r, result.code, result.message);
+        }
+    }
+    if (from->error != ERR_NONE && r->result.done > 0) {
+        /* A transport error would hide the changes that have already succeeded. */
+        admin_request_set_error(
+            r, from->not_sent ? KAFKA_BROKER_NOT_AVAILABLE : KAFKA_REQUEST_TIMED_OUT,
+            wire_str(from->error_message));
+    } else if (from->error != ERR_NONE) {
+        r->result = (struct action_response){
+            .error = from->error, .why = from->error_message, .not_sent = from->not_sent};
+    } else if (r->result.code == KAFKA_NONE && s->next != NULL) {
+        explicit_bzero(s->salted_password, sizeof s->salted_password);
+        send_step(s->next);
+        return;
+    }
+    for (; s != NULL; s = s->next) {
+        explicit_bzero(s->salted_password, sizeof s->salted_password);
+    }
+    admin_request_complete(r);
+}
+
+static void send_step(struct step *s)
+{
+    struct client_request request =
+        client_request_of(s->api_key, s->body, ADMIN_CLIENT_TIMEOUT_MS, on_response, s);
+    admin_client_send(s->request->client, cluster_any(), &request);
+}
+
+/* One request carries all changes: CreateAcls or DeleteAcls (KIP-140), or AlterClientQuotas
+ * (KIP-546). Credentials (KIP-554) take one request each, in sequence, because Kafka rejects a
+ * request that names a user twice. The first failure ends the sequence. */
+static void send_changes(struct admin_request *r, const struct action *a)
+{
+    enum security_kind kind = kind_of(&a->spec);
+    r->result.failed = r->failed;
+    const struct action_row **rows =
+        arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *rows);
+    int count = 0;
+    for (int i = 0; i < a->plan.row_count; i++) {
+        if (a->plan.rows[i].skip_reason == NULL) {
+            rows[count++] = &a->plan.rows[i];
+        }
+    }
+    int step_count = kind == SECURITY_USER ? count : 1;
+    struct step *steps = arena_array(&r->arena, (size_t)step_count, sizeof *steps);
+    for (int i = 0; i < step_count; i++) {
+        struct step *s = &steps[i];
+        *s = (struct step){.request = r,
+                           .rows = rows + i,
+                           .count = count / step_count,
+                           .next = i + 1 < step_count ? s + 1 : NULL};
+        if (kind == SECURITY_USER) {
+            build_credential(s, &r->arena, a->password);
+        } else if (kind == SECURITY_QUOTA) {
+            build_quotas(s, &r->arena);
+        } else if (rows[0]->to_text != NULL) {
+            build_acl_creations(s, &r->arena);
+        } else {
+            build_acl_deletions(s, &r->arena);
+        }
+    }
+    send_step(steps);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -353,14 +681,14 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         const struct security_entry *e =
-            security_find(m->security.entries[a->spec.security_kind], row->security);
+            security_find(m->security.entries[kind_of(&a->spec)], entry_of(row));
         matching += action_same_text(e == NULL ? NULL : e->value, row->to_text);
     }
     if (a->spec.needs_password && a->plan.irreversible) {
         text_add(now, "a password can be verified only by logging in");
     } else {
         text_add(now, "%d of %d %s%s as planned", matching, a->plan.row_count,
-                 security_kinds[a->spec.security_kind].noun, action_plural(a->plan.row_count));
+                 security_kinds[kind_of(&a->spec)].noun, action_plural(a->plan.row_count));
     }
     return matching == a->plan.row_count;
 }
@@ -372,18 +700,30 @@ static const char *advice(int16_t code)
                : action_resource_advice(code);
 }
 
-const struct action_ops action_security = {
-    .name = "security",
-    .reversible = true,
-    .plan = plan_security,
-    .is_fresh = is_fresh,
-    .confirm_hint = "y: apply",
-    .failed = "The change failed",
-    .api = "changing users, ACLs or quotas",
-    .state_label = "now",
-    .row = format_row,
-    .verify = verify,
-    .done = action_resource_done,
-    .unknown = action_resource_unknown,
-    .advice = advice,
-};
+#define SHARED_OPERATIONS                                                                          \
+    .name = "security", .data_size = sizeof(struct security_spec), .poll_scope = poll_scope,       \
+    .is_fresh = is_fresh, .plan = plan_security, .row = format_row,                                \
+    .kafka_command = kafka_command, .send = send_changes, .verify = verify, .state_label = "now",  \
+    .failed = "The change failed", .api = "changing users, ACLs or quotas", .advice = advice,      \
+    .undo = undo
+
+static const struct action_ops users_and_acls = {SHARED_OPERATIONS};
+static const struct action_ops quotas = {SHARED_OPERATIONS, .can_validate = true};
+ACTION_REGISTER(users_and_acls);
+
+#define COMMAND(symbol, kind, verb)                                                                \
+    static enum err parse_##symbol(struct action_spec *spec, const char *const args[], int count,  \
+                                   struct err_text *text)                                          \
+    {                                                                                              \
+        return parse(spec, kind, verb, args, count, text);                                         \
+    }                                                                                              \
+    const struct action_ops action_##symbol = {.parse = parse_##symbol}
+
+COMMAND(user_create, SECURITY_USER, "create");
+COMMAND(user_set_password, SECURITY_USER, "set-password");
+COMMAND(user_delete, SECURITY_USER, "delete");
+COMMAND(acl_allow, SECURITY_ACL, "allow");
+COMMAND(acl_deny, SECURITY_ACL, "deny");
+COMMAND(acl_delete, SECURITY_ACL, "delete");
+COMMAND(quota_set, SECURITY_QUOTA, "set");
+COMMAND(quota_delete, SECURITY_QUOTA, "delete");

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "console/actions/engine/journal_entry.h"
 #include "console/model/text_format.h"
 
 enum { LINE_BYTES = 512 };
@@ -22,11 +21,12 @@ static bool read_line(const char *line, char topic[ACTION_TOPIC_BYTES], int32_t 
     return fields == 3 && *partition >= 0 && *offset >= 0;
 }
 
-enum err offsets_csv_read(const char *path, struct journal_entry **out, struct err_text *text)
+enum err offsets_csv_read(const char *path, struct arena *arena, struct offset_list *out,
+                          struct err_text *text)
 {
     char line[LINE_BYTES];
     char topic[ACTION_TOPIC_BYTES];
-    struct action_row *rows = NULL;
+    struct partition_offset *rows = NULL;
     size_t count = 0;
     size_t capacity = 0;
     FILE *in = fopen(path, "re");
@@ -34,7 +34,6 @@ enum err offsets_csv_read(const char *path, struct journal_entry **out, struct e
         err_set(text, "read %.300s: %s", path, strerror(errno));
         return ERR_INVALID;
     }
-    struct journal_entry *r = journal_entry_new();
     enum err e = ERR_NONE;
     for (int number = 1; e == ERR_NONE && fgets(line, sizeof line, in) != NULL; number++) {
         int32_t partition = 0;
@@ -48,22 +47,15 @@ enum err offsets_csv_read(const char *path, struct journal_entry **out, struct e
             break;
         }
         *MEM_PUSH(rows, count, capacity) =
-            (struct action_row){.topic = arena_strdup(&r->arena, topic),
-                                .partition = partition,
-                                .before = offset,
-                                .after = MODEL_UNKNOWN};
+            (struct partition_offset){arena_strdup(arena, topic), partition, offset};
     }
     fclose(in);
     if (e == ERR_NONE && count == 0) {
         err_set(text, "%.300s contains no offsets", path);
         e = ERR_INVALID;
     }
-    if (e != ERR_NONE) {
-        journal_entry_free(r);
-    } else {
-        r->rows = arena_dup(&r->arena, rows, count * sizeof *rows);
-        r->row_count = (int)count;
-        *out = r;
+    if (e == ERR_NONE) {
+        *out = (struct offset_list){arena_dup(arena, rows, count * sizeof *rows), (int)count};
     }
     mem_free(rows);
     return e;

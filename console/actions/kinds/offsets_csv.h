@@ -7,10 +7,21 @@
 
 #include "console/actions/engine/action.h"
 
-/* Reads the CSV file at `path` into a new *out, which the caller frees. Each line becomes an
- * element of (*out)->rows, with its offset in the `before` field. Returns ERR_INVALID if the file
- * is unreadable, malformed or empty. */
-enum err offsets_csv_read(const char *path, struct journal_entry **out, struct err_text *text);
+struct partition_offset {
+    const char *topic;
+    int32_t partition;
+    int64_t offset;
+};
+
+struct offset_list {
+    struct partition_offset *items;
+    int count;
+};
+
+/* Reads the CSV file at `path` into `arena`. Returns ERR_INVALID if the file is unreadable,
+ * malformed or empty. */
+enum err offsets_csv_read(const char *path, struct arena *arena, struct offset_list *out,
+                          struct err_text *text);
 /* Writes the new offsets of an offset reset plan as "topic,partition,offset" lines. */
 void offsets_csv_write(const struct action_plan *plan, FILE *to);
 

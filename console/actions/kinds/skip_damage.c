@@ -2,11 +2,9 @@
  * it. One replica replaces the range with an empty batch, and the others repair themselves from
  * that replica. The action is done when no live replica reports the range. */
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/damage.h"
 #include "console/model/freshness.h"
@@ -19,17 +17,18 @@ static bool parse_number(const char *word, int64_t max, int64_t *out)
     return word[0] >= '0' && word[0] <= '9' && *end == '\0' && errno == 0 && *out <= max;
 }
 
-enum err action_spec_skip_damage(struct action_spec *spec, const char *const args[], int count,
-                                 struct err_text *text)
+/* The spec's data is an offset in the damaged range, or MODEL_NONE if there is only one range. */
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
 {
     int64_t partition = 0;
-    *spec = (struct action_spec){
-        .id = ACTION_SKIP_DAMAGE, .broker = MODEL_NO_BROKER, .offset = MODEL_NONE};
+    int64_t *offset = spec->data;
+    *offset = MODEL_NONE;
     if (!parse_number(args[1], INT32_MAX, &partition)) {
         err_set(text, "%.300s: expected a partition number", args[1]);
         return ERR_INVALID;
     }
-    if (count > 2 && !parse_number(args[2], INT64_MAX, &spec->offset)) {
+    if (count > 2 && !parse_number(args[2], INT64_MAX, offset)) {
         err_set(text, "%.300s: expected an offset in the damaged range", args[2]);
         return ERR_INVALID;
     }
@@ -37,11 +36,19 @@ enum err action_spec_skip_damage(struct action_spec *spec, const char *const arg
     return action_spec_set_topic(spec, args[0], text);
 }
 
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    (void)spec;
+    scope->parts |= 1u << MODEL_LOG_DIRS;
+    scope->current_damage = true;
+}
+
 static bool is_requested(const struct action_spec *spec, const struct damaged_range *r)
 {
+    int64_t offset = *(const int64_t *)spec->data;
     return r->partition == spec->partition && strcmp(r->topic, spec->topic) == 0 &&
-           (spec->offset == MODEL_NONE || spec->offset == r->first_offset ||
-            (spec->offset > r->first_offset && spec->offset < r->next_offset));
+           (offset == MODEL_NONE || offset == r->first_offset ||
+            (offset > r->first_offset && offset < r->next_offset));
 }
 
 /* Replicas can report ranges of different lengths around the same batch. The shortest one loses the
@@ -78,7 +85,8 @@ static const struct damaged_range *choose_range(struct action_plan *plan,
     }
     if (best == NULL) {
         text_add(plan->notice, "Cannot skip: no running replica reports damage %s.%s",
-                 spec->offset == MODEL_NONE ? "in this partition" : "at this offset",
+                 *(const int64_t *)spec->data == MODEL_NONE ? "in this partition"
+                                                            : "at this offset",
                  damage_count_unlisted(m) > 0
                      ? " Some brokers have more ranges than they list; skip listed ones first."
                      : " \"barnabas partition list-damage\" shows the ranges.");
@@ -185,7 +193,7 @@ static void plan_range(struct action_plan *plan, const struct model *m,
         arena_printf(&plan->arena, "an empty batch on broker %d", (int)range->broker));
     struct damaged_range *copy = arena_dup(&plan->arena, range, sizeof *range);
     copy->topic = arena_strdup(&plan->arena, range->topic);
-    row->damage = copy;
+    row->data = copy;
     row->topic_id = p->topic->id;
     snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", row->topic);
     plan->possible = plan->needs_verification = plan->irreversible = true;
@@ -246,11 +254,36 @@ static bool is_fresh(const struct action_spec *spec, const struct model *m, int6
            has_reports(m, model_find_partition(m, spec->topic, spec->partition), since_ms);
 }
 
+static const struct damaged_range *range_of(const struct action *a)
+{
+    return a->plan.rows[0].data;
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    const struct damaged_range *range = range_of(a);
+    struct skip_damage_request body = {.topic = wire_str(range->topic),
+                                       .topic_id = a->plan.rows[0].topic_id,
+                                       .partition = range->partition,
+                                       .first_offset = range->first_offset,
+                                       .next_offset = range->next_offset,
+                                       .accept_unavailable_source =
+                                           range->state == DAMAGE_SOURCE_UNAVAILABLE};
+    admin_request_send(r, cluster_broker(range->broker), WIRE_SKIP_DAMAGE, INT16_MAX,
+                       arena_dup(&r->arena, &body, sizeof body));
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct skip_damage_response *response = body;
+    admin_request_set_result(r, response->error_code, response->error_message);
+}
+
 /* Lists the brokers that still report damage in the skipped range, and returns true if any does. */
 static bool list_still_damaged(const struct action *a, const struct model *m, char ids[TEXT_MAX])
 {
     for (int i = 0; i < m->broker_count; i++) {
-        if (find_overlap(m, m->brokers[i].id, a->plan.rows[0].damage) != NULL) {
+        if (find_overlap(m, m->brokers[i].id, range_of(a)) != NULL) {
             text_add(ids, "%s%d", ids[0] == '\0' ? "" : ", ", (int)m->brokers[i].id);
         }
     }
@@ -265,7 +298,7 @@ static enum batch_step await_replicas(struct action *a, const struct model *m, c
         return BATCH_STEP_END;
     }
     text_add(why, "broker %d skipped the range, but broker %s still reports damage there",
-             (int)a->plan.rows[0].damage->broker, ids);
+             (int)range_of(a)->broker, ids);
     return m->taken_ms - a->response_ms > ACTION_VERIFY_TIMEOUT_MS ? BATCH_STEP_STOP
                                                                    : BATCH_STEP_WAIT;
 }
@@ -289,7 +322,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
     char safe[TEXT_MAX];
     const struct action_row *row = &a->plan.rows[0];
     text_add(headline, "Skipped %s of %s. Broker %d keeps the damaged bytes beside the segment.",
-             row->from_text, text_sanitize(row->topic, safe), (int)row->damage->broker);
+             row->from_text, text_sanitize(row->topic, safe), (int)range_of(a)->broker);
 }
 
 static const char *advise(int16_t code)
@@ -307,7 +340,12 @@ static const char *advise(int16_t code)
 
 const struct action_ops action_skip_damage = {
     .name = "skip-damage",
+    .data_size = sizeof(int64_t),
+    .parse = parse,
+    .poll_scope = poll_scope,
     .plan = plan_skip,
+    .send = send_request,
+    .read_response = read_response,
     .is_fresh = is_fresh,
     .confirm_hint = "y: skip",
     .failed = "Skip failed",
@@ -319,4 +357,6 @@ const struct action_ops action_skip_damage = {
     .advice = advise,
     .verify = verify,
     .advance = await_replicas,
+    .irreversible = "skipped records cannot be restored",
 };
+ACTION_REGISTER(action_skip_damage);

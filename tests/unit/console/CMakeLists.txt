@@ -87,8 +87,9 @@ unit_test(test_console_reassign
   SOURCES test_console_reassign.c action_fixture.c
   USES console_actions console_ui console_responses console_model client wire base)
 unit_test(test_console_admin_actions
-  SOURCES test_console_admin_actions.c action_fixture.c
-  USES console_actions console_ui console_model client wire base)
+  SOURCES test_console_admin_actions.c action_fixture.c command_fixture.c
+  USES console_app console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_rebalance
   SOURCES test_console_rebalance.c action_fixture.c bulk_action_fixture.c
   USES console_actions console_ui console_model client wire base)
@@ -112,11 +113,13 @@ unit_test(test_console_resume_undo
   USES console_app console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_reset_offsets
-  SOURCES test_console_reset_offsets.c action_fixture.c group_fixture.c
-  USES console_actions console_ui console_model client wire base)
+  SOURCES test_console_reset_offsets.c action_fixture.c group_fixture.c command_fixture.c
+  USES console_app console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_reset_offsets_targets
-  SOURCES test_console_reset_offsets_targets.c action_fixture.c group_fixture.c
-  USES console_actions console_ui console_model client wire base)
+  SOURCES test_console_reset_offsets_targets.c action_fixture.c group_fixture.c command_fixture.c
+  USES console_app console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_playback
   SOURCES test_console_playback.c cluster_snapshot_fixture.c
   USES console_app console_recording console_ui console_model base)

@@ -75,12 +75,19 @@ void deliver_snapshot(struct action *a, struct cluster_state s)
     model_unref(m);
 }
 
+enum err parse_reset(struct action_spec *spec, const char *words, struct err_text *why)
+{
+    char line[TEXT_MAX] = "";
+    text_add(line, "group reset readers %s", words);
+    return parse_command(spec, line, NOW_MS, why);
+}
+
 void open_with(struct action *a, struct cluster_state s, const char *words)
 {
     struct action_spec spec;
     struct err_text why;
     const struct model *m = model_of(s);
-    assert_int_equal(action_spec_reset(&spec, "readers", words, NOW_MS, &why), ERR_NONE);
+    assert_int_equal(parse_reset(&spec, words, &why), ERR_NONE);
     assert_int_equal(action_open(a, m, "127.0.0.1:9092", &spec, &why), ERR_NONE);
     model_unref(m);
 }

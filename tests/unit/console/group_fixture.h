@@ -4,6 +4,7 @@
 #define TESTS_UNIT_CONSOLE_GROUP_FIXTURE_H
 
 #include "tests/unit/console/action_fixture.h"
+#include "tests/unit/console/command_fixture.h"
 
 enum { NOW_MS = 100000000, TWO_HOURS_MS = 7200000 };
 
@@ -27,6 +28,7 @@ extern const struct cluster_state defaults;
 
 const struct model *model_of(struct cluster_state s);
 void deliver_snapshot(struct action *a, struct cluster_state s);
+enum err parse_reset(struct action_spec *spec, const char *words, struct err_text *why);
 void open_with(struct action *a, struct cluster_state s, const char *words);
 void confirm(struct action *a);
 /* Previews and confirms an offset reset with the arguments `words`, and marks its request as

@@ -12,6 +12,7 @@
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/admin_request.h"
 #include "tests/unit/console/action_fixture.h"
+#include "tests/unit/console/command_fixture.h"
 
 struct cluster_state {
     int64_t read_ms;
@@ -104,17 +105,9 @@ static void deliver_snapshot(struct cluster_state s)
 
 static enum err open_command(struct cluster_state s, const char *text)
 {
-    char copy[300];
-    const char *words[8];
-    char *more = NULL;
-    int count = 0;
     struct action_spec spec;
     struct err_text why;
-    snprintf(copy, sizeof copy, "%s", text);
-    for (char *w = strtok_r(copy, " ", &more); w != NULL; w = strtok_r(NULL, " ", &more)) {
-        words[count++] = w;
-    }
-    enum err e = action_spec_resource(&spec, words, count, &why);
+    enum err e = parse_command(&spec, text, 0, &why);
     if (e == ERR_NONE) {
         const struct model *m = model_of(s);
         action_free(&action);
@@ -150,7 +143,6 @@ static void test_invalid_commands(void **state)
         "config",
         "config topic x",
         "config broker x a=b",
-        "config group x a=b",
         "config topic x =1",
         "group delete",
         "group rename x",
@@ -327,16 +319,10 @@ static void test_kafka_cli_equivalents(void **state)
 
 static struct admin_request request;
 
-static void send_plan(void)
-{
-    admin_send_resource_change(&request, NULL, &action.spec, &action.plan, save_response,
-                               &last_response);
-}
-
 static void send_command(const char *words, const char *name)
 {
     ready(defaults, words, name);
-    send_plan();
+    admin_request_start(&request, NULL, &action, false, save_response, &last_response);
 }
 
 static void reply(const void *response)
@@ -567,8 +553,10 @@ static void test_config_undo(void **state)
     (void)state;
     struct err_text why;
     struct action_spec spec;
-    struct action_row rows[2] = {{.topic = "retention.ms", .from_text = "5", .to_text = "6"},
-                                 {.topic = "cleanup.policy", .to_text = "compact"}};
+    struct action_row rows[3] = {
+        {.topic = "retention.ms", .from_text = "5", .to_text = "1000"},
+        {.topic = "fixed", .from_text = "3", .to_text = "3", .skip_reason = "unchanged"},
+        {.topic = "cleanup.policy", .to_text = "compact"}};
     struct journal_entry *r = journal_entry_new();
     r->kind = "config";
     r->topic = "orders";
@@ -576,14 +564,15 @@ static void test_config_undo(void **state)
     r->phases = 1u << ACTION_PHASE_RESOURCE;
     r->cluster_id = "5L6g3nShT-eMCtK--X86sw";
     r->rows = rows;
-    r->row_count = 2;
+    r->row_count = 3;
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
-    assert_string_equal(spec.configs, "retention.ms=5\ncleanup.policy");
     assert_string_equal(spec.topic, "orders");
     const struct model *m = model_of(defaults);
     assert_int_equal(action_open(&action, m, "", &spec, &why), ERR_NONE);
     assert_string_equal(action.plan.title, "Undo: Alter configs of topic orders");
+    assert_string_equal(action.plan.rows[0].to_text, "5");
+    assert_true(action.plan.possible); /* The config that was left unchanged is not restored. */
     action_free(&action);
     model_unref(m);
 }

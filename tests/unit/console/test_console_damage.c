@@ -185,13 +185,17 @@ static void test_redacted_recording(void **state)
     model_unref(m);
 }
 
+extern const struct action_ops action_skip_damage;
+
 static void open_skip(struct action *a, const struct cluster *c, const char *offset)
 {
     struct action_spec spec;
     struct err_text text;
     const struct model *m = observe(c);
     const char *const args[] = {m->topics[0].name, "0", offset};
-    assert_int_equal(action_spec_skip_damage(&spec, args, offset == NULL ? 2 : 3, &text), ERR_NONE);
+    assert_int_equal(
+        action_parse(&spec, &action_skip_damage, args, offset == NULL ? 2 : 3, 0, NULL, &text),
+        ERR_NONE);
     assert_int_equal(action_open(a, m, "localhost:9092", &spec, &text), ERR_NONE);
     model_unref(m);
 }
@@ -237,7 +241,9 @@ static void test_plans(void **state)
         }
         bytes_append(&preview, a.plan.notice, strlen(a.plan.notice) + 1);
         assert_contains((const char *)preview.data, plans[i].preview);
-        assert_int_equal(a.plan.possible ? a.plan.rows->damage->broker : 0, plans[i].target);
+        assert_int_equal(a.plan.possible ? ((const struct damaged_range *)a.plan.rows->data)->broker
+                                         : 0,
+                         plans[i].target);
         assert_false(action_reversible(&a));
         bytes_free(&preview);
         action_free(&a);

@@ -2,6 +2,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 #include <cmocka.h>
 
@@ -15,21 +16,13 @@ static void test_parsing(void **state)
     (void)state;
     static const struct {
         const char *words;
-        enum action_reset_target to;
-        int64_t offset;
         const char *topic;
         int32_t partition;
     } good[] = {
-        {"earliest", ACTION_TO_EARLIEST, 0, "", -1},
-        {" latest  a ", ACTION_TO_LATEST, 0, "a", -1},
-        {"17 a:3", ACTION_TO_OFFSET, 17, "a", 3},
-        {"+5", ACTION_TO_SHIFT, 5, "", -1},
-        {"-5 b:0", ACTION_TO_SHIFT, -5, "b", 0},
-        {"none a", ACTION_TO_NOTHING, 0, "a", -1},
-        {"2h", ACTION_TO_TIME, NOW_MS - TWO_HOURS_MS, "", -1},
+        {"earliest", "", -1}, {" latest  a ", "a", -1}, {"17 a:3", "a", 3}, {"+5", "", -1},
+        {"-5 b:0", "b", 0},   {"none a", "a", -1},      {"2h", "", -1},
     };
-    static const char *const bad[] = {"",
-                                      "soon",
+    static const char *const bad[] = {"soon",
                                       "earlies",
                                       "5x",
                                       "+",
@@ -38,27 +31,24 @@ static void test_parsing(void **state)
                                       "5 :3",
                                       "5 a:-3",
                                       "5 a:x3",
-                                      "latest a b",
                                       "5 a:9999999999",
                                       "9999999999999999999999"};
     struct action_spec w;
     struct err_text why;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++) {
-        assert_int_equal(action_spec_reset(&w, "readers", good[i].words, NOW_MS, &why), ERR_NONE);
-        assert_int_equal(w.reset_target, good[i].to);
-        assert_int_equal(w.offset, good[i].offset);
+        assert_int_equal(parse_reset(&w, good[i].words, &why), ERR_NONE);
         assert_string_equal(w.topic, good[i].topic);
         assert_int_equal(w.partition, good[i].partition);
         assert_string_equal(w.group, "readers");
+        action_spec_free(&w);
     }
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(action_spec_reset(&w, "readers", bad[i], NOW_MS, &why), ERR_INVALID);
+        assert_int_equal(parse_reset(&w, bad[i], &why), ERR_INVALID);
         assert_non_null(strstr(why.text, "earliest, latest, an offset, +N, -N, "));
     }
-    char name[ACTION_GROUP_BYTES + 1];
-    memset(name, 'g', sizeof name);
-    name[sizeof name - 1] = '\0';
-    assert_int_equal(action_spec_reset(&w, name, "earliest", NOW_MS, &why), ERR_INVALID);
+    char line[ACTION_GROUP_BYTES + 32];
+    snprintf(line, sizeof line, "group reset %0*d earliest", ACTION_GROUP_BYTES, 0);
+    assert_int_equal(parse_command(&w, line, NOW_MS, &why), ERR_INVALID);
 }
 
 static void test_preview_rows(void **state)
@@ -125,7 +115,7 @@ static void test_impossible_plan_shows_reason(void **state)
     struct cluster_state gone = defaults;
     gone.gone = true;
     const struct model *m = model_of(gone);
-    assert_int_equal(action_spec_reset(&spec, "readers", "earliest", NOW_MS, &why), ERR_NONE);
+    assert_int_equal(parse_reset(&spec, "earliest", &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
     assert_false(action_is_open(&a));
     model_unref(m);
@@ -374,20 +364,21 @@ static void respond_with(int16_t first, int16_t last, int missing)
     sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &r});
 }
 
+static struct action sending;
+
 static void send(struct admin_request *r)
 {
-    struct action a = {0};
     struct cluster_state s = defaults;
     /* Partitions 0 and 1 of both topics are now at offsets 60 and 61, so a reset to 61 changes only
      * partition 0 of each. */
     s.moved = 10;
-    open_with(&a, s, "61");
-    assert_int_equal(a.plan.change_count, 2);
+    action_free(&sending);
+    open_with(&sending, s, "61");
+    assert_int_equal(sending.plan.change_count, 2);
     /* Also reset partition a-1, so that the request has a topic with two partitions. */
-    a.plan.rows[1].after = 0;
-    a.plan.change_count++;
-    admin_send_offsets(r, NULL, "readers", &a.plan, save_response, &last_response);
-    action_free(&a);
+    sending.plan.rows[1].after = 0;
+    sending.batch = (struct action_batch){ACTION_PHASE_OFFSETS, 0, sending.plan.row_count};
+    admin_request_start(r, NULL, &sending, false, save_response, &last_response);
 }
 
 static void test_request_and_responses(void **state)
@@ -421,7 +412,7 @@ static void test_request_and_responses(void **state)
     respond_with(KAFKA_NONE, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, 0);
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(last_response.done, 2);
-    assert_string_equal(last_message, "b-0");
+    assert_string_equal(last_message, "b-0 ");
     send(&r);
     respond_with(KAFKA_NONE, KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
     assert_true(action_error_is_ambiguous(last_response.code));
@@ -440,6 +431,7 @@ static void test_request_and_responses(void **state)
     sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
     assert_int_equal(last_response.error, ERR_CLOSED);
     assert_string_equal(last_response.why, "gone");
+    action_free(&sending);
 }
 
 int main(void)

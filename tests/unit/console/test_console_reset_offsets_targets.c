@@ -74,10 +74,10 @@ static void test_reset_from_file(void **state)
     to = fopen(path, "we");
     fputs("a,1,20\na,1\n", to);
     fclose(to);
-    assert_int_equal(action_spec_reset(&spec, "readers", words, NOW_MS, &why), ERR_INVALID);
+    assert_int_equal(parse_reset(&spec, words, &why), ERR_INVALID);
     assert_non_null(strstr(why.text, ":2: expected topic,partition,offset"));
     unlink(path);
-    assert_int_equal(action_spec_reset(&spec, "readers", words, NOW_MS, &why), ERR_INVALID);
+    assert_int_equal(parse_reset(&spec, words, &why), ERR_INVALID);
     assert_non_null(strstr(why.text, "No such file"));
 }
 
@@ -99,7 +99,8 @@ static void test_offset_deletion(void **state)
     struct admin_request r = {0};
     open_with(&a, defaults, "none a");
     assert_true(panel_contains(&a, "a-0  offset 50 -> none"));
-    admin_send_offsets(&r, NULL, "readers", &a.plan, save_response, &last_response);
+    a.batch = (struct action_batch){ACTION_PHASE_OFFSETS, 0, a.plan.row_count};
+    admin_request_start(&r, NULL, &a, false, save_response, &last_response);
     assert_int_equal(sent.api_key, WIRE_OFFSET_DELETE);
     const struct offset_delete_request *q = sent.body;
     assert_int_equal(q->topics.count, 1);
@@ -131,8 +132,7 @@ static void test_reset_cannot_be_resumed(void **state)
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why.text, "cannot be resumed"));
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
-    assert_int_equal(spec.reset_target, ACTION_TO_JOURNAL);
-    journal_entry_free(r);
+    action_spec_free(&spec);
 }
 
 /* If a partition had no committed offset before a reset, undoing the reset leaves its new offset in

@@ -11,6 +11,8 @@
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 
+extern const struct action_ops action_abort_transaction;
+
 /* Producer 7 has a transaction with epoch 3 open in orders-0. */
 struct scenario {
     const char *plan; /* One letter per step: 'f' fences the producer and 'm' writes a marker. */
@@ -123,10 +125,12 @@ static void test_status_and_abort_plan(void **state)
         char steps[4] = "";
         assert_int_equal(transaction_find(m, "producer:7")->status, c->expected);
         assert_int_equal(m->counted[MODEL_REASON_HANGING], c->expected == TRANSACTION_HANGING);
-        assert_int_equal(action_spec_abort(&spec, "producer:7", &text), ERR_NONE);
+        assert_int_equal(action_parse(&spec, &action_abort_transaction,
+                                      (const char *[]){"producer:7"}, 1, 0, NULL, &text),
+                         ERR_NONE);
         assert_int_equal(action_open(&a, m, "localhost:9092", &spec, &text), ERR_NONE);
         for (int i = 0; i < a.plan.row_count; i++) {
-            steps[i] = a.plan.rows[i].abort->topic == NULL ? 'f' : 'm';
+            steps[i] = a.plan.rows[i].to_text[0] == 'f' ? 'f' : 'm';
         }
         assert_string_equal(steps, c->plan);
         assert_int_equal(a.plan.possible, c->plan[0] != '\0');

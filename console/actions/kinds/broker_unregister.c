@@ -1,0 +1,86 @@
+/* Removes the registration of a stopped broker (KIP-631). */
+#include <inttypes.h>
+
+#include "console/actions/engine/action_ops.h"
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    (void)count;
+    return action_spec_set_broker(spec, args[0], text);
+}
+
+static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m, const struct action_plan *previewed,
+                            struct err_text *text)
+{
+    char id[16];
+    char word[TEXT_MAX];
+    const struct model_broker *b = model_find_broker(m, spec->broker);
+    (void)previewed;
+    if (b == NULL) {
+        err_set(text, "broker %d does not exist", (int)spec->broker);
+        return false;
+    }
+    action_resource_begin(plan, 1);
+    snprintf(id, sizeof id, "%d", (int)spec->broker);
+    action_resource_row(plan, id, "registered", NULL);
+    text_add(plan->title, "Unregister broker %d", (int)spec->broker);
+    action_broker_text(m, spec->broker, word);
+    text_add(action_add_detail(plan, "broker"), "%s", word);
+    text_add(action_add_detail(plan, "replicas"), "%" PRId64, b->replicas);
+    if (b->alive) {
+        text_add(plan->notice, "Cannot unregister a running broker. Stop it first.");
+    } else if (b->replicas > 0) {
+        text_add(plan->notice,
+                 "Cannot unregister a broker that still has replicas. Drain it first.");
+    } else {
+        plan->possible = true;
+        text_add(plan->notice, "The broker will register again if it is restarted.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", id);
+    }
+    return true;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    kafka_command_begin(out, a, "kafka-cluster.sh unregister");
+    bytes_printf(out, " --id %d", (int)a->spec.broker);
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct unregister_broker_request *body = arena_alloc(&r->arena, sizeof *body);
+    wire_defaults(&wire_unregister_broker_request, body);
+    body->broker_id = a->spec.broker;
+    admin_request_send(r, cluster_any(), WIRE_UNREGISTER_BROKER, INT16_MAX, body);
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct unregister_broker_response *response = body;
+    admin_request_set_result(r, response->error_code, response->error_message);
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    bool exists = model_find_broker(m, a->spec.broker) != NULL;
+    text_add(now, "%s", exists ? "the broker is still registered" : "the broker is not registered");
+    return !exists;
+}
+
+const struct action_ops action_unregister = {
+    .name = "unregister",
+    .parse = parse,
+    .plan = plan_unregister,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: unregister",
+    .send = send_request,
+    .read_response = read_response,
+    .verify = verify,
+    .state_label = "broker",
+    .failed = "Unregistration failed",
+    .api = "UnregisterBroker",
+    .irreversible = "only the broker can register itself; start it again",
+};
+ACTION_REGISTER(action_unregister);

@@ -1,0 +1,85 @@
+#include "console/actions/kinds/config_list.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "console/model/config_value.h"
+#include "console/model/units.h"
+
+/* Converts the value of a duration or size config, which its name identifies, to a plain number. */
+static bool convert_unit(struct config_change *c, struct arena *arena, struct err_text *text)
+{
+    int64_t n = 0;
+    bool duration = config_value_unit(c->key) == CONFIG_UNIT_MS;
+    if (config_value_unit(c->key) == CONFIG_UNIT_NONE ||
+        (c->value[0] != '\0' && c->value[strspn(c->value, "-0123456789")] == '\0')) {
+        return true;
+    }
+    if (!(duration ? text_parse_duration(c->value, &n) : text_parse_size(c->value, &n))) {
+        err_set(text, "%.100s=%.100s: expected %s", c->key, c->value,
+                duration ? "milliseconds, or a duration such as 30s, 15m, 12h or 7d"
+                         : "bytes, or a size such as 512MiB or 10GB");
+        return false;
+    }
+    c->value = arena_printf(arena, "%lld", (long long)n);
+    return true;
+}
+
+enum err config_list_parse(struct config_list *list, struct arena *arena, const char *const args[],
+                           int count, bool may_delete, struct err_text *text)
+{
+    *list = (struct config_list){arena_array(arena, (size_t)count + 1, sizeof *list->items), count};
+    for (int i = 0; i < count; i++) {
+        struct config_change *c = &list->items[i];
+        char *rest = arena_strdup(arena, args[i]);
+        c->key = strsep(&rest, "=");
+        c->value = rest;
+        if (c->key[0] == '\0' || strchr(args[i], '\n') != NULL || (rest == NULL && !may_delete)) {
+            err_set(text, "%.100s: expected a config as KEY=VALUE", args[i]);
+            return ERR_INVALID;
+        }
+        if (rest != NULL && !convert_unit(c, arena, text)) {
+            return ERR_INVALID;
+        }
+    }
+    return ERR_NONE;
+}
+
+void config_list_warn_min_isr(const struct config_list *list, int replicas, char notice[TEXT_MAX])
+{
+    long min_isr = 0;
+    for (const struct config_change *c = list->items; c < list->items + list->count; c++) {
+        if (c->value != NULL && strcmp(c->key, "min.insync.replicas") == 0) {
+            min_isr = strtol(c->value, NULL, 10);
+        }
+    }
+    if (replicas > 0 && min_isr > 1 && min_isr >= replicas) {
+        text_add(notice,
+                 "%smin.insync.replicas=%ld %s the replication factor of %d: acks=all writes will "
+                 "fail whenever one replica is down.",
+                 notice[0] == '\0' ? "" : " ", min_isr, min_isr > replicas ? "exceeds" : "equals",
+                 replicas);
+    }
+}
+
+void config_list_add_options(const struct config_list *list, struct bytes *out)
+{
+    struct bytes added = {0};
+    struct bytes deleted = {0};
+    for (const struct config_change *c = list->items; c < list->items + list->count; c++) {
+        if (c->value == NULL) {
+            bytes_printf(&deleted, ",%s", c->key);
+        } else {
+            bytes_printf(&added, strchr(c->value, ',') != NULL ? ",%s=[%s]" : ",%s=%s", c->key,
+                         c->value);
+        }
+    }
+    if (added.size > 0) {
+        kafka_command_option(out, "--add-config", (const char *)added.data + 1);
+    }
+    if (deleted.size > 0) {
+        kafka_command_option(out, "--delete-config", (const char *)deleted.data + 1);
+    }
+    bytes_free(&added);
+    bytes_free(&deleted);
+}

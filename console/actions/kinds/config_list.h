@@ -1,0 +1,28 @@
+/* The KEY=VALUE arguments of the commands that set configs. */
+#ifndef CONSOLE_ACTIONS_KINDS_CONFIG_LIST_H
+#define CONSOLE_ACTIONS_KINDS_CONFIG_LIST_H
+
+#include "console/actions/engine/kafka_command.h"
+
+struct config_change {
+    const char *key;
+    const char *value; /* NULL removes the override. */
+};
+
+struct config_list {
+    struct config_change *items;
+    int count;
+};
+
+/* Parses KEY=VALUE arguments, and also KEY if `may_delete` is set, into `arena`. Converts a
+ * duration or size with a unit to a plain number. Returns ERR_INVALID and sets `text` if an
+ * argument is malformed. */
+enum err config_list_parse(struct config_list *list, struct arena *arena, const char *const args[],
+                           int count, bool may_delete, struct err_text *text);
+/* Appends a warning if the list sets min.insync.replicas so high that a topic with `replicas`
+ * replicas cannot tolerate the loss of one. */
+void config_list_warn_min_isr(const struct config_list *list, int replicas, char notice[TEXT_MAX]);
+/* Appends the --add-config and --delete-config options of kafka-configs.sh. */
+void config_list_add_options(const struct config_list *list, struct bytes *out);
+
+#endif

@@ -1,0 +1,96 @@
+/* Deletes a group that has no members, with its committed offsets (KIP-229). */
+#include "console/actions/engine/action_ops.h"
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    (void)count;
+    return action_spec_set_group(spec, args[0], text);
+}
+
+static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,
+                          const struct model *m, const struct action_plan *previewed,
+                          struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char before[64];
+    const struct model_group *g = model_find_group(m, spec->group);
+    (void)previewed;
+    if (g == NULL) {
+        action_set_missing_group_error(m, spec->group, text);
+        return false;
+    }
+    action_resource_begin(plan, 1);
+    snprintf(before, sizeof before, "%d committed offset%s", g->offset_count,
+             action_plural(g->offset_count));
+    action_resource_row(plan, g->group, before, NULL);
+    text_add(plan->title, "Delete group %s", text_sanitize(spec->group, safe));
+    text_add(action_add_detail(plan, "state"), "%s, %d member%s",
+             g->state == NULL ? "unknown" : text_sanitize(g->state, safe), g->member_count,
+             action_plural(g->member_count));
+    text_add(action_add_detail(plan, "with"), "%s", before);
+    if (g->members_state == MODEL_UNREAD) {
+        plan->pending = true;
+        text_add(plan->notice, "Waiting for the members of the group.");
+    } else if (g->members_state != MODEL_READ) {
+        text_add(plan->notice, "Cannot delete the group: failed to read its members%s%s.",
+                 g->error == NULL ? "" : ": ",
+                 g->error == NULL ? "" : text_sanitize(g->error, safe));
+    } else if (g->member_count > 0) {
+        text_add(plan->notice,
+                 "Cannot delete the group: it has active members. Stop its consumers first.");
+    } else {
+        plan->possible = true;
+        text_add(plan->notice, "The group's committed offsets will be deleted permanently.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", spec->group);
+    }
+    return true;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    kafka_command_begin(out, a, "kafka-consumer-groups.sh");
+    kafka_command_option(out, "--delete --group", a->spec.group);
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct delete_groups_request *body = arena_alloc(&r->arena, sizeof *body);
+    wire_defaults(&wire_delete_groups_request, body);
+    *ADMIN_ARRAY(r, body->groups_names, 1) = wire_str(a->spec.group);
+    admin_request_send(r, cluster_coordinator(a->spec.group), WIRE_DELETE_GROUPS, INT16_MAX, body);
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct delete_groups_response *response = body;
+    if (response->results.count == 1) {
+        admin_request_set_result(
+            r, action_map_coordinator_error(response->results.items[0].error_code), wire_str(""));
+    }
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    bool exists = model_find_group(m, a->spec.group) != NULL;
+    text_add(now, "%s", exists ? "the group still exists" : "the group no longer exists");
+    return !exists;
+}
+
+const struct action_ops action_group_delete = {
+    .name = "group-delete",
+    .parse = parse,
+    .poll_scope = action_poll_group,
+    .is_fresh = action_group_fresh,
+    .plan = plan_deletion,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: delete",
+    .send = send_request,
+    .read_response = read_response,
+    .verify = verify,
+    .state_label = "group",
+    .failed = "Deletion failed",
+    .api = "DeleteGroups",
+    .irreversible = "the journal does not keep the group's offsets",
+};
+ACTION_REGISTER(action_group_delete);

@@ -1,0 +1,97 @@
+/* Adds partitions to a topic (KIP-195). The spec's data is the new partition count. */
+#include "console/actions/engine/action_ops.h"
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    (void)count;
+    enum err e = action_spec_set_topic(spec, args[0], text);
+    return e != ERR_NONE ? e
+                         : action_parse_number(args[1], "a partition count", 1,
+                                               ACTION_MAX_PARTITIONS, spec->data, text);
+}
+
+static bool plan_partitions(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m, const struct action_plan *previewed,
+                            struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char before[64];
+    char after[64];
+    int32_t total = *(const int32_t *)spec->data;
+    const struct model_topic *t = action_find_topic(plan, spec, m, text);
+    (void)previewed;
+    if (t == NULL) {
+        return false;
+    }
+    action_resource_begin(plan, 1);
+    snprintf(before, sizeof before, "%d partition%s", t->partition_count,
+             action_plural(t->partition_count));
+    snprintf(after, sizeof after, "%d partition%s", (int)total, action_plural(total));
+    action_resource_row(plan, t->name, before, after)->topic_id = t->id;
+    text_add(plan->title, "Add partitions to topic %s", text_sanitize(spec->topic, safe));
+    text_add(action_add_detail(plan, "from"), "%s", before);
+    text_add(action_add_detail(plan, "to"), "%s", after);
+    plan->already_applied = total == t->partition_count;
+    plan->possible = total > t->partition_count;
+    text_add(plan->notice, "%s",
+             plan->already_applied ? "Nothing to do: the topic already has this many partitions."
+             : plan->possible
+                 ? "Keys will map to different partitions, and partitions cannot be removed later."
+                 : "The partition count of a topic cannot be reduced.");
+    snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
+             plan->possible ? spec->topic : "");
+    return true;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    kafka_command_begin(out, a, "kafka-topics.sh");
+    kafka_command_option(out, "--alter --topic", a->spec.topic);
+    bytes_printf(out, " --partitions %d", (int)*(const int32_t *)a->spec.data);
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct create_partitions_request *body = arena_alloc(&r->arena, sizeof *body);
+    wire_defaults(&wire_create_partitions_request, body);
+    struct create_partitions_request_topic *topic = ADMIN_ARRAY(r, body->topics, 1);
+    topic->name = wire_str(a->spec.topic);
+    topic->count = *(const int32_t *)a->spec.data;
+    topic->assignments.count = -1; /* A null assignment lets the controller place the replicas. */
+    body->validate_only = r->validate_only;
+    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    admin_request_send(r, cluster_any(), WIRE_CREATE_PARTITIONS, INT16_MAX, body);
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct create_partitions_response *response = body;
+    if (response->results.count == 1) {
+        admin_request_set_result(r, response->results.items[0].error_code,
+                                 response->results.items[0].error_message);
+    }
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    return action_verify_partition_count(m, a->spec.topic, *(const int32_t *)a->spec.data, now);
+}
+
+const struct action_ops action_topic_grow = {
+    .name = "topic-grow",
+    .data_size = sizeof(int32_t),
+    .parse = parse,
+    .plan = plan_partitions,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: add partitions",
+    .send = send_request,
+    .read_response = read_response,
+    .can_validate = true,
+    .verify = verify,
+    .state_label = "topic",
+    .failed = "Adding partitions failed",
+    .api = "CreatePartitions",
+    .irreversible = "partitions cannot be removed",
+};
+ACTION_REGISTER(action_topic_grow);

@@ -1,0 +1,169 @@
+/* Creates a topic. */
+#include <string.h>
+
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/config_list.h"
+
+/* As in CreateTopics, a count of -1 selects the cluster's default. */
+struct new_topic {
+    int32_t partitions;
+    int32_t replicas;
+    struct config_list configs;
+};
+
+static bool parse_count(const char *word, const char *what, int32_t max, int32_t *out,
+                        struct err_text *text)
+{
+    *out = -1;
+    return strcmp(word, "-1") == 0 ||
+           action_parse_number(word, what, 1, max, out, text) == ERR_NONE;
+}
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    struct new_topic *t = spec->data;
+    int first_config = 1;
+    while (first_config < count && first_config < 3 && strchr(args[first_config], '=') == NULL) {
+        first_config++;
+    }
+    if (action_spec_set_topic(spec, args[0], text) != ERR_NONE ||
+        !parse_count(first_config > 1 ? args[1] : "-1", "a partition count", ACTION_MAX_PARTITIONS,
+                     &t->partitions, text) ||
+        !parse_count(first_config > 2 ? args[2] : "-1", "a replication factor", 100, &t->replicas,
+                     text)) {
+        return ERR_INVALID;
+    }
+    return config_list_parse(&t->configs, &spec->arena, args + first_config, count - first_config,
+                             false, text);
+}
+
+static bool is_legal(const char *topic)
+{
+    static const char letters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    return topic[strspn(topic, letters)] == '\0' && strcmp(topic, ".") != 0 &&
+           strcmp(topic, "..") != 0;
+}
+
+static int count_live_brokers(const struct model *m)
+{
+    int count = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        count += m->brokers[i].alive;
+    }
+    return count;
+}
+
+static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, const struct action_plan *previewed,
+                        struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    char after[64];
+    const struct new_topic *t = spec->data;
+    (void)previewed;
+    (void)text;
+    action_resource_begin(plan, 1);
+    text_add(plan->title, "Create topic %s", text_sanitize(spec->topic, safe));
+    text_add(action_add_detail(plan, "partitions"), "%s",
+             t->partitions > 0 ? text_number(t->partitions, safe) : "the cluster's num.partitions");
+    char *replicas = action_add_detail(plan, "replicas");
+    if (t->replicas > 0) {
+        text_add(replicas, "%d per partition", (int)t->replicas);
+    } else {
+        text_add(replicas, "the cluster's default.replication.factor");
+    }
+    snprintf(after, sizeof after, "%d partition%s", (int)t->partitions,
+             action_plural(t->partitions));
+    action_resource_row(plan, spec->topic, NULL, t->partitions > 0 ? after : "default partitions");
+    char *list = t->configs.count > 0 ? action_add_detail(plan, "configs") : NULL;
+    for (int i = 0; i < t->configs.count; i++) {
+        text_add(list, "%s%s=", i == 0 ? "" : " ", text_sanitize(t->configs.items[i].key, safe));
+        text_add(list, "%s", text_sanitize(t->configs.items[i].value, safe));
+    }
+    if (!is_legal(spec->topic)) {
+        text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
+    } else if (model_find_topic(m, spec->topic) != NULL) {
+        text_add(plan->notice, "Cannot create the topic: it already exists.");
+    } else if (t->replicas > count_live_brokers(m)) {
+        text_add(plan->notice,
+                 "Cannot create the topic: the replication factor exceeds the %d live broker%s.",
+                 count_live_brokers(m), action_plural(count_live_brokers(m)));
+    } else {
+        plan->possible = true;
+        config_list_warn_min_isr(&t->configs, t->replicas, plan->notice);
+    }
+    return true;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    const struct new_topic *t = a->spec.data;
+    struct arena scratch = {0};
+    kafka_command_begin(out, a, "kafka-topics.sh");
+    kafka_command_option(out, "--create --topic", a->spec.topic);
+    if (t->partitions > 0) {
+        bytes_printf(out, " --partitions %d", (int)t->partitions);
+    }
+    if (t->replicas > 0) {
+        bytes_printf(out, " --replication-factor %d", (int)t->replicas);
+    }
+    for (int i = 0; i < t->configs.count; i++) {
+        const struct config_change *c = &t->configs.items[i];
+        kafka_command_option(out, "--config", arena_printf(&scratch, "%s=%s", c->key, c->value));
+    }
+    arena_free(&scratch);
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    const struct new_topic *t = a->spec.data;
+    struct create_topics_request *body = arena_alloc(&r->arena, sizeof *body);
+    wire_defaults(&wire_create_topics_request, body);
+    struct create_topics_request_topic *topic = ADMIN_ARRAY(r, body->topics, 1);
+    topic->name = wire_str(a->spec.topic);
+    topic->num_partitions = t->partitions;
+    topic->replication_factor = (int16_t)t->replicas;
+    ADMIN_ARRAY(r, topic->configs, t->configs.count);
+    for (int i = 0; i < t->configs.count; i++) {
+        topic->configs.items[i].name = wire_str(t->configs.items[i].key);
+        topic->configs.items[i].value = wire_str(t->configs.items[i].value);
+    }
+    body->validate_only = r->validate_only;
+    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    admin_request_send(r, cluster_any(), WIRE_CREATE_TOPICS, INT16_MAX, body);
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct create_topics_response *response = body;
+    if (response->topics.count == 1) {
+        admin_request_set_result(r, response->topics.items[0].error_code,
+                                 response->topics.items[0].error_message);
+    }
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct new_topic *t = a->spec.data;
+    return action_verify_partition_count(m, a->spec.topic, t->partitions, now);
+}
+
+const struct action_ops action_topic_create = {
+    .name = "topic-create",
+    .data_size = sizeof(struct new_topic),
+    .parse = parse,
+    .plan = plan_create,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: create",
+    .send = send_request,
+    .read_response = read_response,
+    .can_validate = true,
+    .verify = verify,
+    .state_label = "topic",
+    .failed = "Topic creation failed",
+    .api = "CreateTopics",
+    .irreversible = "the topic may already hold records; remove it with `topic delete`",
+};
+ACTION_REGISTER(action_topic_create);
