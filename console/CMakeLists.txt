@@ -14,11 +14,14 @@ module(console_cluster FOLDERS cluster USES console_config console_responses LIN
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
 module(console_records FOLDERS records USES console_cluster
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::CURL)
-module(console_actions FOLDERS actions actions/engine actions/journal actions/kinds USES console_records
+module(console_engine FOLDERS actions/engine USES console_cluster)
+module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)
+module(console_kinds FOLDERS actions/kinds USES console_journal LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
+module(console_actions FOLDERS actions USES console_journal console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_views FOLDERS ui/views USES console_records console_term)
-module(console_ui FOLDERS ui USES console_actions console_views)
-module(console_app FOLDERS app USES console_ui console_recording console_migration
+module(console_ui FOLDERS ui USES console_journal console_views)
+module(console_app FOLDERS app USES console_ui console_kinds console_actions console_recording console_migration
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

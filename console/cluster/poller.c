@@ -18,54 +18,6 @@
 #include "console/cluster/muted_groups.h"
 #include "console/cluster/poller_internal.h"
 
-static void add_name(struct poll_name **names, int *count, const char *name, int64_t number)
-{
-    *names = mem_realloc(*names, (size_t)(*count + 1) * sizeof **names);
-    (*names)[(*count)++] = (struct poll_name){mem_strdup(name), number};
-}
-
-void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition)
-{
-    add_name(&w->partitions, &w->partition_count, topic, partition);
-}
-
-void poll_scope_add_group(struct poll_scope *w, const char *group)
-{
-    add_name(&w->groups, &w->group_count, group, 0);
-}
-
-void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker)
-{
-    const char *name = topic == NULL ? "" : topic;
-    if (name[0] == '\0' && broker == MODEL_NO_BROKER) {
-        w->broker_settings = true;
-        return;
-    }
-    /* Skip duplicates: brokers reject a request that names a resource twice. */
-    for (int i = 0; i < w->setting_count; i++) {
-        if (w->settings[i].number == broker && strcmp(w->settings[i].name, name) == 0) {
-            return;
-        }
-    }
-    add_name(&w->settings, &w->setting_count, name, broker);
-}
-
-static void free_names(struct poll_name *names, int count)
-{
-    for (int i = 0; i < count; i++) {
-        mem_free(names[i].name);
-    }
-    mem_free(names);
-}
-
-void poll_scope_free(struct poll_scope *w)
-{
-    free_names(w->settings, w->setting_count);
-    free_names(w->partitions, w->partition_count);
-    free_names(w->groups, w->group_count);
-    memset(w, 0, sizeof *w);
-}
-
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part)
 {
     return (p->scope.parts >> part & 1) != 0;

@@ -72,7 +72,7 @@ const struct command_noun *command_noun_named(const struct grammar *g, const cha
 
 bool command_is_action(const struct command *c)
 {
-    return c->action != NULL || c->id != COMMAND_NONE;
+    return c->action != NULL;
 }
 
 bool command_is_available(const struct command *c, enum command_where where)

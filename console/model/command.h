@@ -19,11 +19,6 @@ struct view_ops;
 
 enum { COMMANDS_MAX_WORDS = 24 }; /* The most words in a command, including its name. */
 
-enum command_id {
-    COMMAND_NONE,
-    COMMAND_RESOURCE, /* The topic, config, group and unregister commands. */
-};
-
 enum command_where { COMMAND_IN_SHELL = 1, COMMAND_AT_PROMPT = 2 };
 
 /* What a command needs from the cluster. */
@@ -48,8 +43,6 @@ struct command {
     int (*run)(const struct options *o); /* Returns the exit status. */
     void (*prompt)(struct ui *ui, const struct command_call *call);
     bool opens_console; /* In the shell, it starts the interactive console. */
-    enum command_id id;
-    const char *legacy; /* The words that the parser of `id` expects before the arguments. */
 
     /* The long options that it accepts, separated by spaces, besides the general ones. An action
      * also accepts --dry-run and --confirm, and a view --replay. */

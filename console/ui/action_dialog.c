@@ -106,14 +106,6 @@ static void add_marks(const struct ui *ui, struct action_spec *spec)
                 v->ops->elects == VIEW_ELECTS_TOPIC ? -1 : (int32_t)row->id.number};
         }
     }
-    if (spec->ops == NULL) {
-        struct journal_entry *s = spec->selection = journal_entry_new();
-        s->rows = arena_array(&s->arena, marked_count(ui), sizeof *s->rows);
-        for (; s->row_count < spec->mark_count; s->row_count++) {
-            s->rows[s->row_count].topic = spec->marks[s->row_count].topic;
-            s->rows[s->row_count].partition = spec->marks[s->row_count].number;
-        }
-    }
 }
 
 /* Shows the error and returns false if actions are disabled or `words` are not valid arguments. */
@@ -451,7 +443,7 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
     if (!parse(ui, &spec, c, words, count)) {
         return;
     }
-    if (of_rows && spec.topic[0] == '\0' && spec.selection == NULL) {
+    if (of_rows && spec.topic[0] == '\0') {
         add_marks(ui, &spec);
     }
     open_action(ui, &spec);

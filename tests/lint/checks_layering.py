@@ -7,6 +7,7 @@ import subprocess
 from source_tree import Finding
 
 INCLUDE = re.compile(r'\s*#\s*include\s+"([^"]+)"')
+KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
 
 
@@ -104,5 +105,14 @@ def check_symbols(tree):
                               symbol)
 
 
-CHECKS = [check_parent_includes]
+def check_action_kinds(tree):
+    for path in tree.c_files():
+        if path.startswith("console/") and not path.startswith("console/actions/kinds/"):
+            for number, line in tree.lines(path):
+                if KIND_TEST.search(line):
+                    yield Finding("action-kind", path, number, "tests which kind an action is",
+                                  "add an operation to struct action_ops, or a field to the plan")
+
+
+CHECKS = [check_parent_includes, check_action_kinds]
 MODULE_CHECKS = [check_dependencies, check_includes, check_symbols]

@@ -98,7 +98,9 @@ def check_extern(tree):
     for path in tree.c_files():
         if path.endswith(".c"):
             for number, line in tree.code_lines(path):
-                if re.match(r"\s*extern\b", line):
+                # The command table declares the actions that it points at, so that no header has to list them.
+                is_action = path == "console/app/command_table.c" and "struct action_ops" in line
+                if re.match(r"\s*extern\b", line) and not is_action:
                     yield Finding("extern", path, number, "extern in a .c file",
                                   "include the header that declares it")
 

@@ -74,6 +74,13 @@ class LintTest(unittest.TestCase):
                                "Run `barnabas broker drain 4` or `barnabasd --check-config` to drain it.\n")
         self.assertEqual([line for rule, _, line in self.found() if rule == "command"], [1, 2, 3])
 
+    def test_action_kinds(self):
+        text = 'a->spec.ops == &action_elect;\nstrcmp(entry->kind, "elect");\nstrcmp(action_name(a), "elect");\nx = &action_elect;\n'
+        for path in ("console/ui/dialog.c", "console/actions/kinds/elect.c"):
+            self.write(path, text)
+        self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "action-kind"],
+                         [("console/ui/dialog.c", line) for line in (1, 2, 3)])
+
     def test_parent_include(self):
         self.add("broker/high/high.c", '#include "../side/side.h"\n')
         self.expect(("include-parent", "broker/high/high.c", 9))

@@ -23,16 +23,6 @@
 
 static unsigned preview_count;
 
-const struct action_ops *action_ops_of(const struct action *a)
-{
-    return a->spec.ops;
-}
-
-bool action_same_text(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 static bool same_rows(const struct action_plan *a, const struct action_plan *b)
 {
     bool same = a->row_count == b->row_count;
@@ -63,17 +53,6 @@ static bool same_plan(const struct action_plan *a, const struct action_plan *b)
     return same && same_rows(a, b);
 }
 
-const char *action_name(const struct action *a)
-{
-    return action_ops_of(a)->name;
-}
-
-bool action_reversible(const struct action *a)
-{
-    return (action_ops_of(a)->reversible || action_ops_of(a)->undo != NULL) &&
-           !a->plan.irreversible;
-}
-
 /* Returns true if the cluster appears to have an active controller; without one, brokers serve
  * stale metadata. The evidence is a recent ListPartitionReassignments response, which only the
  * active controller can give. Also returns true if that API is unsupported or not authorized. */
@@ -102,12 +81,10 @@ static bool is_awaited(const struct model *m, enum model_part_id part)
 
 /* The first snapshot has only metadata. A reassignment planned from it would take every partition
  * to be empty, and a moving partition to have an extra replica. */
-static void await_first_poll(const struct action *a, struct action_plan *plan,
-                             const struct model *m)
+static void await_first_poll(struct action_plan *plan, const struct model *m)
 {
     bool copies = plan->copies_data && plan->needs_verification;
-    if (((copies || a->spec.id == ACTION_REPLAY) && is_awaited(m, MODEL_REASSIGNMENTS)) ||
-        (copies && is_awaited(m, MODEL_LOG_DIRS))) {
+    if (copies && (is_awaited(m, MODEL_REASSIGNMENTS) || is_awaited(m, MODEL_LOG_DIRS))) {
         plan->pending = true;
         plan->possible = plan->already_applied = false;
         plan->row_count = plan->change_count = plan->load_count = 0;
@@ -132,8 +109,8 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
         return false;
     }
-    if (entry != NULL && a->spec.id != ACTION_REPLAY && a->spec.id != ACTION_MOVE_DIR &&
-        !action_ops_of(a)->checks_topic_ids && journal_entry_has_recreated_topic(entry, m)) {
+    if (entry != NULL && !action_ops_of(a)->checks_topic_ids &&
+        journal_entry_has_recreated_topic(entry, m)) {
         err_set(text, "action %s changed a topic that has since been deleted and recreated",
                 entry->id);
         return false;
@@ -163,11 +140,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         text_add(plan->notice, "Waiting for an active controller; without one, leader and replica "
                                "metadata may be stale.");
     }
-    if (m->security.restricted && (a->spec.id == ACTION_DRAIN || a->spec.id == ACTION_EVACUATE)) {
-        text_add(plan->notice, "%sThe plan omits any topics that ACLs hide from this user.",
-                 plan->notice[0] == '\0' ? "" : " ");
-    }
-    await_first_poll(a, plan, m);
+    await_first_poll(plan, m);
     return exists;
 }
 
@@ -176,8 +149,7 @@ static void update_estimate(struct action *a, const struct model *m)
     if (a->plan.copies_data && a->state != ACTION_CLOSED) {
         throttle_observe(a, m);
         copy_progress_update(a, m);
-    } else if (a->state != ACTION_CLOSED && a->state != ACTION_RESUME_PROMPT &&
-               action_copies_locally(a)) {
+    } else if (a->state != ACTION_CLOSED && action_copies_locally(a)) {
         copy_progress_update(a, m);
     }
 }
@@ -280,39 +252,6 @@ void action_poll_scope(const struct action *a, struct poll_scope *scope)
     }
 }
 
-bool action_copies_locally(const struct action *a)
-{
-    return a->spec.id == ACTION_MOVE_DIR ||
-           (a->spec.ops != NULL && a->spec.ops->local_copy_rate != NULL);
-}
-
-bool action_is_running(const struct action *a)
-{
-    return a->state == ACTION_READY || a->state == ACTION_IN_FLIGHT || a->state == ACTION_VERIFYING;
-}
-
-bool action_resumable(const struct action *a)
-{
-    return a->entry_id[0] != '\0' && a->plan.needs_verification && !a->plan.unclean &&
-           !a->plan.irreversible &&
-           (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
-}
-
-bool action_wants_snapshot(const struct action *a, int64_t now_ms)
-{
-    /* Without further polls, the views would go on showing a throttle that has been removed. */
-    if (a->state == ACTION_OUTCOME && now_ms < a->throttle.visible_ms) {
-        return true;
-    }
-    if (a->state == ACTION_OUTCOME) {
-        return !a->verified && now_ms - a->response_ms < ACTION_WATCH_MS &&
-               (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
-                a->result == ACTION_UNKNOWN);
-    }
-    return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING ||
-           (a->state == ACTION_PREVIEW && a->plan.pending && action_ops_of(a)->query != NULL);
-}
-
 static void set_outcome(struct action *a, enum action_result result)
 {
     a->state = ACTION_OUTCOME;
@@ -343,24 +282,6 @@ static void finish_not_sent(struct action *a, const char *why, const char *advic
     set_outcome(a, ACTION_NOT_SENT);
     text_add(a->headline, "Nothing was sent: %s", text_sanitize(why, safe));
     text_add(a->advice, "%s", advice);
-}
-
-bool action_error_is_ambiguous(int16_t code)
-{
-    return code == KAFKA_REQUEST_TIMED_OUT || code == KAFKA_UNKNOWN_SERVER_ERROR ||
-           code == KAFKA_NETWORK_EXCEPTION;
-}
-
-bool action_error_takes_priority(int16_t code, int16_t so_far)
-{
-    return so_far == KAFKA_NONE
-               ? code != KAFKA_NONE
-               : action_error_is_ambiguous(code) && !action_error_is_ambiguous(so_far);
-}
-
-int16_t action_map_coordinator_error(int16_t code)
-{
-    return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
 }
 
 /* Ends the action early, and reports the reason `why` and how many of its changes were applied. */
@@ -510,22 +431,13 @@ void action_on_response(struct action *a, const struct action_response *response
     throttle_reconcile(a, rejected ? a->throttle.snapshot : NULL);
 }
 
-/* Returns true if the operator confirms a rule instead of a list of rows. A throttle applies to the
- * partitions that are moving, and those change from one poll to the next. So do the directories of
- * replicas whose moves are resumed or undone. */
-static bool has_volatile_rows(const struct action *a)
-{
-    return a->plan.volatile_rows || a->spec.id == ACTION_THROTTLE ||
-           (a->spec.id == ACTION_MOVE_DIR && a->spec.entry != NULL);
-}
-
 static void revalidate(struct action *a, const struct model *m, const struct action_plan *now)
 {
     struct action_plan rebuilt;
     struct err_text why;
     if (same_plan(&a->plan, now)) {
         batch_begin(a, m);
-    } else if (has_volatile_rows(a) && now->possible &&
+    } else if (a->plan.volatile_rows && now->possible &&
                strcmp(a->cluster_id, cluster_id_of(m)) == 0 &&
                build_plan(a, &rebuilt, m, NULL, &why)) {
         arena_free(&a->plan.arena);
@@ -633,7 +545,7 @@ static void refresh_plan(struct action *a, const struct model *m)
     if (a->plan.pending) {
         finish_not_sent(a, error.text, "Nothing was changed.");
     } else if (a->state != ACTION_CHECKING) {
-        a->outdated = !exists || (!has_volatile_rows(a) && is_outdated(&a->plan, &now));
+        a->outdated = !exists || (!a->plan.volatile_rows && is_outdated(&a->plan, &now));
     } else if (!is_fresh(a, m, a->confirmed_ms, why)) {
         a->late = m->parts[MODEL_CLUSTER].read_ms - a->confirmed_ms >= ACTION_LATE_MS;
         if (why[0] != '\0') {
@@ -671,19 +583,6 @@ void action_on_poll_error(struct action *a, const char *why, int64_t now_ms)
         check_progress_timeout(a, why, now_ms);
         throttle_reconcile(a, NULL);
     }
-}
-
-const char *action_required_name(const struct action *a)
-{
-    const char *names[2];
-    int count = 0;
-    if (a->protected_name != NULL) {
-        names[count++] = a->protected_name;
-    }
-    if (a->plan.confirm_name[0] != '\0') {
-        names[count++] = a->plan.confirm_name;
-    }
-    return a->typed_count < count ? names[a->typed_count] : NULL;
 }
 
 /* Prompts for the next cluster or resource name that the operator must type as confirmation. Once
@@ -729,33 +628,4 @@ void action_close(struct action *a)
 {
     explicit_bzero(a->password, sizeof a->password);
     a->state = ACTION_CLOSED;
-}
-
-const char *action_awaited_node(const struct action *a)
-{
-    const struct action_ops *kind = action_ops_of(a);
-    return kind->awaited_node != NULL                     ? kind->awaited_node
-           : kind->is_fresh == action_reassignments_fresh ? "the active controller"
-           : kind->is_fresh == action_group_fresh         ? "the group coordinator"
-                                                          : "all brokers";
-}
-
-bool action_has_rows(const struct action *a)
-{
-    return action_ops_of(a)->row != NULL;
-}
-
-char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
-{
-    char safe[TEXT_MAX];
-    ASSERT(row >= 0 && row < a->plan.row_count && action_ops_of(a)->row != NULL);
-    const struct action_row *r = &a->plan.rows[row];
-    out[0] = '\0';
-    text_add(out, "%s", text_sanitize(r->topic, safe));
-    if (r->partition >= 0) {
-        text_add(out, "-%d", (int)r->partition);
-    }
-    text_add(out, "  ");
-    action_ops_of(a)->row(r, out);
-    return out;
 }

@@ -61,34 +61,6 @@ struct journal;
 struct poll_scope;
 struct journal_entry;
 
-enum action_id {
-    ACTION_CONVERTED, /* spec->ops identifies the kind. */
-    ACTION_ELECT,
-    ACTION_ELECT_MANY,
-    ACTION_REASSIGN,
-    ACTION_RESET,
-    ACTION_EVACUATE,
-    ACTION_REPLAY,
-    ACTION_SET_LEADER,
-    ACTION_TOPIC_CREATE,
-    ACTION_TOPIC_GROW,
-    ACTION_TOPIC_DELETE,
-    ACTION_CONFIG,
-    ACTION_SECURITY,
-    ACTION_GROUP_DELETE,
-    ACTION_UNREGISTER,
-    ACTION_DRAIN,
-    ACTION_SPREAD,
-    ACTION_BALANCE_LEADERS,
-    ACTION_BALANCE_BYTES,
-    ACTION_TOPIC_REPLICAS,
-    ACTION_ABORT_TRANSACTION,
-    ACTION_UNCLEAN,
-    ACTION_MOVE_DIR,
-    ACTION_THROTTLE,
-    ACTION_SKIP_DAMAGE
-};
-
 /* A table row that the operator marked: a partition; a whole topic (`number` is -1); or a broker
  * (`topic` is empty and `number` is its id). */
 struct action_mark {
@@ -117,26 +89,6 @@ struct action_spec {
     struct journal *journal;     /* For kinds that look up earlier actions; borrowed. */
     /* The `data` of the latest query, if the kind has one. Set before plan() and verify() run. */
     const void *queried;
-
-    /* Obsolete: these move into the `data` of their kinds. */
-    enum action_id id;
-    /* For an offset reset: the target offset, the shift, or a Unix time in milliseconds. For a
-     * throttle: bytes per second, or 0 to remove it. For ACTION_SKIP_DAMAGE: an offset in the
-     * damaged range, or MODEL_NONE if the partition has only one. */
-    int64_t offset;
-    /* The items that the operator selected for a bulk election or an offset reset, or NULL if there
-     * is no selection. Each element of selection->rows is one of:
-     * - a partition;
-     * - a whole topic (`partition` is -1);
-     * - a broker (`topic` is empty and `partition` holds the broker id).
-     * The action owns the selection after action_open() succeeds. */
-    struct journal_entry *selection;
-    /* The requested partition count, or the new replication factor for ACTION_TOPIC_REPLICAS. */
-    int32_t count;
-    /* A log directory of `broker`. ACTION_MOVE_DIR moves the partition there, or empties it if
-     * `topic` is empty. ACTION_CONFIG adds it to cordoned.log.dirs if `cordon` is set, and
-     * otherwise removes it. */
-    char directory[ACTION_PATH_BYTES];
 };
 
 /* Makes a spec of kind `ops` without a target. */
@@ -219,9 +171,6 @@ struct action_row {
     int64_t size_bytes;   /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
     int64_t copied_bytes; /* The bytes that its new replicas have copied so far. */
     enum action_row_state state;
-
-    /* Obsolete: these move into the `data` of their kinds. */
-    int64_t end;
 };
 
 /* The list of changes that an action will make, which the operator previews and confirms. Before

@@ -99,7 +99,6 @@ struct action_ops {
     const char *irreversible; /* Without `undo`: why, as in "deleted records cannot be restored". */
     /* plan() skips the rows of recreated topics. Otherwise such an entry is refused as a whole. */
     bool checks_topic_ids;
-    bool reversible; /* Obsolete: set `undo` instead. */
 };
 
 /* Follows the definition of each table that has a name, so that journal entries can be traced back
@@ -107,6 +106,11 @@ struct action_ops {
 #define ACTION_REGISTER(ops)                                                                       \
     static const struct action_ops *const ops##_registration                                       \
         __attribute__((used, retain, section("action_kinds"))) = &(ops)
+/* The bounds of that section. They are weak because a program may have no kinds. */
+extern const struct action_ops *const action_kinds_begin[] __asm__("__start_action_kinds")
+    __attribute__((weak));
+extern const struct action_ops *const action_kinds_end[] __asm__("__stop_action_kinds")
+    __attribute__((weak));
 
 /* Returns a registered kind with this name, or NULL. Kinds may share a name if they are undone and
  * resumed in the same way. */

@@ -4,16 +4,10 @@
 
 #include "console/actions/engine/action_ops.h"
 
-/* The linker defines the bounds of the section that ACTION_REGISTER fills. They are weak because a
- * program may have no kinds. */
-extern const struct action_ops *const kinds_begin[] __asm__("__start_action_kinds")
-    __attribute__((weak));
-extern const struct action_ops *const kinds_end[] __asm__("__stop_action_kinds")
-    __attribute__((weak));
-
 const struct action_ops *action_kind_named(const char *name)
 {
-    for (const struct action_ops *const *kind = kinds_begin; kind != kinds_end; kind++) {
+    for (const struct action_ops *const *kind = action_kinds_begin; kind != action_kinds_end;
+         kind++) {
         if (strcmp((*kind)->name, name) == 0) {
             return *kind;
         }
@@ -24,7 +18,6 @@ const struct action_ops *action_kind_named(const char *name)
 void *action_spec_set_kind(struct action_spec *spec, const struct action_ops *ops)
 {
     spec->ops = ops;
-    spec->id = ACTION_CONVERTED;
     spec->data = ops->data_size == 0 ? NULL : arena_alloc(&spec->arena, ops->data_size);
     return spec->data;
 }
@@ -38,7 +31,6 @@ void action_spec_init(struct action_spec *spec, const struct action_ops *ops)
 void action_spec_free(struct action_spec *spec)
 {
     journal_entry_free(spec->entry);
-    journal_entry_free(spec->selection);
     arena_free(&spec->arena);
     memset(spec, 0, sizeof *spec);
 }

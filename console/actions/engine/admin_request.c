@@ -1,7 +1,5 @@
 #include "console/actions/engine/admin_request.h"
 
-#include "console/actions/engine/action_ops.h"
-
 void admin_request_init(struct admin_request *r, struct admin_client *client,
                         const struct action_plan *plan, struct action_batch batch,
                         admin_request_done_fn *done, void *ctx)
@@ -14,23 +12,6 @@ void admin_request_init(struct admin_request *r, struct admin_client *client,
         r->failed[i] = action_row_needs(plan, &plan->rows[i], batch.phase);
         r->partition_count += r->failed[i];
     }
-}
-
-void admin_request_start(struct admin_request *r, struct admin_client *client,
-                         const struct action *a, bool validate_only, admin_request_done_fn *done,
-                         void *ctx)
-{
-    const struct action_ops *ops = action_ops_of(a);
-    struct action_batch whole = {ACTION_PHASE_RESOURCE, 0, a->plan.row_count};
-    if (ops->send == NULL) {
-        (a->batch.phase == ACTION_PHASE_REPLICAS ? admin_send_reassignments : admin_send_elections)(
-            r, client, &a->plan, a->batch, done, ctx);
-        return;
-    }
-    admin_request_init(r, client, &a->plan, validate_only ? whole : a->batch, done, ctx);
-    r->validate_only = validate_only;
-    r->read_response = ops->read_response;
-    ops->send(r, a);
 }
 
 void admin_request_set_error(struct admin_request *r, int16_t code, struct wire_str message)

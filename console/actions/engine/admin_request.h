@@ -43,7 +43,6 @@ struct admin_request {
     struct err_text message;
     admin_request_done_fn *done;
     void *ctx;
-    enum action_id id;
 };
 
 /* Gives an array in a request body `size` zeroed elements, and evaluates to the first. */

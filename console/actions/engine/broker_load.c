@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "console/actions/kinds/placement.h"
 #include "console/model/meter.h"
 
 /* Returns the broker's entry. An unknown broker gets the spare entry after the last one. */
@@ -49,7 +48,7 @@ void broker_load_project(struct action_plan *plan, const struct model *m)
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             const struct model_partition *p = &m->topics[i].partitions[j];
-            int64_t bytes = placement_partition_bytes(p);
+            int64_t bytes = broker_load_partition_bytes(p);
             load_of(plan, m, p->leader)->before.leaders++;
             for (int k = 0; k < p->replica_count; k++) {
                 add_replica(&load_of(plan, m, p->replicas[k].broker)->before, bytes, 1);
@@ -118,4 +117,17 @@ char *broker_load_line(const struct action_plan *plan, int index, int columns, c
                  l->after.replicas, digits, l->before.leaders, l->after.leaders);
     }
     return out;
+}
+
+int64_t broker_load_partition_bytes(const struct model_partition *p)
+{
+    int64_t largest = MODEL_UNKNOWN;
+    for (int i = 0; i < p->replica_count; i++) {
+        int64_t size = p->replicas[i].size_bytes;
+        if (model_known(size) && p->replicas[i].broker == p->leader) {
+            return size;
+        }
+        largest = model_known(size) && size > largest ? size : largest;
+    }
+    return largest;
 }

@@ -25,5 +25,7 @@ void broker_load_project(struct action_plan *plan, const struct model *m);
 /* Formats the chart's line for plan->loads[index], or its heading, for a window of `columns` cells.
  * The bars show bytes, or leaders if the plan only reorders replicas. Returns `out`. */
 char *broker_load_line(const struct action_plan *plan, int index, int columns, char out[TEXT_MAX]);
+/* Returns the size of the leader's log, or else of the largest replica, or else MODEL_UNKNOWN. */
+int64_t broker_load_partition_bytes(const struct model_partition *p);
 
 #endif

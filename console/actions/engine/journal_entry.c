@@ -36,8 +36,3 @@ bool journal_entry_has_recreated_topic(const struct journal_entry *r, const stru
     }
     return false;
 }
-
-const char *journal_status_text(const char *stored)
-{
-    return stored;
-}

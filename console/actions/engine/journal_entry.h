@@ -31,9 +31,6 @@ struct journal_entry {
  * reverted by someone else. */
 #define JOURNAL_UNDONE_EXTERNALLY "another change"
 
-/* Converts an action's status from its stored form in the journal to text for display. */
-const char *journal_status_text(const char *stored);
-
 struct journal_entry *journal_entry_new(void);
 void journal_entry_free(struct journal_entry *r); /* Accepts NULL. */
 /* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */

@@ -453,3 +453,52 @@ bool action_verify_partition_count(const struct model *m, const char *topic, int
     }
     return t != NULL && (count < 0 || t->partition_count == count);
 }
+
+bool action_same_text(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+bool action_brokers_equal(struct action_brokers a, struct action_brokers b)
+{
+    bool same = a.count == b.count;
+    for (int i = 0; same && i < a.count; i++) {
+        same = a.ids[i] == b.ids[i];
+    }
+    return same;
+}
+
+bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
+                      enum action_phase phase)
+{
+    if (row->skip_reason != NULL || (plan->phases >> phase & 1) == 0) {
+        return false;
+    }
+    if (phase == ACTION_PHASE_RESOURCE) {
+        return true;
+    }
+    return phase == ACTION_PHASE_REPLICAS ? !action_brokers_equal(row->replicas, row->to_replicas)
+                                          : row->before != row->after;
+}
+
+bool action_row_changes(const struct action_plan *plan, const struct action_row *row)
+{
+    bool any = false;
+    for (int phase = 0; phase < ACTION_PHASE_COUNT; phase++) {
+        any = any || action_row_needs(plan, row, (enum action_phase)phase);
+    }
+    return any;
+}
+
+void action_await_settings(struct action_plan *plan, const struct model_settings *s,
+                           const char *resource)
+{
+    char safe[TEXT_MAX];
+    plan->pending = s == NULL || s->error == NULL;
+    if (plan->pending) {
+        text_add(plan->notice, "Waiting for the configs of %s.", resource);
+    } else {
+        text_add(plan->notice, "Cannot read the configs of %s: %s.", resource,
+                 text_sanitize(s->error, safe));
+    }
+}

@@ -14,37 +14,6 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
 
-bool action_brokers_equal(struct action_brokers a, struct action_brokers b)
-{
-    bool same = a.count == b.count;
-    for (int i = 0; same && i < a.count; i++) {
-        same = a.ids[i] == b.ids[i];
-    }
-    return same;
-}
-
-bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
-                      enum action_phase phase)
-{
-    if (row->skip_reason != NULL || (plan->phases >> phase & 1) == 0) {
-        return false;
-    }
-    if (phase == ACTION_PHASE_RESOURCE) {
-        return true;
-    }
-    return phase == ACTION_PHASE_REPLICAS ? !action_brokers_equal(row->replicas, row->to_replicas)
-                                          : row->before != row->after;
-}
-
-bool action_row_changes(const struct action_plan *plan, const struct action_row *row)
-{
-    bool any = false;
-    for (int phase = 0; phase < ACTION_PHASE_COUNT; phase++) {
-        any = any || action_row_needs(plan, row, (enum action_phase)phase);
-    }
-    return any;
-}
-
 int action_batch_find(const struct action_plan *plan, struct action_batch batch,
                       struct wire_str topic, int32_t partition)
 {
@@ -56,20 +25,6 @@ int action_batch_find(const struct action_plan *plan, struct action_batch batch,
         }
     }
     return -1;
-}
-
-struct action_progress action_progress(const struct action *a)
-{
-    struct action_progress t = {0};
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
-        if (action_row_changes(&a->plan, row)) {
-            t.done += row->state == ACTION_ROW_DONE;
-            t.failed += row->state == ACTION_ROW_FAILED;
-            t.left += row->state == ACTION_ROW_PENDING;
-        }
-    }
-    return t;
 }
 
 bool action_has_more(const struct action *a)

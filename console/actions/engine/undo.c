@@ -17,8 +17,7 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
     if (undo && (!entry->reversible || ops == NULL || ops->undo == NULL)) {
         err_set(text, "action %s (%s) cannot be undone", entry->id, entry->title);
     } else if (undo && entry->undone_by[0] != '\0') {
-        err_set(text, "action %s was already undone by %s", entry->id,
-                journal_status_text(entry->undone_by));
+        err_set(text, "action %s was already undone by %s", entry->id, entry->undone_by);
     } else if (undo && changed_nothing(entry)) {
         err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", entry->id,
                 entry->title);

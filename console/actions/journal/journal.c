@@ -478,12 +478,11 @@ void journal_write_outcome(struct journal *l, const struct action *a)
     close_plan_file(l);
 }
 
-/* Returns the newest journaled action on cluster `cluster_id` for which `matches` returns true, or
+/* Returns the newest journaled action on wanted->cluster_id that matches and is not running, or
  * NULL. Incomplete journal files are skipped; no request is sent until the file is complete. */
-static struct journal_entry *
-find_newest(struct journal *l, const char *cluster_id,
-            bool (*matches)(const struct journal *l, const struct journal_entry *r, int32_t broker),
-            int32_t broker)
+static struct journal_entry *find_newest(struct journal *l, const struct journal_entry *wanted,
+                                         bool (*matches)(const struct journal_entry *r,
+                                                         const struct journal_entry *wanted))
 {
     struct journal_entry *found = NULL;
     char **ids = NULL;
@@ -493,7 +492,8 @@ find_newest(struct journal *l, const char *cluster_id,
         struct journal_entry *r = NULL;
         if (found == NULL && i < MAX_SCANNED_ENTRIES &&
             journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
-            if (strcmp(r->cluster_id, cluster_id) == 0 && matches(l, r, broker)) {
+            if (strcmp(r->cluster_id, wanted->cluster_id) == 0 && matches(r, wanted) &&
+                !journal_is_locked(l->root, r->id)) {
                 found = r;
             } else {
                 journal_entry_free(r);
@@ -505,27 +505,28 @@ find_newest(struct journal *l, const char *cluster_id,
     return found;
 }
 
-static bool is_interrupted(const struct journal *l, const struct journal_entry *r, int32_t broker)
+static bool is_unfinished(const struct journal_entry *r, const struct journal_entry *wanted)
 {
-    (void)broker;
-    return r->status[0] == '\0' && !journal_is_locked(l->root, r->id);
+    (void)wanted;
+    return r->status[0] == '\0';
 }
 
-static bool is_evacuation(const struct journal *l, const struct journal_entry *r, int32_t broker)
+static bool is_in_effect(const struct journal_entry *r, const struct journal_entry *wanted)
 {
-    return strcmp(r->kind, "evacuate") == 0 && r->broker == broker && r->undone_by[0] == '\0' &&
-           strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0 && !journal_is_locked(l->root, r->id);
+    return strcmp(r->kind, wanted->kind) == 0 && r->broker == wanted->broker &&
+           r->undone_by[0] == '\0' && strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0;
 }
 
 struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id)
 {
-    return find_newest(l, cluster_id, is_interrupted, MODEL_NO_BROKER);
+    return find_newest(l, &(struct journal_entry){.cluster_id = cluster_id}, is_unfinished);
 }
 
-struct journal_entry *journal_find_evacuation(struct journal *l, const char *cluster_id,
-                                              int32_t broker)
+struct journal_entry *journal_find_in_effect(struct journal *l, const char *cluster_id,
+                                             const char *kind, int32_t broker)
 {
-    return find_newest(l, cluster_id, is_evacuation, broker);
+    struct journal_entry wanted = {.cluster_id = cluster_id, .kind = kind, .broker = broker};
+    return find_newest(l, &wanted, is_in_effect);
 }
 
 /* Resolves the alias "last" in `id` to the id of the newest action that may have changed the

@@ -48,10 +48,9 @@ enum err journal_load(struct journal *l, const char *id, struct journal_entry **
                       struct err_text *text);
 /* Returns the cluster's newest interrupted action, or NULL. */
 struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id);
-/* Returns the newest `evacuate` action (which moves all leaderships off a broker) for `broker` that
- * has not been undone, or NULL. */
-struct journal_entry *journal_find_evacuation(struct journal *l, const char *cluster_id,
-                                              int32_t broker);
+/* Returns the newest action of this kind for `broker` that has not been undone, or NULL. */
+struct journal_entry *journal_find_in_effect(struct journal *l, const char *cluster_id,
+                                             const char *kind, int32_t broker);
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running. */
 enum err journal_forget(struct journal *l, const char *id, struct err_text *text);

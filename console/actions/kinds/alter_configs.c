@@ -207,19 +207,6 @@ static const char *add_setting(struct action_plan *plan, const struct action_spe
     return now->read_only ? "read-only config; edit the broker's config file and restart it" : NULL;
 }
 
-void action_await_settings(struct action_plan *plan, const struct model_settings *s,
-                           const char *resource)
-{
-    char safe[TEXT_MAX];
-    plan->pending = s == NULL || s->error == NULL;
-    if (plan->pending) {
-        text_add(plan->notice, "Waiting for the configs of %s.", resource);
-    } else {
-        text_add(plan->notice, "Cannot read the configs of %s: %s.", resource,
-                 text_sanitize(s->error, safe));
-    }
-}
-
 /* Computes the change of cordoned.log.dirs that cordons or uncordons the spec's directory. */
 static bool derive_cordon(struct config_change *change, struct arena *arena,
                           const struct action_spec *spec, const struct model_broker *b,

@@ -6,7 +6,8 @@
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
     const char *cluster_id = m->cluster_id == NULL ? "" : m->cluster_id;
-    struct journal_entry *entry = journal_find_evacuation(spec->journal, cluster_id, spec->broker);
+    struct journal_entry *entry =
+        journal_find_in_effect(spec->journal, cluster_id, "evacuate", spec->broker);
     if (entry == NULL) {
         return ERR_NONE;
     }

@@ -103,7 +103,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
         .cancel_first = p != NULL && model_is_reassigning(p),
         .skip_reason = blocker(p, spec, original, source, order, to),
     };
-    row->size_bytes = p == NULL ? MODEL_UNKNOWN : placement_partition_bytes(p);
+    row->size_bytes = p == NULL ? MODEL_UNKNOWN : broker_load_partition_bytes(p);
     /* A resumed action takes over its own reassignment. Requesting the same target again does not
      * restart the copy. */
     bool continues = !spec->undo && row->cancel_first && row->skip_reason == NULL;
@@ -162,8 +162,7 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     plan->needs_verification = true;
     text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id,
              text_sanitize(entry->user, safe),
-             entry->status[0] == '\0' ? ", unfinished" : ", status: ",
-             journal_status_text(entry->status));
+             entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);
     int matching = 0;
     for (int i = 0; i < entry->row_count; i++) {

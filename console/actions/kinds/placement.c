@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "console/model/dir_contents.h"
+#include "console/actions/engine/broker_load.h"
 
 enum {
     TOLERANCE_DIVISOR = 20, /* A difference under 1/20 of the mean load is not worth a copy. */
@@ -63,19 +64,6 @@ struct planner {
     int item_count;
     double mean[MEASURE_COUNT];
 };
-
-int64_t placement_partition_bytes(const struct model_partition *p)
-{
-    int64_t largest = MODEL_UNKNOWN;
-    for (int i = 0; i < p->replica_count; i++) {
-        int64_t size = p->replicas[i].size_bytes;
-        if (model_known(size) && p->replicas[i].broker == p->leader) {
-            return size;
-        }
-        largest = model_known(size) && size > largest ? size : largest;
-    }
-    return largest;
-}
 
 const char *placement_obstacle(const struct model_partition *p)
 {
@@ -171,7 +159,7 @@ static void load_partition(struct planner *p, struct item *it, const struct mode
 {
     /* The limit keeps the sums in range, whatever sizes the brokers report. */
     int64_t limit = INT64_MAX / 8 / p->item_count / (from->replica_count + 1);
-    int64_t bytes = placement_partition_bytes(from);
+    int64_t bytes = broker_load_partition_bytes(from);
     size_t count = (size_t)from->replica_count;
     size_t spare = from->topic == p->goal.topic ? (size_t)p->m->broker_count : 1;
     it->partition = from;

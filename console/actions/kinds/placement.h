@@ -42,8 +42,6 @@ struct placement {
 /* Plans `goal`. The result is allocated in `arena` and points into `m`. */
 struct placement placement_plan(const struct model *m, struct placement_goal goal,
                                 struct arena *arena);
-/* Returns the size of the leader's log, or else of the largest replica, or else MODEL_UNKNOWN. */
-int64_t placement_partition_bytes(const struct model_partition *p);
 /* Returns the reason why the partition cannot be reassigned now, or NULL. */
 const char *placement_obstacle(const struct model_partition *p);
 

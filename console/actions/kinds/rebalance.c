@@ -10,7 +10,7 @@ static void add_rows(struct action_plan *plan, const struct placement *placement
         struct action_row *row = action_add_partition(plan, change->partition);
         row->replicas = action_replicas_of(plan, change->partition);
         row->to_replicas = (struct action_brokers){change->replicas, change->replica_count};
-        row->size_bytes = placement_partition_bytes(change->partition);
+        row->size_bytes = broker_load_partition_bytes(change->partition);
         row->skip_reason = change->skip_reason;
         if (row->skip_reason == NULL) {
             row->after = change->leader;

@@ -59,7 +59,7 @@ endforeach()
 foreach(test test_console_transactions test_console_damage test_console_broker_status)
   unit_test(${test}
     SOURCES ${test}.c
-    USES console_actions console_responses console_recording console_model wire base)
+    USES console_kinds console_actions console_responses console_recording console_model wire base)
 endforeach()
 
 unit_test(test_console_poller
@@ -79,46 +79,46 @@ unit_test(test_console_connection
 set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_test(test_console_action
   SOURCES test_console_action.c action_fixture.c
-  USES console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base)
 unit_test(test_console_elect_bulk
   SOURCES test_console_elect_bulk.c action_fixture.c
-  USES console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base)
 unit_test(test_console_reassign
   SOURCES test_console_reassign.c action_fixture.c
-  USES console_actions console_ui console_responses console_model client wire base)
+  USES console_kinds console_actions console_ui console_responses console_model client wire base)
 unit_test(test_console_admin_actions
   SOURCES test_console_admin_actions.c action_fixture.c command_fixture.c
-  USES console_app console_actions console_ui console_model client wire base
+  USES console_app console_kinds console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_rebalance
   SOURCES test_console_rebalance.c action_fixture.c bulk_action_fixture.c
-  USES console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base)
 unit_test(test_console_reassignment_run
   SOURCES test_console_reassignment_run.c action_fixture.c bulk_action_fixture.c
-  USES console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base)
 unit_test(test_console_placement
   SOURCES test_console_placement.c
-  USES console_actions console_model base)
+  USES console_kinds console_actions console_model base)
 unit_test(test_console_evacuate_leaders
   SOURCES test_console_evacuate_leaders.c action_fixture.c bulk_action_fixture.c
-  USES console_app console_actions console_ui console_model client wire base
+  USES console_app console_kinds console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 unit_test(test_console_journal
   SOURCES test_console_journal.c action_fixture.c bulk_action_fixture.c ../../console/driver/simulated_clock.c
-  USES console_app console_actions console_ui console_model client wire base
+  USES console_app console_kinds console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT} PkgConfig::JANSSON)
 unit_test(test_console_resume_undo
   SOURCES test_console_resume_undo.c action_fixture.c bulk_action_fixture.c
-  USES console_app console_actions console_ui console_model client wire base
+  USES console_app console_kinds console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_reset_offsets
   SOURCES test_console_reset_offsets.c action_fixture.c group_fixture.c command_fixture.c
-  USES console_app console_actions console_ui console_model client wire base
+  USES console_app console_kinds console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_reset_offsets_targets
   SOURCES test_console_reset_offsets_targets.c action_fixture.c group_fixture.c command_fixture.c
-  USES console_app console_actions console_ui console_model client wire base
+  USES console_app console_kinds console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_playback
   SOURCES test_console_playback.c cluster_snapshot_fixture.c

@@ -339,7 +339,7 @@ static void test_undo(void **state)
     assert_true(panel_contains(&action, "Undone: 50 partitions."));
     assert_initial_state();
     assert_null(journal_find_unfinished(journal, "5L6g3nShT-eMCtK--X86sw"));
-    assert_null(journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1));
+    assert_null(journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1));
 }
 
 static void test_restore(void **state)
@@ -350,9 +350,10 @@ static void test_restore(void **state)
     run();
     assert_int_equal(action.result, ACTION_DONE);
     action_free(&action);
-    assert_null(journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 2));
-    assert_null(journal_find_evacuation(journal, "another", 1));
-    struct journal_entry *r = journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1);
+    assert_null(journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 2));
+    assert_null(journal_find_in_effect(journal, "another", "evacuate", 1));
+    struct journal_entry *r =
+        journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1);
     assert_non_null(r);
     char id[ACTION_ENTRY_ID_BYTES];
     snprintf(id, sizeof id, "%s", r->id);
@@ -360,7 +361,7 @@ static void test_restore(void **state)
     bulk_confirm(&cluster, &action, &spec);
     run();
     assert_initial_state();
-    assert_null(journal_find_evacuation(journal, "5L6g3nShT-eMCtK--X86sw", 1));
+    assert_null(journal_find_in_effect(journal, "5L6g3nShT-eMCtK--X86sw", "evacuate", 1));
     assert_int_equal(journal_load(journal, id, &r, &why), ERR_NONE);
     assert_string_equal(r->undone_by, action.entry_id);
     assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_UNSUPPORTED);

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "console/actions/kinds/placement.h"
+#include "console/actions/engine/broker_load.h"
 
 enum { MAX_BROKERS = 32, MIB = 1 << 20 };
 
@@ -110,7 +111,7 @@ static int run(struct model *m, struct shape s, enum placement_kind kind, int32_
         for (int k = 0; k < c->replica_count; k++) {
             copies += model_find_replica(p, c->replicas[k]) == NULL;
         }
-        assign(m, p, c->replicas, c->replica_count, placement_partition_bytes(p));
+        assign(m, p, c->replicas, c->replica_count, broker_load_partition_bytes(p));
         CHECK(count_racks(p, (struct shape){0}) == s.factor); /* The brokers are distinct. */
         fewer_racks += count_racks(p, s) < racks;
     }

@@ -107,7 +107,7 @@ static void test_failed_resume_stays_resumable(void **state)
     struct journal_entry *r = journal_find_unfinished(journal, fake_cluster_id);
     assert_non_null(r);
     journal_entry_free(r);
-    r = journal_find_evacuation(journal, fake_cluster_id, 1);
+    r = journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1);
     assert_non_null(r);
     journal_entry_free(r);
 }
@@ -122,10 +122,10 @@ static void test_undo_after_redo(void **state)
     snprintf(id, sizeof id, "%s", action.entry_id);
     replay(id, true);
     run();
-    assert_null(journal_find_evacuation(journal, fake_cluster_id, 1));
+    assert_null(journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1));
     replay(id, false);
     run();
-    struct journal_entry *r = journal_find_evacuation(journal, fake_cluster_id, 1);
+    struct journal_entry *r = journal_find_in_effect(journal, fake_cluster_id, "evacuate", 1);
     assert_non_null(r);
     journal_entry_free(r);
     replay(id, true);

@@ -1,0 +1,125 @@
+/* Questions about an action's state. They change nothing, so every part of the engine may ask. */
+#include "common/base/assert.h"
+#include "common/wire/kafka_error.h"
+#include "console/actions/engine/action_ops.h"
+
+const struct action_ops *action_ops_of(const struct action *a)
+{
+    return a->spec.ops;
+}
+
+const char *action_name(const struct action *a)
+{
+    return action_ops_of(a)->name;
+}
+
+bool action_reversible(const struct action *a)
+{
+    return action_ops_of(a)->undo != NULL && !a->plan.irreversible;
+}
+
+bool action_copies_locally(const struct action *a)
+{
+    return a->spec.ops != NULL && a->spec.ops->local_copy_rate != NULL;
+}
+
+bool action_is_running(const struct action *a)
+{
+    return a->state == ACTION_READY || a->state == ACTION_IN_FLIGHT || a->state == ACTION_VERIFYING;
+}
+
+bool action_resumable(const struct action *a)
+{
+    return a->entry_id[0] != '\0' && a->plan.needs_verification && !a->plan.unclean &&
+           !a->plan.irreversible &&
+           (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
+}
+
+bool action_wants_snapshot(const struct action *a, int64_t now_ms)
+{
+    /* Without further polls, the views would go on showing a throttle that has been removed. */
+    if (a->state == ACTION_OUTCOME && now_ms < a->throttle.visible_ms) {
+        return true;
+    }
+    if (a->state == ACTION_OUTCOME) {
+        return !a->verified && now_ms - a->response_ms < ACTION_WATCH_MS &&
+               (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
+                a->result == ACTION_UNKNOWN);
+    }
+    return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING ||
+           (a->state == ACTION_PREVIEW && a->plan.pending && action_ops_of(a)->query != NULL);
+}
+
+const char *action_required_name(const struct action *a)
+{
+    const char *names[2];
+    int count = 0;
+    if (a->protected_name != NULL) {
+        names[count++] = a->protected_name;
+    }
+    if (a->plan.confirm_name[0] != '\0') {
+        names[count++] = a->plan.confirm_name;
+    }
+    return a->typed_count < count ? names[a->typed_count] : NULL;
+}
+
+const char *action_awaited_node(const struct action *a)
+{
+    const struct action_ops *kind = action_ops_of(a);
+    return kind->awaited_node != NULL                     ? kind->awaited_node
+           : kind->is_fresh == action_reassignments_fresh ? "the active controller"
+           : kind->is_fresh == action_group_fresh         ? "the group coordinator"
+                                                          : "all brokers";
+}
+
+bool action_has_rows(const struct action *a)
+{
+    return action_ops_of(a)->row != NULL;
+}
+
+char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    ASSERT(row >= 0 && row < a->plan.row_count && action_ops_of(a)->row != NULL);
+    const struct action_row *r = &a->plan.rows[row];
+    out[0] = '\0';
+    text_add(out, "%s", text_sanitize(r->topic, safe));
+    if (r->partition >= 0) {
+        text_add(out, "-%d", (int)r->partition);
+    }
+    text_add(out, "  ");
+    action_ops_of(a)->row(r, out);
+    return out;
+}
+
+bool action_error_is_ambiguous(int16_t code)
+{
+    return code == KAFKA_REQUEST_TIMED_OUT || code == KAFKA_UNKNOWN_SERVER_ERROR ||
+           code == KAFKA_NETWORK_EXCEPTION;
+}
+
+bool action_error_takes_priority(int16_t code, int16_t so_far)
+{
+    return so_far == KAFKA_NONE
+               ? code != KAFKA_NONE
+               : action_error_is_ambiguous(code) && !action_error_is_ambiguous(so_far);
+}
+
+int16_t action_map_coordinator_error(int16_t code)
+{
+    return code == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_REQUEST_TIMED_OUT : code;
+}
+
+struct action_progress action_progress(const struct action *a)
+{
+    struct action_progress t = {0};
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        if (action_row_changes(&a->plan, row)) {
+            t.done += row->state == ACTION_ROW_DONE;
+            t.failed += row->state == ACTION_ROW_FAILED;
+            t.left += row->state == ACTION_ROW_PENDING;
+        }
+    }
+    return t;
+}

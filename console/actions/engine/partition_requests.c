@@ -1,0 +1,153 @@
+/* Sends the requests of the partition phases, or calls the kind's own send(). */
+#include "common/base/assert.h"
+#include "console/actions/engine/action_ops.h"
+
+enum { CANCEL = -1 }; /* A null replica list cancels the reassignment. */
+enum { PREFERRED = 0, UNCLEAN = 1 };
+
+static void read_reassignments(struct admin_request *r, const void *body)
+{
+    const struct alter_partition_reassignments_response *response = body;
+    admin_request_set_error(r, response->error_code, response->error_message);
+    if (response->error_code != KAFKA_NONE) {
+        return;
+    }
+    r->result.failed = r->failed;
+    for (int32_t i = 0; i < response->responses.count; i++) {
+        const struct alter_partition_reassignments_response_response *t =
+            &response->responses.items[i];
+        for (int32_t j = 0; j < t->partitions.count; j++) {
+            const struct alter_partition_reassignments_response_partition *p =
+                &t->partitions.items[j];
+            admin_request_add_result(r, t->name, p->partition_index, p->error_code,
+                                     p->error_message);
+        }
+    }
+}
+
+static void add_reassignment(struct admin_request *r,
+                             struct alter_partition_reassignments_request *body, int index)
+{
+    const struct action_row *row = &r->plan->rows[index];
+    struct alter_partition_reassignments_request_topic *topics = body->topics.items;
+    struct alter_partition_reassignments_request_topic *last =
+        body->topics.count == 0 ? NULL : &topics[body->topics.count - 1];
+    if (last == NULL || !wire_str_is(last->name, row->topic)) {
+        last = &topics[body->topics.count++];
+        last->name = wire_str(row->topic);
+        last->partitions.items =
+            arena_array(&r->arena, (size_t)(r->batch.to - index), sizeof *last->partitions.items);
+    }
+    struct alter_partition_reassignments_request_partition *p =
+        &last->partitions.items[last->partitions.count++];
+    p->partition_index = row->partition;
+    p->replicas.items = arena_dup(&r->arena, row->to_replicas.ids,
+                                  (size_t)row->to_replicas.count * sizeof *p->replicas.items);
+    /* If cancel_first is set, this request only cancels the ongoing reassignment. Otherwise Apache
+     * Kafka would make the new reassignment wait for the replicas that the old one added. */
+    p->replicas.count =
+        row->to_replicas.count > 0 && !row->cancel_first ? row->to_replicas.count : CANCEL;
+}
+
+void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
+                              const struct action_plan *plan, struct action_batch batch,
+                              admin_request_done_fn *done, void *ctx)
+{
+    ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
+    admin_request_init(r, a, plan, batch, done, ctx);
+    r->read_response = read_reassignments;
+    struct alter_partition_reassignments_request *body = arena_alloc(&r->arena, sizeof *body);
+    wire_defaults(&wire_alter_partition_reassignments_request, body);
+    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    body->topics.items =
+        arena_array(&r->arena, (size_t)(batch.to - batch.from), sizeof *body->topics.items);
+    for (int i = batch.from; i < batch.to; i++) {
+        if (action_row_needs(plan, &plan->rows[i], batch.phase)) {
+            add_reassignment(r, body, i);
+        }
+    }
+    ASSERT(r->partition_count > 0);
+    struct client_request request =
+        admin_request_prepare(r, WIRE_ALTER_PARTITION_REASSIGNMENTS, body);
+    admin_client_send(a, cluster_any(), &request);
+}
+
+static void read_elections(struct admin_request *r, const void *body)
+{
+    const struct elect_leaders_response *response = body;
+    /* In a bulk election, or after reordering replicas, ELECTION_NOT_NEEDED counts as success: the
+     * controller's automatic leader rebalancing may have run first. */
+    bool may_be_elected = r->partition_count > 1 || r->plan->needs_verification;
+    r->result.code = response->error_code;
+    if (response->error_code != KAFKA_NONE) {
+        return;
+    }
+    r->result.failed = r->failed;
+    for (int32_t i = 0; i < response->replica_election_results.count; i++) {
+        const struct elect_leaders_response_replica_election_result *t =
+            &response->replica_election_results.items[i];
+        for (int32_t j = 0; j < t->partition_result.count; j++) {
+            const struct elect_leaders_response_partition_result *p = &t->partition_result.items[j];
+            bool elected = may_be_elected && p->error_code == KAFKA_ELECTION_NOT_NEEDED;
+            admin_request_add_result(r, t->topic, p->partition_id,
+                                     elected ? KAFKA_NONE : p->error_code, p->error_message);
+        }
+    }
+}
+
+static void add_election(struct admin_request *r, struct elect_leaders_request *body, int index)
+{
+    const struct action_row *row = &r->plan->rows[index];
+    struct elect_leaders_request_topic_partition *last =
+        body->topic_partitions.count == 0
+            ? NULL
+            : &body->topic_partitions.items[body->topic_partitions.count - 1];
+    if (last == NULL || !wire_str_is(last->topic, row->topic)) {
+        last = &body->topic_partitions.items[body->topic_partitions.count++];
+        last->topic = wire_str(row->topic);
+        last->partitions.items =
+            arena_array(&r->arena, (size_t)(r->batch.to - index), sizeof *last->partitions.items);
+    }
+    last->partitions.items[last->partitions.count++] = row->partition;
+}
+
+void admin_send_elections(struct admin_request *r, struct admin_client *a,
+                          const struct action_plan *plan, struct action_batch batch,
+                          admin_request_done_fn *done, void *ctx)
+{
+    ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
+    admin_request_init(r, a, plan, batch, done, ctx);
+    r->read_response = read_elections;
+    struct elect_leaders_request *body = arena_alloc(&r->arena, sizeof *body);
+    wire_defaults(&wire_elect_leaders_request, body);
+    body->election_type = plan->unclean ? UNCLEAN : PREFERRED;
+    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    body->topic_partitions.items = arena_array(&r->arena, (size_t)(batch.to - batch.from),
+                                               sizeof *body->topic_partitions.items);
+    for (int i = batch.from; i < batch.to; i++) {
+        if (action_row_needs(plan, &plan->rows[i], batch.phase)) {
+            add_election(r, body, i);
+        }
+    }
+    ASSERT(r->partition_count > 0);
+    struct client_request request = admin_request_prepare(r, WIRE_ELECT_LEADERS, body);
+    request.min_version = plan->unclean ? 1 : 0; /* Version 0 has only preferred elections. */
+    admin_client_send(a, cluster_any(), &request);
+}
+
+void admin_request_start(struct admin_request *r, struct admin_client *client,
+                         const struct action *a, bool validate_only, admin_request_done_fn *done,
+                         void *ctx)
+{
+    const struct action_ops *ops = action_ops_of(a);
+    struct action_batch whole = {ACTION_PHASE_RESOURCE, 0, a->plan.row_count};
+    if (ops->send == NULL) {
+        (a->batch.phase == ACTION_PHASE_REPLICAS ? admin_send_reassignments : admin_send_elections)(
+            r, client, &a->plan, a->batch, done, ctx);
+        return;
+    }
+    admin_request_init(r, client, &a->plan, validate_only ? whole : a->batch, done, ctx);
+    r->validate_only = validate_only;
+    r->read_response = ops->read_response;
+    ops->send(r, a);
+}
