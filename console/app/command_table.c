@@ -11,6 +11,7 @@
 #include "console/app/shell_completion.h"
 #include "console/app/topic_consume.h"
 #include "console/app/topic_produce.h"
+#include "console/app/what_if.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/prompt_commands.h"
 #include "console/ui/record_commands.h"
@@ -54,6 +55,11 @@ static const struct command commands[] = {
      "print the cluster's health; exits with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)",
      .run = health_check_run, .is_check = true, .options = "wait",
      .example = "--wait --timeout 5m"},
+    {"cluster what-if", "",
+     "show what the failure of a rack or of some nodes would affect, and the moves that would "
+     "prevent it; exits with 0 (nothing), 2 (something) or 3 (unknown)",
+     .run = what_if_run, .prompt = prompt_commands_what_if, .prepare = what_if_prepare,
+     .is_check = true, .options = "rack broker commands", .example = "--rack eu-west-1a"},
     {"cluster list", "", "list the clusters in console.ini with their health",
      .view = &view_contexts, .run = print_contexts_run, .formats = "csv"},
     {"cluster list-events", "", "list changes of leaders, brokers and health", .view = &view_events,

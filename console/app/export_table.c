@@ -50,6 +50,8 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
                                      .group = v->scope.group,
                                      .transaction = v->scope.transaction,
                                      .command = v->scope.command,
+                                     .rack = v->scope.rack,
+                                     .nodes = v->scope.nodes,
                                      .directory = v->scope.directory,
                                      .broker = v->scope.broker};
         json_print(ui_displayed_model(ui), &target, to);

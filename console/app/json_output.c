@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/app/what_if.h"
 #include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/json_strings.h"
@@ -664,6 +665,7 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         [VIEW_LOG_DIRS] = log_dirs,
         [VIEW_DIR_REPLICAS] = dir_replicas,
         [VIEW_DAMAGE] = damage,
+        [VIEW_WHAT_IF] = what_if_json,
         [VIEW_GROUP] = groups,
         [VIEW_TRANSACTIONS] = transactions,
         [VIEW_TRANSACTION] = transactions,

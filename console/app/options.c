@@ -145,7 +145,10 @@ static const struct option_row rows[] = {
     {"wait", 0, NULL, "first wait until the check passes or --timeout expires",
      FIELD(wait_healthy)},
     {"details", 0, NULL, "also describe each listed object", FIELD(details)},
-    {"broker", 0, "BROKER[,...]", "the brokers to include", FIELD(brokers)},
+    {"broker", 0, "BROKER[,...]", "the brokers, or dedicated controllers, to include",
+     FIELD(brokers)},
+    {"rack", 0, "RACK", "include the brokers with this broker.rack", FIELD(rack)},
+    {"commands", 0, NULL, "print all suggested moves as a shell script", FIELD(prints_commands)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "
      "15, or 80 "

@@ -60,6 +60,8 @@ struct options {
     int32_t check_broker;    /* The subject of "broker check", or MODEL_NO_BROKER. */
     const char *check_group; /* The subject of "group check", or NULL. */
     const char *brokers;     /* --broker, or NULL. */
+    const char *rack;        /* --rack, or NULL. */
+    bool prints_commands;    /* --commands */
     int64_t sample_ms;       /* --sample: the longest time to observe groups. */
     /* --replay: the path of recorded cluster history, or "last" for the newest. NULL if not
      * given. */

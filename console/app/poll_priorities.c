@@ -21,7 +21,7 @@ struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
     const struct view *v = ui_view(ui);
     struct poll_scope scope = {.parts = v->ops->parts | POLL_MONITORED_PARTS};
     bool scoped = v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER;
-    scope.restart_safety = v->id == VIEW_BROKERS;
+    scope.restart_safety = v->id == VIEW_BROKERS || v->id == VIEW_WHAT_IF;
     scope.topic_settings = v->id == VIEW_TOPICS;
     add_rows(ui, rows, &scope);
     if (v->scope.group != NULL) {

@@ -104,31 +104,40 @@ void print_progress_end(struct progress_printer *p)
     }
 }
 
-static void print_option(const char *dashes, const char *name, const char *value, FILE *to)
+static const char *add_option(struct arena *arena, const char *options, const char *dashes,
+                              const char *name, const char *value)
 {
     struct bytes word = {0};
     kafka_command_option(&word, "", value);
-    fprintf(to, " %s%s%s", dashes, name, (const char *)word.data);
+    options = arena_printf(arena, "%s %s%s%s", options, dashes, name, (const char *)word.data);
     bytes_free(&word);
+    return options;
 }
 
-/* Prints a command with the options that it needs to reach the same cluster. */
-static void print_command(const char *verb, const char *id, const struct target *t, FILE *to)
+const char *print_connection_options(const struct target *t, struct arena *arena)
 {
-    fprintf(to, "To %s: barnabas change %s %s", verb, verb, id);
+    const char *options = "";
     if (t->context != NULL && !t->context_is_inferred) {
-        print_option("-", "c", t->context, to);
+        options = add_option(arena, options, "-", "c", t->context);
     }
     if (!t->address_from_context) {
-        print_option("-", "b", t->bootstrap, to);
+        options = add_option(arena, options, "-", "b", t->bootstrap);
     }
     for (int i = 0; i < t->set_count; i++) {
         /* No change uses the schema registry, and its URL may contain a password. */
         if (strcmp(t->set[i].name, "schema.registry.url") != 0) {
-            print_option("--", t->set[i].option, t->set[i].value, to);
+            options = add_option(arena, options, "--", t->set[i].option, t->set[i].value);
         }
     }
-    fputc('\n', to);
+    return options;
+}
+
+void print_change_command(const char *verb, const char *id, const struct target *t, FILE *to)
+{
+    struct arena arena = {0};
+    fprintf(to, "To %s: barnabas change %s %s", verb, verb, id);
+    fprintf(to, "%s\n", print_connection_options(t, &arena));
+    arena_free(&arena);
 }
 
 void print_next_commands(const struct action *a, const struct options *o, FILE *to)
@@ -139,9 +148,9 @@ void print_next_commands(const struct action *a, const struct options *o, FILE *
             "The moving replicas stay throttled until you resume or run `cluster throttle off`.\n");
     }
     if (action_resumable(a)) {
-        print_command("resume", a->entry_id, &o->target, to);
+        print_change_command("resume", a->entry_id, &o->target, to);
     }
     if (a->entry_id[0] != '\0' && a->touched && action_reversible(a)) {
-        print_command("undo", a->entry_id, &o->target, to);
+        print_change_command("undo", a->entry_id, &o->target, to);
     }
 }

@@ -1,8 +1,5 @@
 /* Finds the groups that cannot fetch or commit because of a failure in the cluster. Their consumers
  * are not at fault, so they are reported together, under that failure. */
-#include <string.h>
-
-#include "common/base/utf8.h"
 #include "console/model/freshness.h"
 #include "console/model/group_progress.h"
 
@@ -24,13 +21,12 @@ static bool is_writable(const struct model *m, const struct model_partition *p)
 
 static bool can_commit(const struct model *m, const struct model_group *g)
 {
-    const struct model_topic *t = model_find_topic(m, "__consumer_offsets");
-    if (t == NULL || t->partition_count == 0) { /* ACLs may hide the topic. */
+    const struct model_partition *p =
+        model_coordinator_partition(m, "__consumer_offsets", g->group);
+    if (p == NULL) { /* ACLs may hide the topic. */
         return g->coordinator == MODEL_NO_BROKER || model_broker_responds(m, g->coordinator);
     }
-    int32_t index = utf8_java_hash_abs(g->group, strlen(g->group)) % t->partition_count;
-    const struct model_partition *p = model_partition_of(t, index);
-    return p == NULL || is_writable(m, p);
+    return is_writable(m, p);
 }
 
 static bool can_fetch(const struct model *m, const struct model_group *g)

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/utf8.h"
 #include "console/model/fields.h"
 
 struct model *model_new(void)
@@ -231,6 +232,26 @@ struct model_broker *model_find_broker(const struct model *m, int32_t id)
 {
     struct model_broker key = {.id = id};
     return find(&key, m->brokers, m->broker_count, sizeof key, by_broker);
+}
+
+const struct model_voter *model_find_voter(const struct model *m, int32_t node)
+{
+    for (int i = 0; i < m->quorum.node_count; i++) {
+        if (m->quorum.nodes[i].voter && m->quorum.nodes[i].node == node) {
+            return &m->quorum.nodes[i];
+        }
+    }
+    return NULL;
+}
+
+struct model_partition *model_coordinator_partition(const struct model *m, const char *topic,
+                                                    const char *key)
+{
+    const struct model_topic *t = model_find_topic(m, topic);
+    if (t == NULL || t->partition_count == 0) {
+        return NULL;
+    }
+    return model_partition_of(t, utf8_java_hash_abs(key, strlen(key)) % t->partition_count);
 }
 
 struct model_topic *model_find_topic(const struct model *m, const char *name)

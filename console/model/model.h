@@ -588,10 +588,16 @@ bool model_topic_is_internal(const struct model *m, const char *name);
 /* Returns a display name such as "up", "slow", "fenced" or "missing". */
 const char *model_broker_state(const struct model_broker *b);
 struct model_broker *model_find_broker(const struct model *m, int32_t id);
+/* Returns NULL if the node is not a voter of the metadata quorum. */
+const struct model_voter *model_find_voter(const struct model *m, int32_t node);
 struct model_topic *model_find_topic(const struct model *m, const char *name);
 struct model_partition *model_partition_of(const struct model_topic *t, int32_t partition);
 struct model_partition *model_find_partition(const struct model *m, const char *topic,
                                              int32_t partition);
+/* Returns the partition of the internal `topic` that holds the state of a group or transactional
+ * id, or NULL if the topic is not listed. Source: Kafka's GroupCoordinatorService.partitionFor. */
+struct model_partition *model_coordinator_partition(const struct model *m, const char *topic,
+                                                    const char *key);
 struct model_replica *model_find_replica(const struct model_partition *p, int32_t broker);
 /* Returns the configs of `topic`, or of `broker` if `topic` is NULL. Returns NULL if not read
  * yet. */

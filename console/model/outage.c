@@ -153,9 +153,7 @@ static void explain_count(struct outage_verdict *v, int64_t count, const char *b
              count == 1 ? "" : "s", effect);
 }
 
-/* Returns why an outage without a visible effect may still have one, or NULL. */
-static const char *find_doubt(const struct outage *o, const struct model_impact *impact,
-                              struct model_freshness freshness)
+const char *outage_find_doubt(const struct outage *o, const struct model_impact *impact)
 {
     for (int i = 0; i < o->node_count; i++) {
         const struct model_broker *b = model_find_broker(o->model, o->nodes[i]);
@@ -163,6 +161,7 @@ static const char *find_doubt(const struct outage *o, const struct model_impact 
             return "ACLs hide some of its partitions from this user";
         }
     }
+    struct model_freshness freshness = model_freshness_of(o->model, OUTAGE_PARTS);
     return !freshness.complete   ? freshness.why
            : impact->unknown > 0 ? "min.insync.replicas is not known for every topic"
            : o->model->quorum.unanswered_ms != 0 ? "the controller has not responded"
@@ -172,9 +171,9 @@ static const char *find_doubt(const struct outage *o, const struct model_impact 
 struct outage_verdict outage_judge(const struct outage *o, const struct model_impact *impact)
 {
     const struct model *m = o->model;
-    struct model_freshness freshness = model_freshness_of(m, OUTAGE_PARTS);
-    struct outage_verdict v = {.safety = OUTAGE_UNSAFE, .read_ms = freshness.read_ms};
-    const char *doubt = find_doubt(o, impact, freshness);
+    struct outage_verdict v = {.safety = OUTAGE_UNSAFE,
+                               .read_ms = model_freshness_of(m, OUTAGE_PARTS).read_ms};
+    const char *doubt = outage_find_doubt(o, impact);
     char age[TEXT_MAX];
     if (model_quorum_is_lost(m)) {
         explain(&v, "no: no controller", "there is no controller to elect new leaders");

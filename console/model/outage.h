@@ -60,6 +60,8 @@ struct model_impact outage_impact(const struct outage *o);
 /* Computes model_broker.stop for every broker. Called by model_derive(). */
 void outage_derive(struct model *draft);
 
+/* Returns why the outage may have effects that `impact` lacks, or NULL. */
+const char *outage_find_doubt(const struct outage *o, const struct model_impact *impact);
 struct outage_verdict outage_judge(const struct outage *o, const struct model_impact *impact);
 /* Judges the loss of one broker from the totals in the snapshot. */
 struct outage_verdict outage_judge_broker(const struct model *m, const struct model_broker *b);

@@ -13,6 +13,7 @@ void prompt_commands_unmute(struct ui *ui, const struct command_call *call);
 void prompt_commands_play_back(struct ui *ui, const struct command_call *call);
 void prompt_commands_export(struct ui *ui, const struct command_call *call);
 void prompt_commands_show_urp(struct ui *ui, const struct command_call *call);
+void prompt_commands_what_if(struct ui *ui, const struct command_call *call);
 void prompt_commands_toggle_internal(struct ui *ui, const struct command_call *call);
 void prompt_commands_sort(struct ui *ui, const struct command_call *call);
 void prompt_commands_pause(struct ui *ui, const struct command_call *call);

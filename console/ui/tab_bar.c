@@ -37,6 +37,7 @@ static int active_tab(const struct ui *ui)
         for (int i = 0; i < TAB_COUNT; i++) {
             if (tabs[i].view == (id == VIEW_GROUP         ? VIEW_GROUPS
                                  : id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
+                                 : id == VIEW_WHAT_IF     ? VIEW_BROKERS
                                  : id == VIEW_DAMAGE      ? VIEW_LOG_DIRS
                                                           : id)) {
                 return i;

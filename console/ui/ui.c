@@ -338,6 +338,18 @@ static void next_format(struct ui *ui)
         ui->format == RECORD_FORMAT_AUTO ? ": detects JSON, text or binary for each record" : "");
 }
 
+static void prompt_suggested_move(struct ui *ui)
+{
+    char command[TEXT_MAX] = "";
+    const struct view *v = ui_view(ui);
+    const struct row *row = table_selected(&v->table);
+    if (row != NULL && v->ops->suggest_move(row, command)) {
+        command_open_prompt(ui, command);
+    } else {
+        ui_set_message(ui, STYLE_NORMAL, "select a partition whose remedy is a reassignment");
+    }
+}
+
 /* Handles the keys that filter, copy or export rows. Returns false for any other key. */
 static bool handle_row_key(struct ui *ui, enum input input)
 {
@@ -358,6 +370,12 @@ static bool handle_row_key(struct ui *ui, enum input input)
     case INPUT_INTERNAL:
         view_stack_toggle_internal(ui);
         break;
+    case INPUT_MOVE:
+        if (ui_view(ui)->ops->suggest_move == NULL) {
+            return false;
+        }
+        prompt_suggested_move(ui);
+        break;
     default:
         return false;
     }
@@ -372,6 +390,9 @@ static void handle_key(struct ui *ui, enum input input)
         break;
     case INPUT_DESCRIBE:
         view_stack_describe(ui);
+        break;
+    case INPUT_WHAT_IF:
+        view_stack_open_what_if(ui);
         break;
     case INPUT_BACK:
         view_stack_back(ui);

@@ -14,6 +14,8 @@ void view_stack_open_target(struct ui *ui, const struct view_target *to);
 /* Opens the detail view for the selected table row. */
 void view_stack_open_selected(struct ui *ui);
 /* Opens the configs of the selected topic or broker. */
+/* Opens the what-if view for the marked brokers, or else for the selected one. */
+void view_stack_open_what_if(struct ui *ui);
 void view_stack_describe(struct ui *ui);
 /* Returns to the previous view, if there is one. */
 void view_stack_pop(struct ui *ui);

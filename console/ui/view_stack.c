@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/buf.h"
 #include "console/ui/action_dialog.h"
 
 /* Frees a view that has left the stack, unless it is one of the cluster-wide screens. */
@@ -34,7 +35,8 @@ static struct view *screen_for(struct ui *ui, const struct view_target *to)
 void view_stack_push(struct ui *ui, const struct view_target *to)
 {
     bool unscoped = to->topic == NULL && to->group == NULL && to->transaction == NULL &&
-                    to->command == NULL && to->client == NULL && to->broker == MODEL_NO_BROKER &&
+                    to->command == NULL && to->client == NULL && to->rack == NULL &&
+                    to->nodes == NULL && to->broker == MODEL_NO_BROKER &&
                     to->reason == MODEL_REASON_NONE;
     bool kept = unscoped && to->id < VIEW_NAMED_COUNT;
     if (kept ? ui_view(ui) == ui->screens[to->id] : unscoped && ui_view(ui)->id == to->id) {
@@ -108,6 +110,31 @@ void view_stack_open_selected(struct ui *ui)
         return;
     }
     view_stack_open_target(ui, &to);
+}
+
+void view_stack_open_what_if(struct ui *ui)
+{
+    const struct table *t = &ui_view(ui)->table;
+    const struct row *selected = table_selected(t);
+    struct bytes ids = {0};
+    if (!view_supports_key(ui_view(ui)->ops, INPUT_WHAT_IF) || selected == NULL) {
+        ui_set_message(
+            ui, STYLE_NORMAL,
+            "select or mark brokers in the brokers view (2), or type :cluster what-if --rack RACK");
+        return;
+    }
+    for (size_t i = 0; i < t->row_count; i++) {
+        const struct row *row = &t->rows[i];
+        if (marks_count(&t->marks) == 0 ? row == selected
+                                        : marks_has(&t->marks, row->id.name, row->id.number)) {
+            bytes_printf(&ids, "%s%lld", ids.size == 0 ? "" : ",", (long long)row->id.number);
+        }
+    }
+    bytes_append(&ids, "", 1);
+    view_stack_push(ui, &(struct view_target){.id = VIEW_WHAT_IF,
+                                              .nodes = (const char *)ids.data,
+                                              .broker = MODEL_NO_BROKER});
+    bytes_free(&ids);
 }
 
 void view_stack_describe(struct ui *ui)

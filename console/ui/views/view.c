@@ -27,6 +27,7 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_CLIENTS] = &view_clients,
     [VIEW_CLIENT] = &view_client,
     [VIEW_PARTITION] = &view_partition,
+    [VIEW_WHAT_IF] = &view_what_if,
     [VIEW_HELP] = &view_help,
     [VIEW_TRANSACTIONS] = &view_transactions,
     [VIEW_TRANSACTION] = &view_transaction,
@@ -51,7 +52,7 @@ bool view_is_specific_key(enum input input)
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
            input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
            input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE ||
-           input == INPUT_MUTE || input == INPUT_QUOTA;
+           input == INPUT_MUTE || input == INPUT_QUOTA || input == INPUT_WHAT_IF;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -66,7 +67,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_PICK_LEADER:
         return ops == &view_partitions;
     case INPUT_MOVE:
-        return ops->elects == VIEW_ELECTS_PARTITION;
+        return ops->elects == VIEW_ELECTS_PARTITION || ops->suggest_move != NULL;
     case INPUT_CANCEL:
         return ops == &view_reassignments || ops == &view_messages || ops == &view_dir_replicas;
     case INPUT_MOVE_DIR:
@@ -81,6 +82,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_MUTE:
         return ops->resets;
     case INPUT_EVACUATE:
+    case INPUT_WHAT_IF:
         return ops->elects == VIEW_ELECTS_BROKER;
     case INPUT_ADD:
         return ops->add_command != NULL;
@@ -164,6 +166,8 @@ struct view *view_new(const struct view_target *to)
     v->scope.directory = to->directory == NULL ? NULL : mem_strdup(to->directory);
     v->scope.transaction = to->transaction == NULL ? NULL : mem_strdup(to->transaction);
     v->scope.client = to->client == NULL ? NULL : mem_strdup(to->client);
+    v->scope.rack = to->rack == NULL ? NULL : mem_strdup(to->rack);
+    v->scope.nodes = to->nodes == NULL ? NULL : mem_strdup(to->nodes);
     v->scope.broker = to->broker;
     v->scope.reason = to->reason;
     v->scope.partition = to->partition;
@@ -185,6 +189,7 @@ static void free_row_data(struct view *v)
 {
     mem_free(v->extra);
     v->extra = NULL;
+    v->summary = NULL;
     arena_free(&v->arena);
 }
 
@@ -200,6 +205,8 @@ void view_free(struct view *v)
     mem_free(v->scope.client);
     record_list_unref(v->records);
     mem_free(v->message);
+    mem_free(v->scope.rack);
+    mem_free(v->scope.nodes);
     mem_free(v->scope.command);
     mem_free(v->scope.topic);
     mem_free(v->scope.transaction);
@@ -276,6 +283,9 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     if (v->scope.transaction != NULL) {
         text_add(out, " %s", text_sanitize(v->scope.transaction, safe));
+    }
+    if (v->scope.rack != NULL) {
+        text_add(out, " for rack %s", text_sanitize(v->scope.rack, safe));
     }
     if (v->scope.broker != MODEL_NO_BROKER) {
         text_add(out, " on broker %d", (int)v->scope.broker);

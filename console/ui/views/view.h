@@ -43,6 +43,7 @@ enum view_id {
     VIEW_DAMAGE,       /* The damaged ranges of all replicas. */
     VIEW_CLIENT,       /* One client's traffic by topic and partition. */
     VIEW_PARTITION,    /* One partition's writers, readers, keys and replicas. */
+    VIEW_WHAT_IF,      /* What the loss of a rack or of some nodes would affect. */
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
@@ -55,7 +56,9 @@ struct view_scope {
     char *group;
     char *transaction;
     char *directory;
-    char *client;   /* A model_client.key. */
+    char *client; /* A model_client.key. */
+    char *rack;   /* The nodes of VIEW_WHAT_IF; see outage_select(). */
+    char *nodes;
     char *command;  /* The list or explain command whose result is shown, or NULL. */
     int32_t broker; /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
@@ -90,7 +93,8 @@ struct view {
     /* Memory that the view's load() function allocates for its table rows; freed on every
      * reload. */
     void *extra;
-    struct arena arena; /* Likewise, for several allocations. */
+    struct arena arena;  /* Likewise, for several allocations. */
+    const void *summary; /* What load() has prepared in `arena` for head(), or NULL. */
     /* The latest sample of VIEW_PARTITION, or NULL. key_session.h sets it; the view owns it. */
     struct key_summary *keys;
     /* VIEW_MESSAGES holds a reference to a list that record_session.h fills. */
@@ -116,6 +120,8 @@ struct view_target {
     const char *transaction;
     const char *directory;
     const char *client;
+    const char *rack;
+    const char *nodes;
     const char *command;
     int32_t broker;
     enum model_reason_id reason;
@@ -174,6 +180,9 @@ struct view_ops {
     bool (*head)(const struct view *v, int index, struct cell *line);
     /* Returns what the quota key limits. `row` is NULL if none is selected. May be NULL. */
     struct view_quota (*quota)(const struct view *v, const struct row *row);
+    /* Appends the command with which the reassign key opens the prompt, or returns false if the row
+     * has none. May be NULL. */
+    bool (*suggest_move)(const struct row *row, char out[TEXT_MAX]);
     /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
 };
@@ -208,6 +217,7 @@ extern const struct view_ops view_transaction;
 extern const struct view_ops view_clients;
 extern const struct view_ops view_client;
 extern const struct view_ops view_partition;
+extern const struct view_ops view_what_if;
 extern const struct view_ops view_help;
 
 const struct view_ops *view_ops_of(enum view_id id);
