@@ -11,6 +11,8 @@
 #include "console/model/json_strings.h"
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/journal/journal_files.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
@@ -812,6 +814,8 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
     set(o, "plan", plan);
     set(o, "changes", changes_of(a));
+    set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
+    set(o, "irreversible_reason", json_text_encode(planned ? action_irreversible_reason(a) : NULL));
     set(o, "brokers", loads_of(&a->plan));
     set(o, "eta_ms", copy_progress_applies(a) ? json_integer(a->copy.eta_ms) : json_null());
     set(o, "possible", json_boolean(a->plan.possible));

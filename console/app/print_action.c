@@ -9,6 +9,7 @@
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/copy_progress.h"
+#include "console/actions/engine/undo.h"
 
 enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
 
@@ -39,7 +40,7 @@ void print_plan(const struct action *a, FILE *to)
     for (int i = 0; i < a->plan.detail_count; i++) {
         print_detail(a->plan.details[i].label, a->plan.details[i].text, to);
     }
-    for (int i = 0; i < a->plan.row_count && action_has_rows(a); i++) {
+    for (int i = 0; i < action_listed_count(a); i++) {
         fprintf(to, "  %s\n", action_row_text(a, i, text));
     }
     for (int i = BROKER_LOAD_HEADING; a->plan.loads != NULL && i < a->plan.load_count; i++) {
@@ -47,6 +48,10 @@ void print_plan(const struct action *a, FILE *to)
     }
     if (a->plan.possible && copy_progress_applies(a)) {
         print_detail("duration", copy_progress_estimate(a, text), to);
+    }
+    if (a->plan.possible && action_irreversible_reason(a) != NULL) {
+        snprintf(text, sizeof text, "cannot be undone: %s", action_irreversible_reason(a));
+        print_detail("undo", text, to);
     }
     if (a->plan.notice[0] != '\0') {
         fprintf(to, "%s\n", a->plan.notice);

@@ -56,6 +56,10 @@ static void add_preview(struct lines *l, const struct action *a)
     if (a->plan.possible && copy_progress_applies(a)) {
         copy_progress_estimate(a, add_line(l, "duration", STYLE_NORMAL));
     }
+    if (a->plan.possible && action_irreversible_reason(a) != NULL) {
+        text_add(add_line(l, "undo", STYLE_NORMAL), "cannot be undone: %s",
+                 action_irreversible_reason(a));
+    }
     l->rows_at = l->count;
     if (a->plan.notice[0] != '\0') {
         text_add(add_line(l, "", STYLE_WARNING), "%s", a->plan.notice);
@@ -272,7 +276,7 @@ int action_panel_lines(const struct action_panel *p, const struct action *a,
 
 int action_row_count(const struct action *a)
 {
-    return a->state == ACTION_PREVIEW && action_has_rows(a) ? a->plan.row_count : 0;
+    return a->state == ACTION_PREVIEW ? action_listed_count(a) : 0;
 }
 
 static bool close_action(struct action_panel *p, struct action *a)

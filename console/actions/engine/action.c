@@ -133,6 +133,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         return false;
     }
     bool exists = action_ops_of(a)->plan(plan, &a->spec, m, previewed, text);
+    undo_review_plan(plan, &a->spec);
     if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
         plan->already_applied = false;
         plan->pending = true;
@@ -274,6 +275,7 @@ static void finish_done(struct action *a)
     const struct action_ops *ops = action_ops_of(a);
     set_outcome(a, ACTION_DONE);
     (ops->done != NULL ? ops->done : action_resource_done)(a, a->headline);
+    undo_review_outcome(a);
 }
 
 static void finish_not_sent(struct action *a, const char *why, const char *advice)

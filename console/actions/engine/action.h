@@ -135,6 +135,7 @@ struct action_detail {
 enum action_phase {
     ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
     ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
+    ACTION_PHASE_ORDER,    /* Sends AlterPartitionReassignments again; see action_row.interim. */
     ACTION_PHASE_OFFSETS,  /* Sends OffsetCommit or OffsetDelete. */
     /* Sends a request such as CreateTopics, DeleteGroups or IncrementalAlterConfigs. */
     ACTION_PHASE_RESOURCE,
@@ -165,7 +166,10 @@ struct action_row {
     const char *detail;      /* Anything else that the kind compares or needs for undo, or NULL. */
     const char *skip_reason; /* Why this change will be skipped, or NULL if it will be applied. */
 
-    const void *data;     /* The kind's own values; neither journaled nor compared. */
+    const void *data; /* The kind's own values; neither journaled nor compared. */
+    /* Kafka elects only the first replica. To elect another, the partition gets this assignment
+     * for the election, and to_replicas afterwards. Otherwise it is empty. */
+    struct action_brokers interim;
     bool cancel_first;    /* An ongoing reassignment must be cancelled first. */
     bool copies_to_dir;   /* The replica is copied from log directory from_text to to_text. */
     int64_t size_bytes;   /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
@@ -173,13 +177,21 @@ struct action_row {
     enum action_row_state state;
 };
 
+/* An object that an action should change, but cannot; see undo.h. */
+struct action_omission {
+    const char *name;
+    int32_t partition; /* -1 unless `name` is a topic. */
+    const char *reason;
+};
+
 /* The list of changes that an action will make, which the operator previews and confirms. Before
  * anything is sent, the plan is rebuilt from fresh metadata to check that it has not changed. */
 struct action_plan {
     bool possible;
     bool already_applied; /* The cluster is already in the requested state. */
-    bool irreversible;    /* This plan cannot be resumed or undone, whatever its type allows. */
-    bool pending;         /* The plan needs cluster data that is still being fetched. */
+    /* Why this plan cannot be resumed or undone although its kind can, or NULL. */
+    const char *irreversible;
+    bool pending; /* The plan needs cluster data that is still being fetched. */
     /* The operator confirms a rule instead of a list of rows, because the rows change from one poll
      * to the next. The latest plan runs without another preview. */
     bool volatile_rows;
@@ -199,6 +211,8 @@ struct action_plan {
     /* The planned changes, one per partition or resource; allocated in `arena`. */
     struct action_row *rows;
     int row_count;
+    struct action_omission *omissions; /* Allocated in `arena`. */
+    int omission_count;
     /* The number of planned changes that still need to be sent to the cluster. */
     int change_count;
     /* If true, a successful response is not enough: the action completes only once the change
@@ -217,6 +231,8 @@ bool action_row_needs(const struct action_plan *plan, const struct action_row *r
                       enum action_phase phase);
 /* Returns true if the planned change `row` has any effect: it is neither skipped nor a no-op. */
 bool action_row_changes(const struct action_plan *plan, const struct action_row *row);
+/* Returns the assignment that the row has after the request of type `phase`. */
+struct action_brokers action_row_assignment(const struct action_row *row, enum action_phase phase);
 bool action_brokers_equal(struct action_brokers a, struct action_brokers b);
 bool action_brokers_contain(struct action_brokers b, int32_t broker);
 /* Returns true if the planned change `row` creates a replica on `broker`. */
@@ -359,6 +375,7 @@ struct action {
     /* The last time that a poll showed this action's reassignments still in progress. */
     int64_t copied_ms;
     enum action_result result;
+    bool plan_completed;     /* The result is partial only because of the plan's omissions. */
     char headline[TEXT_MAX]; /* A one-line summary of the outcome. */
     char advice[TEXT_MAX];
     /* Display text for the state after the change, such as the new leader. It is empty until the
@@ -429,11 +446,11 @@ bool action_has_more(const struct action *a);
 /* Handles the response to the action's in-flight admin request. */
 void action_on_response(struct action *a, const struct action_response *response, int64_t now_ms);
 
-/* Returns true if the preview of this type of action lists each changed partition or config. */
-bool action_has_rows(const struct action *a);
+/* Returns the length of the preview's list: the rows, if the kind lists them, and the omissions. */
+int action_listed_count(const struct action *a);
 /* Returns the plural suffix for `count`: "s", or "" for 1. */
 const char *action_plural(int64_t count);
-/* Formats the planned change at index `row`, such as "orders-3  leader 1 -> 2", and returns
+/* Formats entry `row` of that list, such as "orders-3  leader 1 -> 2", and returns
  * `out`. */
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX]);
 

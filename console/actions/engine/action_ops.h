@@ -10,6 +10,7 @@
 #include "console/actions/engine/admin_request.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/undo.h"
 #include "console/cluster/poller.h"
 
 enum batch_step { BATCH_STEP_WAIT, BATCH_STEP_SEND, BATCH_STEP_STOP, BATCH_STEP_END };
@@ -93,7 +94,7 @@ struct action_ops {
      * action.h marks as journaled. To undo or resume an entry, the engine makes a spec of the
      * entry's kind with these targets, `entry` and `undo`. The function below then fills in
      * spec->data or changes the kind, and plan() builds the plan from spec->entry. Use
-     * action_replan() if there is nothing to fill in. Default: not possible. */
+     * action_replan() if there is nothing to fill in, and see undo.h. Default: not possible. */
     enum err (*undo)(struct action_spec *spec, struct err_text *text);
     enum err (*resume)(struct action_spec *spec, struct err_text *text);
     const char *irreversible; /* Without `undo`: why, as in "deleted records cannot be restored". */

@@ -15,7 +15,7 @@ const char *action_name(const struct action *a)
 
 bool action_reversible(const struct action *a)
 {
-    return action_ops_of(a)->undo != NULL && !a->plan.irreversible;
+    return action_ops_of(a)->undo != NULL && a->plan.irreversible == NULL;
 }
 
 bool action_copies_locally(const struct action *a)
@@ -31,7 +31,7 @@ bool action_is_running(const struct action *a)
 bool action_resumable(const struct action *a)
 {
     return a->entry_id[0] != '\0' && a->plan.needs_verification && !a->plan.unclean &&
-           !a->plan.irreversible &&
+           a->plan.irreversible == NULL && !a->plan_completed &&
            (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
 }
 
@@ -72,17 +72,22 @@ const char *action_awaited_node(const struct action *a)
                                                           : "all brokers";
 }
 
-bool action_has_rows(const struct action *a)
+int action_listed_count(const struct action *a)
 {
-    return action_ops_of(a)->row != NULL;
+    return (action_ops_of(a)->row != NULL ? a->plan.row_count : 0) + a->plan.omission_count;
 }
 
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    ASSERT(row >= 0 && row < a->plan.row_count && action_ops_of(a)->row != NULL);
-    const struct action_row *r = &a->plan.rows[row];
+    int rows = action_listed_count(a) - a->plan.omission_count;
+    ASSERT(row >= 0 && row < rows + a->plan.omission_count);
     out[0] = '\0';
+    if (row >= rows) {
+        action_format_omission(&a->plan.omissions[row - rows], out);
+        return out;
+    }
+    const struct action_row *r = &a->plan.rows[row];
     text_add(out, "%s", text_sanitize(r->topic, safe));
     if (r->partition >= 0) {
         text_add(out, "-%d", (int)r->partition);

@@ -22,9 +22,12 @@ struct journal_entry {
     int64_t started_ms;
     int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
     bool reversible;
+    const char *irreversible; /* Why it is not; empty if the entry does not say. */
     unsigned phases;
     struct action_row *rows;
     int row_count;
+    struct action_omission *omissions; /* What its first run left out. */
+    int omission_count;
 };
 
 /* The marker stored in the journal when the operator undoes an action whose changes were already

@@ -58,7 +58,7 @@ void kafka_command_begin(struct bytes *out, const struct action *a, const char *
 static int list_partitions(const struct action_plan *plan, enum action_phase phase,
                            struct bytes *json)
 {
-    bool moves = phase == ACTION_PHASE_REPLICAS;
+    bool moves = phase != ACTION_PHASE_LEADERS;
     int count = 0;
     bytes_printf(json, "{%s\"partitions\":[", moves ? "\"version\":1," : "");
     for (int i = 0; i < plan->row_count; i++) {
@@ -69,7 +69,8 @@ static int list_partitions(const struct action_plan *plan, enum action_phase pha
         bytes_printf(json, "%s{\"topic\":\"%s\",\"partition\":%d", count++ == 0 ? "" : ",",
                      row->topic, (int)row->partition);
         /* Even --cancel requires a replica list. */
-        struct action_brokers b = row->to_replicas.count > 0 ? row->to_replicas : row->replicas;
+        struct action_brokers b =
+            row->to_replicas.count > 0 ? action_row_assignment(row, phase) : row->replicas;
         for (int k = 0; moves && k < b.count; k++) {
             bytes_printf(json, "%s%d", k == 0 ? ",\"replicas\":[" : ",", (int)b.ids[k]);
         }
@@ -79,17 +80,23 @@ static int list_partitions(const struct action_plan *plan, enum action_phase pha
     return count;
 }
 
-void kafka_command_partitions(const struct action *a, struct bytes *out)
+static void add_reassignments(const struct action *a, enum action_phase phase, struct bytes *out)
 {
-    const struct action_plan *plan = &a->plan;
     struct bytes moves = {0};
-    struct bytes elections = {0};
-    if (list_partitions(plan, ACTION_PHASE_REPLICAS, &moves) > 0) {
-        bool cancels = plan->row_count == 1 && plan->rows[0].to_replicas.count == 0;
+    if (list_partitions(&a->plan, phase, &moves) > 0) {
+        bool cancels = a->plan.row_count == 1 && a->plan.rows[0].to_replicas.count == 0;
         kafka_command_begin(out, a, "kafka-reassign-partitions.sh");
         bytes_printf(out, cancels ? " --cancel" : " --execute");
         kafka_command_file(out, "--reassignment-json-file", (char *)moves.data);
     }
+    bytes_free(&moves);
+}
+
+void kafka_command_partitions(const struct action *a, struct bytes *out)
+{
+    const struct action_plan *plan = &a->plan;
+    struct bytes elections = {0};
+    add_reassignments(a, ACTION_PHASE_REPLICAS, out);
     if (list_partitions(plan, ACTION_PHASE_LEADERS, &elections) > 0) {
         kafka_command_begin(out, a, "kafka-leader-election.sh");
         kafka_command_option(out, "--election-type", plan->unclean ? "unclean" : "preferred");
@@ -100,7 +107,7 @@ void kafka_command_partitions(const struct action *a, struct bytes *out)
             kafka_command_file(out, "--path-to-json-file", (char *)elections.data);
         }
     }
-    bytes_free(&moves);
+    add_reassignments(a, ACTION_PHASE_ORDER, out);
     bytes_free(&elections);
 }
 

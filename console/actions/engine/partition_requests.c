@@ -29,6 +29,7 @@ static void add_reassignment(struct admin_request *r,
                              struct alter_partition_reassignments_request *body, int index)
 {
     const struct action_row *row = &r->plan->rows[index];
+    struct action_brokers target = action_row_assignment(row, r->batch.phase);
     struct alter_partition_reassignments_request_topic *topics = body->topics.items;
     struct alter_partition_reassignments_request_topic *last =
         body->topics.count == 0 ? NULL : &topics[body->topics.count - 1];
@@ -41,12 +42,11 @@ static void add_reassignment(struct admin_request *r,
     struct alter_partition_reassignments_request_partition *p =
         &last->partitions.items[last->partitions.count++];
     p->partition_index = row->partition;
-    p->replicas.items = arena_dup(&r->arena, row->to_replicas.ids,
-                                  (size_t)row->to_replicas.count * sizeof *p->replicas.items);
+    p->replicas.items =
+        arena_dup(&r->arena, target.ids, (size_t)target.count * sizeof *p->replicas.items);
     /* If cancel_first is set, this request only cancels the ongoing reassignment. Otherwise Apache
      * Kafka would make the new reassignment wait for the replicas that the old one added. */
-    p->replicas.count =
-        row->to_replicas.count > 0 && !row->cancel_first ? row->to_replicas.count : CANCEL;
+    p->replicas.count = target.count > 0 && !row->cancel_first ? target.count : CANCEL;
 }
 
 void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
@@ -142,7 +142,7 @@ void admin_request_start(struct admin_request *r, struct admin_client *client,
     const struct action_ops *ops = action_ops_of(a);
     struct action_batch whole = {ACTION_PHASE_RESOURCE, 0, a->plan.row_count};
     if (ops->send == NULL) {
-        (a->batch.phase == ACTION_PHASE_REPLICAS ? admin_send_reassignments : admin_send_elections)(
+        (a->batch.phase != ACTION_PHASE_LEADERS ? admin_send_reassignments : admin_send_elections)(
             r, client, &a->plan, a->batch, done, ctx);
         return;
     }

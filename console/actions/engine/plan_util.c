@@ -468,6 +468,11 @@ bool action_brokers_equal(struct action_brokers a, struct action_brokers b)
     return same;
 }
 
+struct action_brokers action_row_assignment(const struct action_row *row, enum action_phase phase)
+{
+    return phase < ACTION_PHASE_ORDER && row->interim.count > 0 ? row->interim : row->to_replicas;
+}
+
 bool action_row_needs(const struct action_plan *plan, const struct action_row *row,
                       enum action_phase phase)
 {
@@ -477,8 +482,10 @@ bool action_row_needs(const struct action_plan *plan, const struct action_row *r
     if (phase == ACTION_PHASE_RESOURCE) {
         return true;
     }
-    return phase == ACTION_PHASE_REPLICAS ? !action_brokers_equal(row->replicas, row->to_replicas)
-                                          : row->before != row->after;
+    if (phase == ACTION_PHASE_REPLICAS) {
+        return !action_brokers_equal(row->replicas, action_row_assignment(row, phase));
+    }
+    return phase == ACTION_PHASE_ORDER ? row->interim.count > 0 : row->before != row->after;
 }
 
 bool action_row_changes(const struct action_plan *plan, const struct action_row *row)

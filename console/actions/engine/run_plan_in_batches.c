@@ -173,9 +173,10 @@ static const struct model_partition *partition_of(const struct action_row *row,
 }
 
 /* Returns true if the partition has its planned replicas, and the new ones have caught up. */
-static bool is_reassigned(const struct action_row *row, const struct model_partition *p)
+static bool is_reassigned(const struct action_row *row, const struct model_partition *p,
+                          enum action_phase phase)
 {
-    bool done = order_is(p, row->to_replicas);
+    bool done = order_is(p, action_row_assignment(row, phase));
     for (int i = 0; done && i < p->replica_count; i++) {
         done = p->replicas[i].in_sync || !action_row_adds(row, p->replicas[i].broker);
     }
@@ -193,7 +194,8 @@ static void track_copies(struct action *a, const struct model *m)
             row->state = ACTION_ROW_PENDING;
         } else if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
             a->copy.moving += model_is_reassigning(p);
-            if (is_reassigned(row, p) && (row->before == row->after || p->leader == row->after)) {
+            if (is_reassigned(row, p, ACTION_PHASE_ORDER) &&
+                (row->before == row->after || p->leader == row->after)) {
                 row->state = ACTION_ROW_DONE;
             }
         }
@@ -213,7 +215,7 @@ static bool is_applied(const struct action *a, const struct model *m)
             continue;
         }
         if (p == NULL || (a->batch.phase == ACTION_PHASE_LEADERS && p->leader != row->after) ||
-            (a->batch.phase == ACTION_PHASE_REPLICAS && !is_reassigned(row, p))) {
+            (a->batch.phase != ACTION_PHASE_LEADERS && !is_reassigned(row, p, a->batch.phase))) {
             return false;
         }
     }

@@ -1,7 +1,153 @@
-/* Turns a journal entry into the action that undoes or resumes it. */
+#include "console/actions/engine/undo.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "console/actions/engine/action_ops.h"
+
+void action_leave_out(struct action_plan *plan, const char *name, int32_t partition,
+                      const char *format, ...)
+{
+    char reason[TEXT_MAX];
+    size_t count = (size_t)plan->omission_count++;
+    va_list values;
+    va_start(values, format);
+    vsnprintf(reason, sizeof reason, format, values);
+    va_end(values);
+    if ((count & (count - 1)) == 0) { /* The capacity is the next power of two. */
+        struct action_omission *more = arena_array(&plan->arena, 2 * count + 1, sizeof *more);
+        for (size_t i = 0; i < count; i++) {
+            more[i] = plan->omissions[i];
+        }
+        plan->omissions = more;
+    }
+    plan->omissions[count] = (struct action_omission){arena_strdup(&plan->arena, name), partition,
+                                                      arena_strdup(&plan->arena, reason)};
+}
+
+static bool parse_number(const char *text, long double *out)
+{
+    char *end = NULL;
+    *out = strtold(text, &end);
+    return end != text && *end == '\0';
+}
+
+/* The journal has a value as it was sent, but Kafka's ConfigDef.convertToString() reports 0.50 as
+ * 0.5, TRUE as true, and a list without spaces. */
+static bool same_value(const char *a, const char *b)
+{
+    long double x = 0;
+    long double y = 0;
+    if (a == NULL || b == NULL || strcmp(a, b) == 0) {
+        return action_same_text(a, b);
+    }
+    if (parse_number(a, &x) && parse_number(b, &y)) {
+        return x == y;
+    }
+    if (strcasecmp(a, "true") == 0 || strcasecmp(a, "false") == 0) {
+        return strcasecmp(a, b) == 0;
+    }
+    for (;; a++, b++) {
+        a += strspn(a, " ");
+        b += strspn(b, " ");
+        if (*a != *b || *a == '\0') {
+            return *a == *b;
+        }
+    }
+}
+
+static bool restores(struct action_plan *plan, const struct action_row *original, const char *old,
+                     const char *set, const char *current)
+{
+    if (original->skip_reason != NULL || same_value(old, set) || same_value(current, old)) {
+        return false;
+    }
+    bool untouched = same_value(current, set);
+    if (!untouched) {
+        action_leave_out(plan, original->topic, original->partition,
+                         "it has changed since, from %.150s to %.150s",
+                         set == NULL ? "not set" : set, current == NULL ? "not set" : current);
+    }
+    return untouched;
+}
+
+bool undo_restores_text(struct action_plan *plan, const struct action_row *original,
+                        const char *current)
+{
+    return restores(plan, original, original->from_text, original->to_text, current);
+}
+
+static const char *number_text(struct action_plan *plan, int64_t n)
+{
+    return model_known(n) ? arena_printf(&plan->arena, "%lld", (long long)n) : NULL;
+}
+
+bool undo_restores_number(struct action_plan *plan, const struct action_row *original,
+                          int64_t current)
+{
+    return restores(plan, original, number_text(plan, original->before),
+                    number_text(plan, original->after), number_text(plan, current));
+}
+
+void action_format_omission(const struct action_omission *o, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    text_add(out, "%s", text_sanitize(o->name, safe));
+    if (o->partition >= 0) {
+        text_add(out, "-%d", (int)o->partition);
+    }
+    text_add(out, "  left out: %s", text_sanitize(o->reason, safe));
+}
+
+void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
+{
+    int count = plan->omission_count;
+    if (count == 0 || plan->pending) {
+        return;
+    }
+    if (plan->already_applied) {
+        plan->already_applied = false;
+        plan->notice[0] = '\0';
+        text_add(plan->notice, "Cannot %s %d object%s; see the reason%s above.",
+                 spec->undo ? "restore" : "change", count, action_plural(count),
+                 action_plural(count));
+    } else if (plan->possible) {
+        text_add(action_add_notice(plan), "%d object%s will be left out; see the reason%s above.",
+                 count, action_plural(count), action_plural(count));
+    }
+}
+
+void undo_review_outcome(struct action *a)
+{
+    const struct action_plan *plan = &a->plan;
+    int named = 0;
+    if (plan->omission_count == 0) {
+        return;
+    }
+    a->result = ACTION_PARTIAL;
+    a->plan_completed = true;
+    a->headline[0] = '\0';
+    text_add(a->headline, "Partly %s: %d %s, %d left out.", a->spec.undo ? "undone" : "done",
+             action_progress(a).done, a->spec.undo ? "restored" : "changed", plan->omission_count);
+    while (named < plan->omission_count && named < 3 && strlen(a->advice) < TEXT_MAX / 3) {
+        action_format_omission(&plan->omissions[named++], a->advice);
+        text_add(a->advice, "%s", named < plan->omission_count ? ". " : ".");
+    }
+    if (named < plan->omission_count) {
+        text_add(a->advice, "For the other %d, run: barnabas change describe %s",
+                 plan->omission_count - named, a->entry_id);
+    }
+}
+
+const char *action_irreversible_reason(const struct action *a)
+{
+    const struct action_ops *ops = action_ops_of(a);
+    return a->plan.irreversible != NULL ? a->plan.irreversible
+           : ops->undo == NULL          ? ops->irreversible
+                                        : NULL;
+}
 
 /* An undo of partition changes skips this check, because it is computed from the metadata. */
 static bool changed_nothing(const struct journal_entry *entry)
@@ -15,7 +161,11 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
 {
     const struct action_ops *ops = action_kind_named(entry->kind);
     if (undo && (!entry->reversible || ops == NULL || ops->undo == NULL)) {
-        err_set(text, "action %s (%s) cannot be undone", entry->id, entry->title);
+        err_set(text, "action %s (%.200s) cannot be undone: %s", entry->id, entry->title,
+                entry->irreversible[0] != '\0' ? entry->irreversible
+                : ops != NULL && ops->irreversible != NULL
+                    ? ops->irreversible
+                    : "the journal does not have its old state");
     } else if (undo && entry->undone_by[0] != '\0') {
         err_set(text, "action %s was already undone by %s", entry->id, entry->undone_by);
     } else if (undo && changed_nothing(entry)) {

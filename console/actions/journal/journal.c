@@ -20,6 +20,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/model/clock.h"
 #include "console/model/json_strings.h"
@@ -120,6 +121,8 @@ static json_t *head_of(const struct journal *l, const struct action *a)
     journal_set(o, "title", json_text_encode(a->plan.title));
     journal_set(o, "phases", changes);
     journal_set(o, "reversible", json_boolean(action_reversible(a)));
+    journal_set(o, "irreversible_reason", json_text_encode(action_irreversible_reason(a)));
+    journal_set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
     journal_set(o, "undoes", json_text_encode(undone_id(a)));
     journal_set(o, "broker", json_integer(from != NULL ? from->broker : a->spec.broker));
     journal_set(o, "group", json_text_encode(a->spec.group));
@@ -226,7 +229,8 @@ static const char *request_name(const struct action *a)
 
 static json_t *change_of(const struct action *a, const struct action_row *row)
 {
-    bool replicas = a->batch.phase == ACTION_PHASE_REPLICAS;
+    bool reorders = a->batch.phase == ACTION_PHASE_ORDER;
+    bool replicas = a->batch.phase == ACTION_PHASE_REPLICAS || reorders;
     json_t *o = json_object();
     if (a->batch.phase == ACTION_PHASE_RESOURCE || a->throttle.updating) {
         journal_set(o, "name", json_text_encode(row->topic));
@@ -242,9 +246,12 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
     }
     journal_set(o, "topic", json_text_encode(row->topic));
     journal_set(o, "partition", json_integer(row->partition));
-    journal_set(o, "old", replicas ? journal_brokers(row->replicas) : journal_number(row->before));
+    journal_set(o, "old",
+                replicas ? journal_brokers(reorders ? row->interim : row->replicas)
+                         : journal_number(row->before));
     journal_set(o, "new",
-                replicas ? journal_brokers(row->to_replicas) : journal_number(row->after));
+                replicas ? journal_brokers(action_row_assignment(row, a->batch.phase))
+                         : journal_number(row->after));
     return o;
 }
 
@@ -470,8 +477,12 @@ void journal_write_outcome(struct journal *l, const struct action *a)
     case ACTION_UNKNOWN:
         /* Write a final status only if the action cannot be resumed. An entry without a status is
          * later offered to the operator for resuming. */
-        if (!a->plan.needs_verification || a->plan.irreversible) {
+        if (!a->plan.needs_verification || a->plan.irreversible != NULL || a->plan_completed) {
             write_end(l, a, a->result == ACTION_PARTIAL ? "partly done" : "unknown");
+        }
+        /* Without `undone_by`, the undo can be repeated for what it left out. */
+        if (a->plan_completed && l->undoes[0] != '\0') {
+            end_earlier(l, a, l->undoes, "partly undone", NULL);
         }
         break;
     }

@@ -28,6 +28,21 @@ json_t *journal_number(int64_t n)
     return model_known(n) ? json_integer(n) : json_null();
 }
 
+json_t *journal_omissions(const struct action_omission *omissions, int count)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < count; i++) {
+        json_t *o = json_object();
+        journal_set(o, "name", json_text_encode(omissions[i].name));
+        journal_set(o, "partition",
+                    omissions[i].partition < 0 ? json_null()
+                                               : json_integer(omissions[i].partition));
+        journal_set(o, "reason", json_text_encode(omissions[i].reason));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
 json_t *journal_brokers(struct action_brokers b)
 {
     json_t *list = json_array();
@@ -40,9 +55,8 @@ json_t *journal_brokers(struct action_brokers b)
 const char *journal_phase_name(enum action_phase phase)
 {
     static const char *const names[ACTION_PHASE_COUNT] = {
-        [ACTION_PHASE_REPLICAS] = "replicas",
-        [ACTION_PHASE_LEADERS] = "leaders",
-        [ACTION_PHASE_OFFSETS] = "offsets",
+        [ACTION_PHASE_REPLICAS] = "replicas",  [ACTION_PHASE_LEADERS] = "leaders",
+        [ACTION_PHASE_ORDER] = "order",        [ACTION_PHASE_OFFSETS] = "offsets",
         [ACTION_PHASE_RESOURCE] = "resources",
     };
     ASSERT(phase < ACTION_PHASE_COUNT);
@@ -343,6 +357,15 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->broker = id_of(number_of(o, "broker"));
     r->started_ms = number_of(o, "time_ms");
     r->reversible = json_is_true(json_object_get(o, "reversible"));
+    r->irreversible = string_of(&r->arena, o, "irreversible_reason");
+    const json_t *left_out = json_object_get(o, "left_out");
+    r->omissions = arena_array(&r->arena, json_array_size(left_out) + 1, sizeof *r->omissions);
+    for (size_t i = 0; i < json_array_size(left_out); i++) {
+        const json_t *one = json_array_get(left_out, i);
+        r->omissions[r->omission_count++] = (struct action_omission){
+            string_of(&r->arena, one, "name"), id_of(number_of(one, "partition")),
+            string_of(&r->arena, one, "reason")};
+    }
     const json_t *changes = json_object_get(o, "phases");
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const char *name = json_string_value(json_array_get(changes, i));

@@ -1,4 +1,4 @@
-/* File access for the action journal, used only by journal.c and its tests. */
+/* File access for the action journal. */
 #ifndef CONSOLE_ACTIONS_JOURNAL_JOURNAL_FILES_H
 #define CONSOLE_ACTIONS_JOURNAL_JOURNAL_FILES_H
 
@@ -35,6 +35,7 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
 /* Returns the name that journal files use for a request type, such as "replicas" or "leader". */
 const char *journal_phase_name(enum action_phase phase);
 json_t *journal_number(int64_t n);
+json_t *journal_omissions(const struct action_omission *omissions, int count);
 json_t *journal_brokers(struct action_brokers b);
 void journal_set(json_t *o, const char *name, json_t *value);
 

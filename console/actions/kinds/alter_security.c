@@ -167,7 +167,7 @@ static void review_users(struct action_plan *plan, const struct model *m)
         }
         return;
     }
-    plan->irreversible = true; /* Brokers never reveal a credential, so it cannot be restored. */
+    plan->irreversible = "brokers never reveal a credential, so the old one cannot be restored";
     if (action_same_text(principal, m->security.principal)) {
         warn(plan, "This console logs in as this user, and may be unable to reconnect.");
     }
@@ -684,7 +684,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
             security_find(m->security.entries[kind_of(&a->spec)], entry_of(row));
         matching += action_same_text(e == NULL ? NULL : e->value, row->to_text);
     }
-    if (a->spec.needs_password && a->plan.irreversible) {
+    if (a->spec.needs_password && a->plan.irreversible != NULL) {
         text_add(now, "a password can be verified only by logging in");
     } else {
         text_add(now, "%d of %d %s%s as planned", matching, a->plan.row_count,

@@ -245,6 +245,6 @@ const struct action_ops action_throttle = {
     .unknown =
         "The request may have succeeded and will not be retried. Repeating the command is safe.",
     .advice = error_advice,
-    .irreversible = "the previous lists of throttled replicas are not recorded",
+    .irreversible = "the old lists of throttled replicas are not kept; set the rate again instead",
 };
 ACTION_REGISTER(action_throttle);

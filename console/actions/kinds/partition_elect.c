@@ -238,7 +238,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
     .unknown =                                                                                     \
         "The election may have succeeded and will not be retried. Check the current leader.",      \
     .advice = action_elect_advice, .resume = partition_replay_begin,                               \
-    .irreversible = "Kafka elects only the preferred leader"
+    .undo = partition_replay_begin
 
 static const struct action_ops elect_one = {
     .name = "elect",

@@ -45,12 +45,6 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     poll_scope_add_settings(scope, "", spec->broker);
 }
 
-static void skip(struct planner *p, struct action_row *row, const char *reason)
-{
-    row->skip_reason = reason;
-    p->plan->change_count--;
-}
-
 /* Adds the move of a replica to `to`. If the replica is there, that cancels its current move. */
 static void add_move(struct planner *p, struct replica_location at, const struct model_dir *to)
 {
@@ -63,7 +57,8 @@ static void add_move(struct planner *p, struct replica_location at, const struct
     row->size_bytes = at.current->size_bytes;
     row->copies_to_dir = at.dir != to;
     if (from == to) {
-        skip(p, row, "the replica is already there");
+        row->skip_reason = "the replica is already there";
+        p->plan->change_count--;
     }
     if (!row->copies_to_dir || at.future_dir == to) {
         return;
@@ -147,19 +142,20 @@ static void plan_replay(struct planner *p, const struct journal_entry *entry, bo
         const struct model_topic *topic = model_find_topic(p->model, old->topic);
         struct replica_location at = dir_contents_locate(p->broker, old->topic, old->partition);
         const char *reason = NULL;
+        /* A move in progress counts as complete, because another operator may have started it. */
+        const struct model_dir *now = at.future != NULL ? at.future_dir : at.dir;
         if (target == NULL || target->error != NULL) {
-            reason = p->obstacle = "the destination is offline or no longer exists";
+            reason = "the destination is offline or no longer exists";
         } else if (at.dir == NULL || (topic != NULL && !uuid_equal(&topic->id, &old->topic_id))) {
             reason = "the replica is offline or was deleted";
-        } else if (at.dir != target && strcmp(at.dir->path, from) != 0) {
-            reason = "the replica has since moved to another directory";
-        } else {
-            add_move(p, at, target);
-            continue;
+        } else if (now != target && strcmp(now->path, from) != 0) {
+            reason = arena_printf(&p->plan->arena, "the replica has since moved to %s", now->path);
         }
-        struct action_row *row = action_resource_row(p->plan, old->topic, from, to);
-        row->partition = old->partition;
-        skip(p, row, reason);
+        if (reason == NULL) {
+            add_move(p, at, target);
+        } else {
+            action_leave_out(p->plan, old->topic, old->partition, "%s", reason);
+        }
     }
 }
 

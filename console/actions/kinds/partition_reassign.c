@@ -222,7 +222,7 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     validate(plan, target, m, p, adds);
     add_row(plan, target, p);
     plan->copies_data = adds > 0;
-    plan->irreversible = target.count == 0;
+    plan->irreversible = target.count == 0 ? "the copied data is discarded; reassign again" : NULL;
     return true;
 }
 

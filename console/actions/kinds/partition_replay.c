@@ -1,145 +1,172 @@
-/* Resumes or undoes an action that was recorded in the action journal.
+/* Resumes or undoes a change of partitions' replicas or leaders.
  *
  * The remaining work is derived from the cluster's current state, not from recorded responses. A
- * partition is changed only if it still has the expected starting assignment. It is skipped if it
- * already has the desired assignment, or if another client has reassigned it. */
+ * partition is changed only if it has an assignment that the journal expects. If another client has
+ * reassigned it, it is left out. */
 #include "console/actions/kinds/partition_replay.h"
 
 #include "console/actions/engine/broker_load.h"
-#include "console/actions/kinds/placement.h"
 
-enum { MOVES = 1 << ACTION_PHASE_REPLICAS };
+enum { MOVES = 1 << ACTION_PHASE_REPLICAS, REORDERS = 1 << ACTION_PHASE_ORDER };
 
-static const char skip_unchanged[] = "not changed by the original action";
-static const char skip_done[] = "already done";
-static const char skip_deleted[] = "the partition was deleted";
-static const char skip_recreated[] = "the topic was deleted and recreated";
-static const char skip_modified[] = "the replicas have changed since the original action";
-
-/* Returns the leader that the partition will end up with. A preferred election can elect only the
- * first replica, so this is `wanted` if it is first in the replica list `order`. Otherwise it is
- * the current leader, `now`. */
-static int64_t target_leader(struct action_brokers order, int64_t wanted, int64_t now)
+/* Returns the assignment with which `leader` can be elected, or an empty one if `order` will do. */
+static struct action_brokers interim_for(struct action_plan *plan, struct action_brokers order,
+                                         int64_t leader)
 {
-    return order.count > 0 && order.ids[0] == wanted ? wanted : now;
-}
-
-static bool in_sync(const struct model_partition *p, int64_t broker)
-{
-    const struct model_replica *r = model_find_replica(p, (int32_t)broker);
-    return r != NULL && r->in_sync;
-}
-
-/* Checks whether partition `p` can be moved from replica list `source` to replica list `order` with
- * the given leader. Returns NULL if so, otherwise the reason. An ongoing reassignment prevents the
- * move, unless it is the very reassignment that is being resumed or undone. */
-static const char *blocker(const struct model_partition *p, const struct action_spec *spec,
-                           const struct action_row *original, struct action_brokers source,
-                           struct action_brokers order, int64_t leader)
-{
-    const struct journal_entry *entry = spec->entry;
-    if (p == NULL) {
-        return skip_deleted;
+    if (!action_brokers_contain(order, (int32_t)leader) || order.ids[0] == leader) {
+        return (struct action_brokers){0};
     }
-    if (!uuid_equal(&p->topic->id, &original->topic_id)) {
-        return skip_recreated;
-    }
-    if ((entry->phases & MOVES) != 0 && (order.count == 0 || source.count == 0)) {
-        return "cancelling a reassignment cannot be undone";
-    }
-    if (model_is_reassigning(p) && !action_has_target_replicas(p, original->to_replicas)) {
-        return "a reassignment is in progress";
-    }
-    bool expected = (entry->phases & MOVES) != 0 ? action_has_target_replicas(p, source) ||
-                                                       action_has_target_replicas(p, order)
-                                                 : leader == p->leader || leader == order.ids[0];
-    if (!expected) {
-        return skip_modified;
-    }
-    /* A new replica is in sync by the time that it is elected. */
-    const struct model_replica *target = model_find_replica(p, (int32_t)leader);
-    bool is_new = target == NULL ? action_brokers_contain(order, (int32_t)leader) : target->adding;
-    if (leader != p->leader && !is_new && !in_sync(p, leader)) {
-        return "the target leader is not in the ISR";
-    }
-    return NULL;
-}
-
-/* Returns true if replica list `order` includes a broker that has no replica of `p` yet. */
-static bool adds_replica(const struct model_partition *p, struct action_brokers order)
-{
-    bool any = false;
+    int32_t *ids = arena_array(&plan->arena, (size_t)order.count + 1, sizeof *ids);
+    int count = 0;
+    ids[count++] = (int32_t)leader;
     for (int i = 0; i < order.count; i++) {
-        any = any || model_find_replica(p, order.ids[i]) == NULL;
+        if (order.ids[i] != leader) {
+            ids[count++] = order.ids[i];
+        }
     }
-    return any;
+    return (struct action_brokers){ids, count};
+}
+
+/* Returns the leader that the partition of `row` should end up with. An undo restores the old
+ * leader if the change replaced it: by electing another, by removing its replica, or by preferring
+ * the broker that leads now. */
+static int64_t target_leader(const struct action_spec *spec, const struct action_row *original,
+                             const struct action_row *row)
+{
+    struct action_brokers set = original->to_replicas;
+    bool elected = original->before != original->after;
+    if (!spec->undo) {
+        return elected ? original->after : row->before;
+    }
+    bool replaced = elected || !action_brokers_contain(set, (int32_t)original->before) ||
+                    !action_brokers_contain(row->to_replicas, (int32_t)row->before) ||
+                    (set.ids[0] == row->before && row->to_replicas.ids[0] != row->before);
+    return replaced && model_known(original->before) ? original->before : row->before;
+}
+
+/* Returns true if the partition has the assignment from before, during or after the change. A
+ * reassignment in progress must be that of the change itself. */
+static bool has_expected_replicas(struct action_plan *plan, const struct journal_entry *entry,
+                                  const struct action_row *original,
+                                  const struct model_partition *p)
+{
+    if ((entry->phases & MOVES) == 0) {
+        return !model_is_reassigning(p);
+    }
+    bool interrupted = (entry->phases & REORDERS) != 0 && entry->status[0] == '\0' &&
+                       original->before != original->after;
+    return action_has_target_replicas(p, original->to_replicas) ||
+           (interrupted && action_has_target_replicas(
+                               p, interim_for(plan, original->to_replicas, original->after))) ||
+           (!model_is_reassigning(p) && action_has_target_replicas(p, original->replicas));
+}
+
+/* Explains in `why` if the leader of `p` must not or cannot be changed as `row` says. */
+static void check_leader(const struct action_spec *spec, const struct action_row *original,
+                         const struct action_row *row, const struct model_partition *p,
+                         char why[TEXT_MAX])
+{
+    const struct model_replica *target = model_find_replica(p, (int32_t)row->after);
+    bool moves = (spec->entry->phases & MOVES) != 0;
+    bool is_preferred = row->to_replicas.ids[0] == row->after;
+    if (row->before == row->after) {
+        return;
+    }
+    if (!action_brokers_contain(row->to_replicas, (int32_t)row->after) ||
+        (!moves && !spec->undo && !is_preferred)) {
+        text_add(why, "the replicas have changed since the original action");
+    } else if (!is_preferred && action_brokers_equal(row->replicas, row->to_replicas) &&
+               row->before != original->before && row->before != original->after) {
+        text_add(why, "the leader has changed since the original action");
+    } else if (target != NULL && !target->adding && !target->in_sync) {
+        /* A new replica is in sync by the time that it is elected. */
+        text_add(why, "the target leader is not in the ISR (broker %d)", (int)row->after);
+    }
+}
+
+/* Plans one partition in `row`, or explains in `why` that it must be left out. */
+static void plan_row(struct action_plan *plan, const struct action_spec *spec,
+                     const struct action_row *original, const struct model_partition *p,
+                     struct action_row *row, char why[TEXT_MAX])
+{
+    bool moves = (spec->entry->phases & MOVES) != 0;
+    row->replicas = action_target_replicas(plan, p);
+    row->to_replicas = !moves       ? row->replicas
+                       : spec->undo ? original->replicas
+                                    : original->to_replicas;
+    row->size_bytes = broker_load_partition_bytes(p);
+    row->cancel_first = model_is_reassigning(p);
+    if (row->to_replicas.count == 0) {
+        text_add(why, "a cancelled reassignment has no target; cancel it again if necessary");
+    } else if (!has_expected_replicas(plan, spec->entry, original, p)) {
+        text_add(why, "%s",
+                 row->cancel_first ? "a reassignment is in progress, to "
+                                   : "the replicas have changed since the original action, to ");
+        action_brokers_list(why, row->replicas);
+    } else if (spec->undo && !model_known(original->before) && model_known(original->after)) {
+        text_add(why, "the partition had no leader before the original action");
+    } else {
+        row->after = target_leader(spec, original, row);
+        check_leader(spec, original, row, p, why);
+    }
+    if (row->before != row->after) {
+        row->interim = interim_for(plan, row->to_replicas, row->after);
+    }
+    /* A resumed action takes over its own reassignment. Requesting the same target again does not
+     * restart the copy. */
+    if (!spec->undo && row->cancel_first) {
+        row->cancel_first = false;
+        row->replicas = original->replicas;
+    }
+    if (why[0] == '\0' && !row->cancel_first && action_row_copies(row) > 0 &&
+        !model_known(row->before)) {
+        text_add(why, "the partition is offline");
+    }
 }
 
 static void add_row(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                     const struct action_row *original)
 {
-    const struct journal_entry *entry = spec->entry;
+    char why[TEXT_MAX] = "";
     const struct model_partition *p = model_find_partition(m, original->topic, original->partition);
-    struct action_brokers source = spec->undo ? original->to_replicas : original->replicas;
-    struct action_brokers order = spec->undo ? original->replicas : original->to_replicas;
-    int64_t leader = p == NULL || p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
-    bool elects = (entry->phases >> ACTION_PHASE_LEADERS & 1) != 0;
-    int64_t wanted = spec->undo ? original->before : original->after;
-    int64_t to = elects ? target_leader(order, wanted, leader) : leader;
-    if ((entry->phases & MOVES) == 0 && p != NULL && p->replica_count > 0) {
-        /* The original action was only a leader election, so keep the current replicas. */
-        order = action_replicas_of(plan, p);
-        to = wanted;
+    if (p == NULL || !uuid_equal(&p->topic->id, &original->topic_id)) {
+        action_leave_out(plan, original->topic, original->partition, "%s",
+                         p == NULL ? "the partition was deleted"
+                                   : "the topic was deleted and recreated");
+        return;
     }
-    struct action_row *row = &plan->rows[plan->row_count++];
-    *row = (struct action_row){
-        .topic = original->topic,
-        .topic_id = original->topic_id,
-        .partition = original->partition,
-        .before = leader,
-        .after = to,
-        .replicas = p == NULL ? source : action_target_replicas(plan, p),
-        .to_replicas = order,
-        .cancel_first = p != NULL && model_is_reassigning(p),
-        .skip_reason = blocker(p, spec, original, source, order, to),
-    };
-    row->size_bytes = p == NULL ? MODEL_UNKNOWN : broker_load_partition_bytes(p);
-    /* A resumed action takes over its own reassignment. Requesting the same target again does not
-     * restart the copy. */
-    bool continues = !spec->undo && row->cancel_first && row->skip_reason == NULL;
-    if (continues) {
-        row->cancel_first = false;
-        row->replicas = source;
+    struct action_row *row = action_add_partition(plan, p);
+    plan_row(plan, spec, original, p, row, why);
+    if (why[0] != '\0') {
+        plan->row_count--;
+        action_leave_out(plan, original->topic, original->partition, "%s", why);
+    } else if (!action_row_changes(plan, row)) {
+        row->skip_reason = "already done";
+    } else {
+        plan->change_count++;
+        plan->copies_data |= model_is_reassigning(p) || action_row_copies(row) > 0;
     }
-    if (original->skip_reason != NULL) {
-        row->skip_reason = skip_unchanged;
-    } else if (row->skip_reason == NULL && !action_row_changes(plan, row)) {
-        row->skip_reason = skip_done;
-    }
-    bool copied =
-        row->skip_reason == NULL && (row->cancel_first || continues || adds_replica(p, order));
-    if (copied && !row->cancel_first && leader == MODEL_NONE) {
-        row->skip_reason = "the partition is offline";
-    }
-    plan->change_count += row->skip_reason == NULL;
-    plan->copies_data = plan->copies_data || copied;
 }
 
-static void validate(struct action_plan *plan, int matching)
+static void validate(struct action_plan *plan)
 {
-    int skipped = plan->row_count - plan->change_count - matching;
+    int reordered = 0;
+    for (int i = 0; i < plan->row_count; i++) {
+        reordered += plan->rows[i].interim.count > 0;
+    }
     text_add(action_add_detail(plan, "partitions"),
-             "%d in total: %d to change, %d already done, %d skipped", plan->row_count,
-             plan->change_count, matching, skipped);
+             "%d in total: %d to change, %d already done, %d left out",
+             plan->row_count + plan->omission_count, plan->change_count,
+             plan->row_count - plan->change_count, plan->omission_count);
     plan->possible = plan->change_count > 0;
-    plan->already_applied = plan->change_count == 0 && skipped == 0;
+    plan->already_applied = !plan->possible;
     if (plan->already_applied) {
         text_add(plan->notice, "Nothing to do: all partitions already match the plan.");
-    } else if (plan->change_count == 0) {
-        text_add(plan->notice, "Cannot change any partition; see the reasons above.");
-    } else if (skipped > 0) {
-        text_add(plan->notice, "%d partition%s will be skipped; see the reasons above.", skipped,
-                 action_plural(skipped));
+    } else if (reordered > 0) {
+        text_add(plan->notice,
+                 "%d partition%s will not be led by the preferred replica. Automatic leader "
+                 "rebalancing, if enabled, changes that later.",
+                 reordered, action_plural(reordered));
     }
 }
 
@@ -158,19 +185,19 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
         text_add(plan->notice, "Waiting for the reassignments in progress.");
         return true;
     }
-    plan->phases = entry->phases;
+    plan->phases = MOVES | 1u << ACTION_PHASE_LEADERS | REORDERS;
     plan->needs_verification = true;
     text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id,
              text_sanitize(entry->user, safe),
              entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);
-    int matching = 0;
     for (int i = 0; i < entry->row_count; i++) {
-        add_row(plan, spec, m, &entry->rows[i]);
-        matching += plan->rows[i].skip_reason == skip_done;
+        if (entry->rows[i].skip_reason == NULL) {
+            add_row(plan, spec, m, &entry->rows[i]);
+        }
     }
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
-    validate(plan, matching);
+    validate(plan);
     if (plan->copies_data) {
         broker_load_project(plan, m);
     } else if (!plan->possible && m->counted[MODEL_REASON_THROTTLED] > 0) {

@@ -196,7 +196,8 @@ static void plan_range(struct action_plan *plan, const struct model *m,
     row->data = copy;
     row->topic_id = p->topic->id;
     snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", row->topic);
-    plan->possible = plan->needs_verification = plan->irreversible = true;
+    plan->possible = plan->needs_verification = true;
+    plan->irreversible = "skipped records cannot be restored";
 }
 
 /* Returns true if the log directories of all responding replicas were read at or after `since_ms`.

@@ -144,7 +144,7 @@ void bulk_apply_batch(struct cluster_state *s, struct action *a)
             p->leaving = 0;
         } else {
             memset(p->replicas, 0, sizeof p->replicas);
-            memcpy(p->replicas, row->to_replicas.ids,
+            memcpy(p->replicas, action_row_assignment(row, a->batch.phase).ids,
                    (size_t)row->to_replicas.count * sizeof *p->replicas);
             /* The controller replaces a leader that is no longer a replica. */
             p->leader =

@@ -1,0 +1,34 @@
+/* Undo, and the objects that an action leaves out.
+ *
+ * An undo compares each object with the journal. It restores an object that still has the value
+ * that the change set, ignores one that has its old value again, and leaves out any other. An
+ * action that leaves something out names it in its preview and outcome, and ends as ACTION_PARTIAL.
+ */
+#ifndef CONSOLE_ACTIONS_ENGINE_UNDO_H
+#define CONSOLE_ACTIONS_ENGINE_UNDO_H
+
+#include "console/actions/engine/action.h"
+
+/* These return true if the caller must plan a row that gives the object of journal row `original`
+ * its old value. `current` is its value now: NULL or MODEL_NONE if it has none. The first compares
+ * from_text and to_text, and the second `before` and `after`. If the object has changed again, they
+ * call action_leave_out(). */
+bool undo_restores_text(struct action_plan *plan, const struct action_row *original,
+                        const char *current);
+bool undo_restores_number(struct action_plan *plan, const struct action_row *original,
+                          int64_t current);
+
+/* Records that the plan should change an object, but cannot. `partition` is -1 unless `name` is a
+ * topic. The printf-style reason is a clause, such as "the topic was deleted". Copies both. */
+void action_leave_out(struct action_plan *plan, const char *name, int32_t partition,
+                      const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Returns why the action cannot be undone, or NULL if it can. */
+const char *action_irreversible_reason(const struct action *a);
+
+/* The engine calls these after a kind's plan(), and after its done(). */
+void undo_review_plan(struct action_plan *plan, const struct action_spec *spec);
+void undo_review_outcome(struct action *a);
+/* Appends "NAME  left out: REASON", sanitized for display. */
+void action_format_omission(const struct action_omission *o, char out[TEXT_MAX]);
+
+#endif
