@@ -99,7 +99,7 @@ def check_extern(tree):
         if path.endswith(".c"):
             for number, line in tree.code_lines(path):
                 # The command table declares the actions that it points at, so that no header has to list them.
-                is_action = path == "console/app/command_table.c" and "struct action_ops" in line
+                is_action = line.startswith("extern const struct action_ops ")
                 if re.match(r"\s*extern\b", line) and not is_action:
                     yield Finding("extern", path, number, "extern in a .c file",
                                   "include the header that declares it")

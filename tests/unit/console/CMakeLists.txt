@@ -80,6 +80,9 @@ set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_test(test_console_action
   SOURCES test_console_action.c action_fixture.c
   USES console_kinds console_actions console_ui console_model client wire base)
+unit_test(test_console_action_engine
+  SOURCES test_console_action_engine.c action_fixture.c bulk_action_fixture.c
+  USES console_kinds console_ui console_model client wire base)
 unit_test(test_console_elect_bulk
   SOURCES test_console_elect_bulk.c action_fixture.c
   USES console_kinds console_actions console_ui console_model client wire base)

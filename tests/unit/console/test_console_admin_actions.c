@@ -309,6 +309,7 @@ static void test_kafka_cli_equivalents(void **state)
         assert_int_equal(open_command(defaults, cases[i].typed), ERR_NONE);
         assert_true(panel_contains(&action, cases[i].words));
     }
+    assert_int_equal(open_command(defaults, "broker unregister 4"), ERR_NONE);
     action.command_config = "/etc/kafka/client.properties";
     assert_true(panel_contains(&action, "--bootstrap-server 127.0.0.1:9092 --command-config "
                                         "/etc/kafka/client.properties --id 4"));

@@ -233,7 +233,7 @@ static void test_request_and_responses(void **state)
     assert_int_equal(in_flight.result, ACTION_UNKNOWN);
     assert_true(panel_contains(
         &in_flight,
-        "the broker returned results for 3 of 4 requested partitions; 3 other changes succeeded"));
+        "the broker returned results for 3 of 4 requested changes; 3 other changes succeeded"));
     action_free(&in_flight);
 }
 
