@@ -1,108 +1,166 @@
 #include "console/model/time_format.h"
 
-#include <stdio.h>
-#include <stdlib.h>
+#include <ctype.h>
 #include <string.h>
 #include <time.h>
 
 #include "console/model/model.h"
+#include "console/model/units.h"
 
-enum { DAY_S = 86400, MAX_AGO = 100000 };
-
-static bool parse_relative(const char *word, int64_t now_ms, int64_t *at_ms)
+/* Parses an ISO 8601 duration, "PnDTnHnMn.nS", as kafka-consumer-groups.sh --by-duration does. */
+static bool parse_iso_duration(const char *word, int64_t *out_ms)
 {
-    static const struct {
-        const char *unit;
-        int64_t ms;
-    } units[] = {{"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", INT64_C(86400000)}};
-    char *end = NULL;
-    long long n = strtoll(word, &end, 10);
-    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
-        if (word[0] >= '0' && word[0] <= '9' && n <= MAX_AGO && strcmp(end, units[i].unit) == 0) {
-            *at_ms = now_ms - n * units[i].ms;
-            return true;
+    char plain[TEXT_MAX] = "";
+    const char *units = "D"; /* Before the T, M would mean months. */
+    bool has_time = false;
+    if (toupper((unsigned char)word[0]) != 'P' || strlen(word) >= TEXT_MAX) {
+        return false;
+    }
+    for (word++; *word != '\0'; word++) {
+        int c = toupper((unsigned char)*word);
+        if (c == 'T' && !has_time && word[1] != '\0' && !isdigit((unsigned char)word[-1])) {
+            has_time = true;
+            units = "HMS";
+        } else if (isdigit(c) || c == '.' ||
+                   (strchr(units, c) != NULL && isdigit((unsigned char)word[-1]))) {
+            text_add(plain, "%c", tolower(c));
+        } else {
+            return false;
+        }
+    }
+    return text_parse_duration(plain, out_ms);
+}
+
+/* Reads a number of `min_digits` to `max_digits` digits that is at most `max`, and advances. */
+static bool read_number(const char **text, int min_digits, int max_digits, int max, int *out)
+{
+    int count = 0;
+    for (*out = 0; count < max_digits && isdigit((unsigned char)**text); count++) {
+        *out = *out * 10 + *(*text)++ - '0';
+    }
+    return count >= min_digits && *out <= max;
+}
+
+static bool skip(const char **text, char c)
+{
+    bool found = **text == c;
+    *text += found;
+    return found;
+}
+
+struct typed_time {
+    struct tm tm;
+    int ms;
+    bool has_fraction;
+    bool has_zone;
+    int utc_offset_s;
+};
+
+/* Parses "", "Z", "+01", "+0100" or "+01:00". */
+static bool parse_zone(const char *text, struct typed_time *t)
+{
+    int hours = 0;
+    int minutes = 0;
+    int sign = text[0] == '-' ? -1 : 1;
+    t->has_zone = text[0] != '\0';
+    if (!t->has_zone || strcmp(text, "Z") == 0) {
+        return true;
+    }
+    if (!(skip(&text, '+') || skip(&text, '-')) || !read_number(&text, 2, 2, 23, &hours) ||
+        ((skip(&text, ':') || *text != '\0') && !read_number(&text, 2, 2, 59, &minutes))) {
+        return false;
+    }
+    t->utc_offset_s = sign * (hours * 3600 + minutes * 60);
+    return *text == '\0';
+}
+
+/* Parses "14:30[:05[.250]]" and the zone that follows it. */
+static bool parse_time_of_day(const char *text, struct typed_time *t)
+{
+    if (!read_number(&text, 1, 2, 23, &t->tm.tm_hour) || !skip(&text, ':') ||
+        !read_number(&text, 2, 2, 59, &t->tm.tm_min)) {
+        return false;
+    }
+    if (!skip(&text, ':')) {
+        return parse_zone(text, t);
+    }
+    if (!read_number(&text, 2, 2, 59, &t->tm.tm_sec)) {
+        return false;
+    }
+    t->has_fraction = skip(&text, '.');
+    size_t digits = t->has_fraction ? strspn(text, "0123456789") : 0;
+    for (size_t i = 0; i < 3; i++) {
+        t->ms = t->ms * 10 + (i < digits ? text[i] - '0' : 0);
+    }
+    return (digits > 0 || !t->has_fraction) && parse_zone(text + digits, t);
+}
+
+/* Parses "2026-12-18", and the time of day if one follows. */
+static bool parse_date(const char *text, struct typed_time *t)
+{
+    if (!read_number(&text, 4, 4, 9999, &t->tm.tm_year) || !skip(&text, '-') ||
+        !read_number(&text, 1, 2, 12, &t->tm.tm_mon) || !skip(&text, '-') ||
+        !read_number(&text, 1, 2, 31, &t->tm.tm_mday)) {
+        return false;
+    }
+    t->tm.tm_year -= 1900;
+    t->tm.tm_mon--;
+    bool is_iso = *text == 'T';
+    if (*text != '\0' && (!(is_iso || *text == ' ') || !parse_time_of_day(text + 1, t))) {
+        return false;
+    }
+    /* Kafka's tools require this form and read it as UTC (Utils.getDateTime). */
+    t->has_zone = t->has_zone || (is_iso && t->has_fraction);
+    return true;
+}
+
+/* Returns false for a time that does not exist, such as February 30 or the hour that daylight
+ * saving time skips, which the C library would silently move. */
+static bool to_unix_ms(const struct typed_time *t, int64_t *at_ms)
+{
+    struct tm tm = t->tm;
+    tm.tm_isdst = -1;
+    time_t at = t->has_zone ? timegm(&tm) - t->utc_offset_s : mktime(&tm);
+    *at_ms = (int64_t)at * 1000 + t->ms;
+    return at >= 0 && tm.tm_mon == t->tm.tm_mon && tm.tm_mday == t->tm.tm_mday &&
+           tm.tm_hour == t->tm.tm_hour && tm.tm_min == t->tm.tm_min;
+}
+
+/* Finds the most recent day on which the time of day has passed. */
+static bool to_latest_occurrence(struct typed_time *t, int64_t now_ms, int64_t *at_ms)
+{
+    time_t now = (time_t)(now_ms / 1000) + t->utc_offset_s;
+    struct tm day;
+    if ((t->has_zone ? gmtime_r(&now, &day) : localtime_r(&now, &day)) == NULL) {
+        return false;
+    }
+    for (int days_ago = 0; days_ago <= 1; days_ago++) {
+        day.tm_mday -= days_ago;
+        timegm(&day); /* Carries into the month and the year. */
+        t->tm.tm_year = day.tm_year;
+        t->tm.tm_mon = day.tm_mon;
+        t->tm.tm_mday = day.tm_mday;
+        bool exists = to_unix_ms(t, at_ms);
+        if (*at_ms <= now_ms) {
+            return exists;
         }
     }
     return false;
 }
 
-/* Parses the optional time zone suffix. Returns false if it is malformed. */
-static bool parse_zone(const char *rest, bool *local, int *utc_offset_s)
-{
-    int hours = 0;
-    int minutes = 0;
-    char end = '\0';
-    *local = rest[0] == '\0';
-    *utc_offset_s = 0;
-    if (*local || strcmp(rest, "Z") == 0) {
-        return true;
-    }
-    if ((rest[0] != '+' && rest[0] != '-') || strlen(rest) != 6 ||
-        sscanf(rest + 1, "%2d:%2d%c", &hours, &minutes, &end) != 2) {
-        return false;
-    }
-    *utc_offset_s = (rest[0] == '-' ? -1 : 1) * (hours * 3600 + minutes * 60);
-    return true;
-}
-
-/* Parses "14:30" or "14:30:05". Returns the remaining text, or NULL if the time is malformed. */
-static const char *parse_time_of_day(const char *word, struct tm *tm)
-{
-    int used = 0;
-    tm->tm_sec = 0;
-    if (sscanf(word, "%2d:%2d%n", &tm->tm_hour, &tm->tm_min, &used) != 2) {
-        return NULL;
-    }
-    word += used;
-    if (word[0] == ':' && sscanf(word, ":%2d%n", &tm->tm_sec, &used) == 1) {
-        word += used;
-    }
-    bool valid = tm->tm_hour >= 0 && tm->tm_hour < 24 && tm->tm_min >= 0 && tm->tm_min < 60 &&
-                 tm->tm_sec >= 0 && tm->tm_sec < 60;
-    return valid ? word : NULL;
-}
-
-/* Parses a date prefix such as "2026-12-18T". Returns its length, or 0 if there is no valid
- * date. */
-static int parse_date(const char *word, struct tm *tm)
-{
-    int used = 0;
-    struct tm read = *tm;
-    if (sscanf(word, "%4d-%2d-%2d%*1[T ]%n", &read.tm_year, &read.tm_mon, &read.tm_mday, &used) !=
-            3 ||
-        used == 0 || read.tm_mon < 1 || read.tm_mon > 12 || read.tm_mday < 1 || read.tm_mday > 31) {
-        return 0;
-    }
-    read.tm_year -= 1900;
-    read.tm_mon--;
-    *tm = read;
-    return used;
-}
-
 bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms)
 {
-    time_t now = (time_t)(now_ms / 1000);
-    struct tm tm;
-    bool local = true;
-    int utc_offset_s = 0;
-    if (parse_relative(word, now_ms, at_ms)) {
+    struct typed_time t = {0};
+    int64_t ago_ms = 0;
+    if (text_parse_duration(word, &ago_ms) || parse_iso_duration(word, &ago_ms)) {
+        /* ListOffsets gives negative timestamps other meanings, such as "latest". */
+        *at_ms = ago_ms < now_ms ? now_ms - ago_ms : 0;
         return true;
     }
-    if (localtime_r(&now, &tm) == NULL) {
-        return false;
+    if (strspn(word, "0123456789") == strlen("2026")) {
+        return parse_date(word, &t) && to_unix_ms(&t, at_ms);
     }
-    int date = parse_date(word, &tm);
-    const char *rest = parse_time_of_day(word + date, &tm);
-    if (rest == NULL || !parse_zone(rest, &local, &utc_offset_s)) {
-        return false;
-    }
-    tm.tm_isdst = -1;
-    time_t at = local ? mktime(&tm) : timegm(&tm) - utc_offset_s;
-    if (date == 0 && at > now) {
-        at -= DAY_S;
-    }
-    *at_ms = (int64_t)at * 1000;
-    return at >= 0 && at <= now;
+    return parse_time_of_day(word, &t) && to_latest_occurrence(&t, now_ms, at_ms);
 }
 
 char *time_format_local(int64_t at_ms, char out[TEXT_MAX])

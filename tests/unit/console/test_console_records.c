@@ -219,7 +219,18 @@ static void test_parse_time(void **state)
                                         "25:00",
                                         "12:60",
                                         "2026-13-01T00:00",
-                                        "2026-12-19T00:00",
+                                        "2026-02-30T00:00",
+                                        "2026-00-10T00:00",
+                                        "2026-12-18T11:00+25:00",
+                                        "2026-12-18T11:00+01:",
+                                        "2026-12-18T11:00:00.",
+                                        "1969-12-31T00:00Z",
+                                        "P1M",
+                                        "PT",
+                                        "P1H",
+                                        "P1T2H",
+                                        "PT1MS",
+                                        "6M",
                                         "12:00:00:00",
                                         "yesterday",
                                         "-2h"};
@@ -235,6 +246,18 @@ static void test_parse_time(void **state)
     assert_time("2026-12-18 11:00:30", NOW - 7170000);
     assert_time("2026-12-18T11:00Z", NOW - 3600000);
     assert_time("2026-12-18T11:00:00-01:00", NOW);
+    assert_time("2026-12-18", NOW - INT64_C(46800000));
+    assert_time("2026-12-18 13:00:00.25", NOW + 250);
+    assert_time("01:00+14:00", NOW - 3600000); /* It is already December 19 in that zone. */
+    assert_time("1h30m", NOW - 5400000);
+    assert_time("99999d", 0);
+    /* The inputs of kafka-consumer-groups.sh 4.4.0, --to-datetime and --by-duration. */
+    assert_time("2026-12-18T12:00:00.250", NOW + 250);
+    assert_time("2026-12-18T17:30:00.000+0530", NOW);
+    assert_time("2026-12-18T04:00:00.000-08", NOW);
+    assert_time("2026-12-19T12:00:00.000Z", NOW + 86400000);
+    assert_time("P1DT1H30M0.5S", NOW - 91800500);
+    assert_time("pt5m", NOW - 300000);
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         assert_false(time_parse(wrong[i], NOW, &at));
     }
