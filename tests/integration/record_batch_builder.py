@@ -31,14 +31,14 @@ def varint(value):
     return bytes(out) + bytes([value])
 
 
-def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None):
+def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None, timestamp_ms=None):
     """Returns a batch with one record for each byte string in `values`. A producer is (id, epoch)."""
     records = bytearray()
     for i, value in enumerate(values):
         key = varint(len(keys[i])) + keys[i] if keys else b'\1'
         record = b'\0\0' + varint(i) + key + varint(len(value)) + value + b'\0'
         records += varint(len(record)) + record
-    now = int(time.time() * 1000)
+    now = timestamp_ms or int(time.time() * 1000)
     count = len(values)
     producer = transactional_producer or idempotent_producer
     attributes, producer = 0x10 if transactional_producer else 0, (*producer, 0) if producer else (-1, -1, -1)
