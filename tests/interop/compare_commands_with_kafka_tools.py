@@ -23,7 +23,7 @@ sys.dont_write_bytecode = True
 import compare_console_with_kafka_tools as views  # noqa: E402
 from compare_console_with_kafka_tools import Cluster, Tools, apache_kafka_fixture  # noqa: E402
 from cluster_fixture import BARNABAS, view_command  # noqa: E402
-from minimal_client import Conn  # noqa: E402
+from kafka_client import Conn  # noqa: E402
 from record_batch_builder import batch_of  # noqa: E402
 
 CLASSES = {'topics': 'TopicCommand', 'configs': 'ConfigCommand', 'groups': 'consumer.group.ConsumerGroupCommand', 'acls': 'AclCommand',
