@@ -7,6 +7,7 @@
 #include "console/app/migration_check.h"
 #include "console/app/mute_group.h"
 #include "console/app/print_view_once.h"
+#include "console/app/prompt_options.h"
 #include "console/app/run_action.h"
 #include "console/app/shell_completion.h"
 #include "console/app/topic_consume.h"
@@ -145,7 +146,7 @@ static const struct command commands[] = {
      .formats = "csv", .example = "orders-0 -5"},
     {"topic consume", "TOPIC[-PARTITION]",
      "print or search a topic's records; exits with 1 if part of the range was not read",
-     .run = topic_consume_run, .prompt = record_commands_tail,
+     .run = topic_consume_run, .prompt = prompt_options_consume,
      .options = "from to partition key value header follow limit committed", .formats = "csv raw",
      .example = "orders --from 2h --key 1042"},
     {"topic produce", "TOPIC[-PARTITION] [VALUE]...",
@@ -296,4 +297,4 @@ static const struct command commands[] = {
     {.name = NULL},
 };
 
-const struct grammar command_table = {commands, nouns, command_aliases};
+const struct grammar command_table = {commands, nouns, command_aliases, prompt_options_run_action};

@@ -177,21 +177,26 @@ static const struct option_row rows[] = {
     {"version", 0, NULL, "print the version and exit", FIELD(version), .is_general = true},
     {"help", 'h', "[=man]", "print help, or the manual page, and exit", .parse = parse_help,
      .is_general = true},
-    {"partitions", 'p', "COUNT", "the number of partitions", FIELD(new_topic.partitions)},
+    {"partitions", 'p', "COUNT", "the number of partitions", FIELD(new_topic.partitions),
+     .at_prompt = true},
     {"replication-factor", 'r', "COUNT", "the number of replicas of each partition",
-     FIELD(new_topic.replicas)},
-    {"config", 0, "KEY=VALUE", "a topic setting; may be repeated", .parse = parse_config},
+     FIELD(new_topic.replicas), .at_prompt = true},
+    {"config", 0, "KEY=VALUE", "a topic setting; may be repeated", .parse = parse_config,
+     .at_prompt = true},
     {"new-password-file", 0, "FILE", "read the password to set from the first line of FILE",
      FIELD(new_password_file)},
     {"from", 0, "FROM", "where to start in each partition (default: earliest): " POSITION_USAGE,
-     FIELD(records.from)},
-    {"to", 0, "END", "the last offset or time to include (default: latest)", FIELD(records.to)},
-    {"partition", 'p', "NUMBER", "use only this partition", FIELD(records.partition)},
-    {"key", 'k', "KEY", "the whole key to search for or to produce", FIELD(records.key)},
+     FIELD(records.from), .at_prompt = true},
+    {"to", 0, "END", "the last offset or time to include (default: latest)", FIELD(records.to),
+     .at_prompt = true},
+    {"partition", 'p', "NUMBER", "use only this partition", FIELD(records.partition),
+     .at_prompt = true},
+    {"key", 'k', "KEY", "the whole key to search for or to produce", FIELD(records.key),
+     .at_prompt = true},
     {"value", 0, "TEXT", "text to search for in the value, or the value to produce",
-     FIELD(records.value)},
+     FIELD(records.value), .at_prompt = true},
     {"header", 'H', "NAME[=VALUE]", "a header to search for or to produce; may be repeated",
-     .parse = parse_header},
+     .parse = parse_header, .at_prompt = true},
     {"follow", 'f', NULL, "keep printing new records; --from defaults to -10",
      FIELD(records.follow)},
     {"limit", 'n', "COUNT", "stop after printing this many records", .parse = parse_limit},
@@ -228,11 +233,6 @@ bool option_applies(const struct option_row *row, const struct command *command)
     return row->is_general || (row->parse == parse_format && !command->opens_console) ||
            command_list_contains(command->options, row->name) ||
            command_list_contains(implied, row->name);
-}
-
-bool options_is_operand(const char *word)
-{
-    return word[0] != '-' || (word[1] >= '0' && word[1] <= '9');
 }
 
 /* Stores the value of a connection option such as --socks5. It is validated later, together with
@@ -344,13 +344,13 @@ static enum err split_arguments(int argc, char **argv, struct arguments *out, st
         struct err_text *first_error = e == ERR_NONE ? text : NULL;
         if (out->option_count == MAX_GIVEN_OPTIONS ||
             (out->word_count == OPTIONS_MAX_WORDS &&
-             (options_ended || options_is_operand(argv[i])))) {
+             (options_ended || !command_word_is_option(argv[i])))) {
             err_set(first_error,
                     "too many arguments: a command has at most %d words and %d options",
                     OPTIONS_MAX_WORDS, MAX_GIVEN_OPTIONS);
             return ERR_INVALID;
         }
-        if (options_ended || options_is_operand(argv[i])) {
+        if (options_ended || !command_word_is_option(argv[i])) {
             out->words[out->word_count++] = argv[i];
         } else if (strcmp(argv[i], "--") == 0) {
             options_ended = true;
@@ -581,6 +581,32 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     add_flag(&a, call.option);
     e = e != ERR_NONE ? e : store_options(out, &a, call.command, text);
     return e != ERR_NONE || out->help || out->version ? e : prepare_command(out, text);
+}
+
+enum err options_parse_prompt(const struct command_call *call, struct options *out,
+                              struct err_text *text)
+{
+    struct arguments a = {0};
+    /* getopt_long does not modify the strings, and "+" keeps it from reordering them. */
+    union {
+        const char *words[COMMANDS_MAX_WORDS + 2];
+        char *argv[COMMANDS_MAX_WORDS + 2];
+    } line = {{""}};
+    memcpy(line.words + 1, call->words, (size_t)call->count * sizeof *call->words);
+    *out = (struct options){.command = call->command};
+    if (split_arguments(call->count + 1, line.argv, &a, text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
+    for (int i = 0; i < a.option_count; i++) {
+        const struct option_row *row = row_for(&a.options[i], call->command);
+        if (!row->at_prompt) {
+            err_set(text, "--%s works only in a shell", row->name);
+            return ERR_INVALID;
+        }
+    }
+    set_words(out, a.words, a.word_count);
+    enum err e = store_options(out, &a, call->command, text);
+    return e != ERR_NONE ? e : prepare_command(out, text);
 }
 
 static enum err apply_display_setting(void *ctx, const struct ini_entry *e, struct err_text *text)

@@ -87,6 +87,10 @@ struct options {
  * then. */
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text);
 
+/* Like options_parse(), for a command typed at the prompt. */
+enum err options_parse_prompt(const struct command_call *call, struct options *out,
+                              struct err_text *text);
+
 /* Functions for a command's `prepare`. */
 /* Rewrites the options of "topic create" as the positional arguments that the prompt also uses. */
 enum err options_merge_new_topic(struct options *o, struct err_text *text);
@@ -113,6 +117,7 @@ struct option_row {
     const char *setting;
     size_t field_offset;
     bool is_general; /* Every command accepts it. Any other option is listed in a command's row. */
+    bool at_prompt;  /* It also works at the `:` prompt. */
     bool is_alias;   /* It is part of a spelling in command_aliases.c, and help omits it. */
 };
 
@@ -121,7 +126,5 @@ const struct option_row *options_table(void);
 /* Returns true if `command` accepts the option. */
 bool option_applies(const struct option_row *row, const struct command *command);
 bool options_format_applies(enum output_format format, const struct command *c);
-/* Returns true if `word` is a positional argument, which includes negative numbers. */
-bool options_is_operand(const char *word);
 
 #endif

@@ -62,7 +62,7 @@ static void add_word(struct typed_line *line, char *word)
     line->argv[line->argc++] = word;
     if (line->pending != NULL || line->argc == 1) {
         line->pending = NULL;
-    } else if (options_is_operand(word)) {
+    } else if (!command_word_is_option(word)) {
         line->operands[line->operand_count++] = word;
     } else {
         for (const struct option_row *row = options_table(); row->name != NULL; row++) {

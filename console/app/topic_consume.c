@@ -81,6 +81,13 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
     q->from = r->follow ? (struct position){POSITION_BEFORE_END, FOLLOW_OFFSETS} : q->from;
     /* Raw output has no place to mark a record as aborted. */
     q->committed_only = r->committed || o->format == FORMAT_RAW;
+    return valid && topic_consume_add_conditions(r, q, error);
+}
+
+bool topic_consume_add_conditions(const struct record_options *r, struct query *q,
+                                  struct err_text *error)
+{
+    bool valid = true;
     const char *const values[][2] = {
         {"from", r->from}, {"to", r->to}, {"key", r->key}, {"value", r->value}};
     for (size_t i = 0; valid && i < sizeof values / sizeof *values; i++) {

@@ -11,6 +11,10 @@
 int topic_consume_run(const struct options *o);
 /* Makes topic_consume_run() print what the messages view shows. Never fails. */
 enum err topic_tail_prepare(struct options *o, struct err_text *text);
+/* Adds --from, --to and the search conditions to `q`. Returns false with a message for a bad one.
+ */
+bool topic_consume_add_conditions(const struct record_options *r, struct query *q,
+                                  struct err_text *error);
 /* Initializes `q` from the TOPIC[:PARTITION] argument and --partition. Returns false with a message
  * if they are invalid; `q` must be freed either way. */
 bool topic_parse_operand(const struct options *o, struct query *q, struct err_text *error);

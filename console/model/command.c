@@ -99,6 +99,11 @@ bool command_list_contains(const char *list, const char *word)
     return false;
 }
 
+bool command_word_is_option(const char *word)
+{
+    return word[0] == '-' && (word[1] < '0' || word[1] > '9');
+}
+
 char *command_usage(const struct command *c, char out[TEXT_MAX])
 {
     out[0] = '\0';

@@ -78,6 +78,8 @@ struct grammar {
     const struct command *commands;
     const struct command_noun *nouns;
     const struct command_alias *aliases; /* The first that matches applies. */
+    /* Runs an action that was typed at the prompt with options, which the UI cannot parse. */
+    void (*run_with_options)(struct ui *ui, const struct command_call *call);
 };
 
 /* A command with its arguments. It borrows the words from which it was resolved. */
@@ -103,6 +105,9 @@ bool command_is_action(const struct command *c);
 const char *command_verb(const struct command *c, const char *noun);
 /* Returns true if `word` is in `list`, which is separated by spaces and may be NULL. */
 bool command_list_contains(const char *list, const char *word);
+
+/* Returns true if `word` is an option, and not an argument such as the negative number -20. */
+bool command_word_is_option(const char *word);
 
 /* Formats the name and the synopsis, and returns `out`. */
 char *command_usage(const struct command *c, char out[TEXT_MAX]);

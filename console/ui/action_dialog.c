@@ -680,9 +680,7 @@ static void handle_resume_key(struct ui *ui, int key)
     } else if (key == 'c') {
         forget(ui, entry->id);
     } else {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "postponed; use :change resume, :change undo or :change forget %s",
-                       entry->id);
+        ui_set_message(ui, STYLE_NORMAL, "postponed; use :change resume|undo|forget %s", entry->id);
     }
     journal_entry_free(entry);
 }

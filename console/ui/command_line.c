@@ -87,18 +87,18 @@ static bool run_call(struct ui *ui, const struct command_call *call, bool is_tru
         c->prompt(ui, call);
         return true;
     }
-    for (int i = 0; i < call->count; i++) {
-        if (strncmp(call->words[i], "--", 2) == 0) {
-            err_set(why, "options work only in a shell; usage: %s", command_usage(c, usage));
-            return false;
-        }
-    }
     if (is_truncated) {
         err_set(why, "too many arguments: a command has at most %d words", COMMANDS_MAX_WORDS);
         return false;
     }
     if (c->view != NULL) {
         return open_view(ui, call, why);
+    }
+    for (int i = 0; i < call->count; i++) {
+        if (command_word_is_option(call->words[i])) {
+            ui->grammar->run_with_options(ui, call);
+            return true;
+        }
     }
     action_dialog_run_command(ui, c, call->words, call->count);
     return true;

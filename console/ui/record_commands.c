@@ -25,9 +25,8 @@ static const char *require_topic(struct ui *ui)
     return v->scope.topic;
 }
 
-/* Resolves TOPIC or TOPIC-PARTITION. A topic with exactly that name takes precedence. */
-static bool resolve_name(struct ui *ui, const char *name, char topic[ACTION_TOPIC_BYTES],
-                         int32_t *partition)
+bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[ACTION_TOPIC_BYTES],
+                                  int32_t *partition)
 {
     const struct model *m = ui_displayed_model(ui);
     if (m != NULL && model_find_topic(m, name) != NULL) {
@@ -52,7 +51,7 @@ static void open_messages(struct ui *ui, const char *arguments)
                                               ui->now_ms, &to.from)) {
         ui_set_message(ui, STYLE_WARNING, "usage: topic tail TOPIC[-PARTITION] [FROM]; FROM is %s",
                        POSITION_USAGE);
-    } else if (resolve_name(ui, name, topic, &to.partition)) {
+    } else if (record_commands_resolve_name(ui, name, topic, &to.partition)) {
         view_stack_open_target(ui, &to);
     }
 }
@@ -84,6 +83,17 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
     }
 }
 
+void record_commands_open_query(struct ui *ui, struct query *query)
+{
+    struct view_target to = {.id = VIEW_MESSAGES,
+                             .topic = query->topic,
+                             .partition = query->partition,
+                             .records = record_list_new(query),
+                             .broker = MODEL_NO_BROKER};
+    view_stack_open_target(ui, &to);
+    record_list_unref(to.records);
+}
+
 /* A search covers all partitions unless it names one, because clients hash keys differently. */
 void record_commands_search(struct ui *ui, const struct command_call *call)
 {
@@ -104,13 +114,7 @@ void record_commands_search(struct ui *ui, const struct command_call *call)
     if (ui_view(ui)->records != NULL && ui_view(ui)->records->query.term_count > 0) {
         view_stack_pop(ui);
     }
-    struct view_target to = {.id = VIEW_MESSAGES,
-                             .topic = query.topic,
-                             .partition = query.partition,
-                             .records = record_list_new(&query),
-                             .broker = MODEL_NO_BROKER};
-    view_stack_open_target(ui, &to);
-    record_list_unref(to.records);
+    record_commands_open_query(ui, &query);
 }
 
 static bool may_produce(struct ui *ui)
@@ -162,7 +166,7 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
     if (line[0] == '\0' || strncmp(line, "--", 2) == 0) {
         ui_set_message(ui, STYLE_WARNING,
                        "usage: produce TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE");
-    } else if (resolve_name(ui, destination, topic, &m.partition)) {
+    } else if (record_commands_resolve_name(ui, destination, topic, &m.partition)) {
         preview(ui, topic, &m);
     }
     arena_free(&arena);
@@ -189,7 +193,7 @@ void record_commands_republish(struct ui *ui, const struct command_call *call)
     struct message copy = *original;
     if (destination[0] == '\0') {
         preview(ui, ui_view(ui)->scope.topic, &copy);
-    } else if (resolve_name(ui, destination, topic, &copy.partition)) {
+    } else if (record_commands_resolve_name(ui, destination, topic, &copy.partition)) {
         preview(ui, topic, &copy);
     }
 }

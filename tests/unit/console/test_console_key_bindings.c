@@ -140,7 +140,7 @@ static void test_bulk_actions_use_marked_rows(void **state)
     assert_int_equal(ui.action.plan.rows[1].partition, 1);
     keys("n3gjdg  \n");
     assert_string_equal(ui.prompt.text,
-                        "config topic orders cleanup.policy=compact retention.ms=1h");
+                        "topic alter-config orders cleanup.policy=compact retention.ms=1h");
 }
 
 /* Gives the UI a new poll result in which `topic` is renamed to `name`. */
@@ -254,9 +254,9 @@ static void test_keys_that_begin_a_command(void **state)
         const char *text;
     } cases[] = {{"3Gk\004", "topic delete "},
                  {"5G\004", "group delete workers"},
-                 {"2g\004", "unregister 1"},
+                 {"2g\004", "broker unregister 1"},
                  {"4w", "write partitions.txt"},
-                 {"3/orders\nd\n", "config topic orders cleanup.policy=compact"}};
+                 {"3/orders\nd\n", "topic alter-config orders cleanup.policy=compact"}};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         keys(cases[i].keys);
@@ -336,6 +336,27 @@ static void test_the_help_has_every_key_and_command(void **state)
     }
 }
 
+static void test_list_and_describe_commands_open_their_views(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *keys;
+        enum view_id view;
+    } cases[] = {{":topic list\n", VIEW_TOPICS},
+                 {":topic describe-config orders\n", VIEW_CONFIGS},
+                 {":broker describe 1\n", VIEW_PARTITIONS},
+                 {":quorum describe\n", VIEW_QUORUM},
+                 {":group describe audit\n", VIEW_GROUP},
+                 {":topic consume orders --from=2h --key 7\n", VIEW_MESSAGES}};
+    ui_show(&ui, model);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        keys(cases[i].keys);
+        assert_int_equal(ui_view(&ui)->id, cases[i].view);
+    }
+    assert_int_equal(ui_view(&ui)->records->query.from.kind, POSITION_TIME);
+    assert_int_equal(ui_view(&ui)->records->query.term_count, 1);
+}
+
 static void test_open_by_name(void **state)
 {
     (void)state;
@@ -372,6 +393,7 @@ static void test_explicit_and_default_command_targets(void **state)
         const char *keys;
         const char *title;
     } cases[] = {
+        {"1:topic create new -p 3 --config retention.ms=1d\n", "Create topic new"},
         {"1:partition elect\n", "Elect the preferred leaders"},
         {"1:partition elect orders\n", "Elect the preferred leaders of topic orders"},
         {"4g:elect orders:1\n", "Elect the preferred leader of orders-1"},
@@ -395,18 +417,25 @@ static void test_explicit_and_default_command_targets(void **state)
     assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
     keys("n");
     static const char *const invalid[][2] = {
-        {"1:partition lead 2\n", "lead needs TOPIC-PARTITION"},
+        {"1:partition lead 2\n", "partition lead needs TOPIC-PARTITION"},
         {"1:group reset latest\n", "group reset needs a group"},
         {"1:partition lead orders:0\n", "usage: partition lead TOPIC-PARTITION BROKER"},
-        {"1:topic\n", "usage: topic list|describe|"},
+        {"1:topic\n", "topic needs a verb; choose list, describe, "},
         {"1:topic delete\n", "usage: topic delete TOPIC"},
-        {"1:balance\n", "usage: balance leaders|bytes"},
+        {"1:cluster balance\n",
+         "unknown command cluster balance; did you mean \"cluster balance-leaders\"?"},
         {"1:messages orders:99\n", "unknown topic or partition orders:99"},
-        {"1:topic nosuch\n", "unknown topic nosuch"},
-        {"1:broker 77\n", "unknown broker 77"},
-        {"1:broker\n", "usage: broker list"},
+        {"1:topic nosuch\n", "topic nosuch: not found"},
+        {"1:topic lst\n", "unknown command topic lst; did you mean \"topic list\"?"},
+        {"1:topic describe nosuch\n", "topic nosuch: not found"},
+        {"1:topic list orders\n", "usage: topic list"},
+        {"1:topic delete orders --dry-run\n", "--dry-run works only in a shell"},
+        {"1:topic create t -b far:1\n", "--bootstrap-server works only in a shell"},
+        {"1:topic consume orders --limit 5\n", "--limit works only in a shell"},
+        {"1:broker 77\n", "broker 77: not found"},
+        {"1:broker\n", "broker needs a verb"},
         {"1:group delete\n", "usage: group delete GROUP"},
-        {"1:change list\n", "run this command in a shell"},
+        {"1:cluster check\n", "run this command in a shell"},
         {"1:nonsense\n", "unknown command nonsense"}};
     for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
         keys(invalid[i][0]);
@@ -424,7 +453,7 @@ static void test_prompt_key_closes_preview(void **state)
     assert_int_equal(ui.action.state, ACTION_PREVIEW);
     keys(":broker restore 2");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
-    assert_string_equal(ui.prompt.text, "restore 2");
+    assert_string_equal(ui.prompt.text, "broker restore 2");
     ui_key(&ui, KEY_CODE_ESCAPE, ROWS);
     keys("e/eye");
     assert_int_equal(ui.action.state, ACTION_CLOSED);
@@ -489,6 +518,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_help_has_every_key_and_command, start, stop),
         cmocka_unit_test_setup_teardown(test_explicit_and_default_command_targets, start, stop),
         cmocka_unit_test_setup_teardown(test_open_by_name, start, stop),
+        cmocka_unit_test_setup_teardown(test_list_and_describe_commands_open_their_views, start,
+                                        stop),
         cmocka_unit_test_setup_teardown(test_cancel_from_reassignments_view, start, stop),
         cmocka_unit_test_setup_teardown(test_prompt_key_closes_preview, start, stop),
         cmocka_unit_test_setup_teardown(test_every_completion_is_a_command, start, stop),

@@ -183,7 +183,7 @@ static void test_events_need_two_snapshots(void **state)
     struct model *m = model_copy(model);
     ui_show(&ui, model);
     keys("7");
-    assert_true(shows("no events yet; use --replay last"));
+    assert_true(shows("no events yet; use barnabas cluster replay last"));
     m->first_ms = m->taken_ms - 2000;
     model_freeze(m);
     ui_show(&ui, m);
@@ -402,7 +402,7 @@ static void test_interrupted_change_is_offered(void **state)
     ui_show(&ui, model);
     offer_resume();
     keys("c");
-    assert_true(shows("postponed; use :change resume, :change undo or :change forget 20261123"));
+    assert_true(shows("postponed; use :change resume|undo|forget 20261123"));
     offer_resume();
     assert_true(shows("r: resume   b: undo   c: forget"));
     keys("c");

@@ -1,0 +1,49 @@
+#include "console/app/prompt_options.h"
+
+#include "console/app/topic_consume.h"
+#include "console/ui/action_dialog.h"
+#include "console/ui/record_commands.h"
+
+static void show_error(struct ui *ui, const struct err_text *why)
+{
+    char safe[TEXT_MAX];
+    ui_set_message(ui, STYLE_WARNING, "%s", text_sanitize(why->text, safe));
+}
+
+void prompt_options_run_action(struct ui *ui, const struct command_call *call)
+{
+    struct options o;
+    struct err_text why;
+    if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
+        action_dialog_run_command(ui, o.command, o.words, o.word_count);
+    } else {
+        show_error(ui, &why);
+    }
+}
+
+void prompt_options_consume(struct ui *ui, const struct command_call *call)
+{
+    char topic[ACTION_TOPIC_BYTES];
+    int32_t partition = ANY_PARTITION;
+    struct options o;
+    struct query q;
+    struct err_text why;
+    if (options_parse_prompt(call, &o, &why) != ERR_NONE) {
+        show_error(ui, &why);
+        return;
+    }
+    if (!record_commands_resolve_name(ui, o.words[0], topic, &partition)) {
+        return;
+    }
+    query_init(&q, topic, partition);
+    err_set(&why, "the partition is given twice");
+    if ((o.records.partition == NULL ||
+         (partition == ANY_PARTITION &&
+          query_set(&q, "partition", o.records.partition, 0, &why))) &&
+        topic_consume_add_conditions(&o.records, &q, &why)) {
+        record_commands_open_query(ui, &q);
+    } else {
+        show_error(ui, &why);
+        query_free(&q);
+    }
+}
