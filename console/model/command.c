@@ -198,8 +198,8 @@ static const char *find_nearest(const struct grammar *g, enum command_where wher
     }
     for (const struct command_alias *a = g->aliases; a->words != NULL; a++) {
         const struct command *c = command_named(g, a->command);
-        bool fits =
-            noun == NULL || (command_verb(c, noun) != NULL && strchr(a->words, ' ') != NULL);
+        bool fits = noun == NULL || (command_verb(c, noun) != NULL &&
+                                     strncmp(a->words, c->name, strlen(noun) + 1) == 0);
         if (fits && command_is_available(c, where)) {
             consider(&best, c->name, count_mistakes(typed, a->words));
         }

@@ -154,7 +154,7 @@ class Sides:
         for partition in 0, 1:
             conn = Conn(self.servers.broker(partition + 1).address)
             for ms in TIMESTAMPS:
-                self.servers.until('the append', lambda: conn.produce(name, {partition: batch_of([b'x'], timestamp_ms=ms)})[0][0] == 0)
+                self.servers.until('the append', lambda: conn.produce(name, {partition: batch_of([b'x'], timestamp_ms=ms)})[partition][0] == 0)
             conn.sock.close()
 
     def described(self, kind, name):

@@ -439,7 +439,8 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:nonsense\n", "unknown command nonsense"}};
     for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
         keys(invalid[i][0]);
-        assert_int_equal(strncmp(ui.message, invalid[i][1], strlen(invalid[i][1])), 0);
+        ui.message[strlen(invalid[i][1])] = 0;
+        assert_string_equal(ui.message, invalid[i][1]);
     }
 }
 

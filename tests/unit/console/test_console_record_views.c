@@ -95,7 +95,7 @@ static void test_start_position(void **state)
     assert_int_equal(ui_view(&ui)->scope.partition, 2);
     assert_int_equal(ui_view(&ui)->records->query.from.kind, POSITION_EARLIEST);
     keys("-:messages\n");
-    assert_true(shows("usage: messages TOPIC[-PARTITION]"));
+    assert_true(shows("usage: topic tail TOPIC[-PARTITION]"));
     keys("f");
     assert_true(shows("the f key works only in the messages view"));
     ui_show_recorded(&ui, model, 1, 2);
