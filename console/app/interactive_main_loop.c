@@ -421,7 +421,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         e = admin_client_new(&app->loop, app->bootstrap, connection, &app->admin, text);
         /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
         ASSERT(e == ERR_NONE);
-        app->ui.journal = app->journal = journal_new();
+        app->journal = journal_new();
         executor_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
                       app);
         app->records =
@@ -463,6 +463,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
 {
     struct err_text text = {""};
     ui_init(&app->ui, &command_table, app->bootstrap, (int)o->interval_ms);
+    app->ui.journal = app->journal;
     load_context_names(&app->ui);
     app->target = o->target;
     apply_restrictions(app, NULL);

@@ -167,6 +167,9 @@ static void test_unresponsive_coordinator_makes_group_stale(void **state)
     assert_string_equal(g->group, "workers");
     g->progress = MODEL_KEEPS_UP;
     g->member_count = 0; /* The offline partition would block its members. */
+    for (int i = 0; i < g->offset_count; i++) {
+        g->offsets[i].member = -1;
+    }
     g->offsets_read_ms = m->taken_ms;
     model_freeze(m);
     ui_show(&ui, m);
