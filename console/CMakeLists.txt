@@ -2,6 +2,18 @@ pkg_check_modules(NCURSESW REQUIRED IMPORTED_TARGET GLOBAL ncursesw)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
+pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET GLOBAL libprotobuf-c)
+find_program(PROTOC protoc REQUIRED)
+
+set(protobuf ${CMAKE_CURRENT_SOURCE_DIR}/records/protobuf)
+set(builtin_imports ${CMAKE_CURRENT_BINARY_DIR}/builtin_imports.c)
+add_custom_command(
+  OUTPUT ${builtin_imports}
+  COMMAND ${Python3_EXECUTABLE} ${protobuf}/generate_builtin_imports.py ${PROTOC} ${builtin_imports}
+  DEPENDS ${protobuf}/generate_builtin_imports.py ${protobuf}/builtin_imports.txt
+  COMMENT "Compiling the built-in Protobuf imports"
+  VERBATIM)
+file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 
 # Each module depends only on those listed before it.
 module(console_model FOLDERS model USES acl sasl base)
@@ -12,7 +24,9 @@ module(console_config FOLDERS cluster/config USES sasl_client client net_layers 
 module(console_responses FOLDERS cluster/responses USES console_model wire)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
-module(console_records FOLDERS records USES console_cluster
+module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire
+  LINKS PkgConfig::PROTOBUF_C)
+module(console_records FOLDERS records USES console_cluster console_protobuf
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::CURL)
 module(console_engine FOLDERS actions/engine USES console_cluster)
 module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)

@@ -27,7 +27,7 @@ setting names, so Kafka clients and tools work unchanged. It needs no JVM.
 The service is not started or restarted automatically.")
 
 set(CPACK_DEBIAN_BARNABAS_PACKAGE_NAME barnabas)
-set(CPACK_DEBIAN_BARNABAS_PACKAGE_RECOMMENDS ca-certificates)
+set(CPACK_DEBIAN_BARNABAS_PACKAGE_RECOMMENDS "ca-certificates, protobuf-compiler")
 set(CPACK_DEBIAN_BARNABAS_DESCRIPTION "terminal console for Barnabas and Apache Kafka clusters
 The console shows leaders, in-sync replicas and consumer lag live, and
 previews every change before making it. Its views and actions also work from

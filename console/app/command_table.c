@@ -12,6 +12,7 @@
 #include "console/app/shell_completion.h"
 #include "console/app/topic_consume.h"
 #include "console/app/topic_produce.h"
+#include "console/app/topic_schema.h"
 #include "console/app/what_if.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/prompt_commands.h"
@@ -28,10 +29,11 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_user_set_password;
 
 #define DISPLAY_OPTIONS "interval theme no-mouse"
+#define PROTO_OPTIONS   "proto-file proto-path key-message value-message"
 
 const struct command command_table_default = {"", "", "open the interactive console",
                                               .opens_console = true,
-                                              .options = DISPLAY_OPTIONS " redact"};
+                                              .options = DISPLAY_OPTIONS " redact " PROTO_OPTIONS};
 
 static const struct command_noun nouns[] = {
     {"cluster", "health, default settings, features, balancing and restarts"},
@@ -143,12 +145,15 @@ static const struct command commands[] = {
      "show the latest records and transaction markers. FROM is earliest, latest, an offset, -N for "
      "the last N, or a time such as 14:30 or 2h (ago)",
      .run = topic_consume_run, .prompt = record_commands_tail, .prepare = topic_tail_prepare,
-     .formats = "csv", .example = "orders-0 -5"},
+     .options = PROTO_OPTIONS, .formats = "csv", .example = "orders-0 -5"},
     {"topic consume", "TOPIC[-PARTITION]",
      "print or search a topic's records; exits with 1 if part of the range was not read",
      .run = topic_consume_run, .prompt = prompt_options_consume,
-     .options = "from to partition key value header follow limit committed", .formats = "csv raw",
-     .example = "orders --from 2h --key 1042"},
+     .options = "from to partition key value header follow limit committed " PROTO_OPTIONS,
+     .formats = "csv raw", .example = "orders --from 2h --key 1042"},
+    {"topic describe-schema", "TOPIC[-PARTITION] [OFFSET]",
+     "show the schemas of a record's key and value; by default, of the newest record",
+     .run = topic_schema_run, .options = PROTO_OPTIONS, .example = "orders-0 1042"},
     {"topic produce", "TOPIC[-PARTITION] [VALUE]...",
      "produce one record per argument, or else per line of standard input",
      .run = topic_produce_run, .prompt = record_commands_produce, .access = COMMAND_WRITES,

@@ -129,8 +129,9 @@ const char *print_connection_options(const struct target *t, struct arena *arena
         options = add_option(arena, options, "-", "b", t->bootstrap);
     }
     for (int i = 0; i < t->set_count; i++) {
-        /* No change uses the schema registry, and its URL may contain a password. */
-        if (strcmp(t->set[i].name, "schema.registry.url") != 0) {
+        /* No change uses schemas, and the registry's URL may contain a password. */
+        if (strcmp(t->set[i].name, "schema.registry.url") != 0 &&
+            strncmp(t->set[i].name, "protobuf.", strlen("protobuf.")) != 0) {
             options = add_option(arena, options, "--", t->set[i].option, t->set[i].value);
         }
     }

@@ -46,6 +46,11 @@ static void set_field(struct record_output *out, json_t *object, const char *nam
     if (field->schema_id > 0) {
         snprintf(other, sizeof other, "%s_schema_id", name);
         json_object_set_new(object, other, json_integer(field->schema_id));
+    } else if (!uuid_is_zero(&field->schema_guid)) {
+        char guid[MESSAGE_GUID_BYTES];
+        snprintf(other, sizeof other, "%s_schema_guid", name);
+        json_object_set_new(object, other,
+                            json_string(message_format_guid(&field->schema_guid, guid)));
     }
 }
 

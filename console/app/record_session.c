@@ -113,12 +113,14 @@ void record_session_start(struct record_session *s, uv_loop_t *loop)
 {
     uv_timer_init(loop, &s->redraw);
     s->redraw.data = s;
+    schema_session_start(s, loop);
 }
 
 void record_session_update(struct record_session *s)
 {
     update_scan(s);
     key_session_update(s);
+    schema_session_update(s);
     if (s->ui->outgoing != NULL && s->producer == NULL) {
         s->producer = record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic,
                                           s->timeout_ms, NULL);
@@ -129,7 +131,7 @@ void record_session_update(struct record_session *s)
 
 bool record_session_is_idle(const struct record_session *s)
 {
-    return s->producer == NULL && s->keys.scanner == NULL &&
+    return s->producer == NULL && s->keys.scanner == NULL && s->schemas.decoder == NULL &&
            (s->list == NULL || s->list->paused || s->list->report.caught_up);
 }
 
@@ -137,6 +139,7 @@ void record_session_stop(struct record_session *s)
 {
     stop_scan(s);
     key_session_stop(s);
+    schema_session_stop(s);
     if (s->producer != NULL) {
         char text[TEXT_MAX];
         fprintf(stderr, "barnabas: closed while producing. %s\n",

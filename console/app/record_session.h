@@ -1,11 +1,13 @@
 /* Performs the record I/O that the interactive console asks for: the scan of the most recently
- * shown record list, the sample of a partition's keys, and the producing of a confirmed record. */
+ * shown record list, the sample of a partition's keys, the lookup of a schema, and the producing of
+ * a confirmed record. */
 #ifndef CONSOLE_APP_RECORD_SESSION_H
 #define CONSOLE_APP_RECORD_SESSION_H
 
 #include <uv.h>
 
 #include "console/app/key_session.h"
+#include "console/app/schema_session.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/ui/ui.h"
 
@@ -22,6 +24,7 @@ struct record_session {
     struct scanner *scanner;
     struct record_producer *producer;
     struct key_session keys;
+    struct schema_session schemas;
 };
 
 void record_session_start(struct record_session *s, uv_loop_t *loop);

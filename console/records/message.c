@@ -1,5 +1,6 @@
 #include "console/records/message.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/mem.h"
@@ -49,7 +50,22 @@ struct message *message_copy(const struct message *m)
 
 struct wire_bytes message_field_content(const struct message_field *field)
 {
-    return field->schema_id > 0 ? field->decoded : field->raw;
+    return field->decoded.size > 0 ? field->decoded : field->raw;
+}
+
+const char *message_part_name(enum message_part part)
+{
+    return part == MESSAGE_KEY ? "key" : "value";
+}
+
+const char *message_format_guid(const struct uuid *guid, char out[MESSAGE_GUID_BYTES])
+{
+    out[0] = '\0';
+    for (int i = 0, at = 0; i < 16 && !uuid_is_zero(guid); i++) {
+        at += snprintf(out + at, (size_t)(MESSAGE_GUID_BYTES - at), "%s%02x",
+                       i >= 4 && i <= 10 && i % 2 == 0 ? "-" : "", guid->bytes[i]);
+    }
+    return out;
 }
 
 const char *message_status_name(const struct message *m)

@@ -5,7 +5,9 @@
 
 #include "common/wire/batch.h"
 
-enum { ANY_PARTITION = -1 };
+enum { ANY_PARTITION = -1, MESSAGE_GUID_BYTES = 37 };
+
+enum message_part { MESSAGE_KEY, MESSAGE_VALUE, MESSAGE_PART_COUNT };
 
 enum message_status {
     MESSAGE_PLAIN, /* The record is not part of a transaction. */
@@ -16,10 +18,11 @@ enum message_status {
 };
 
 struct message_field {
-    struct wire_bytes raw; /* The size is -1 for null. */
-    /* If positive, the field was decoded with this schema, and `decoded` holds the JSON. */
+    struct wire_bytes raw;     /* The size is -1 for null. */
+    struct wire_bytes decoded; /* JSON. The size is 0 unless the field was decoded. */
+    /* How a decoded field names its schema. Each is zero if it is not used. */
     int32_t schema_id;
-    struct wire_bytes decoded;
+    struct uuid schema_guid;
 };
 
 struct message {
@@ -41,6 +44,9 @@ struct message *message_copy(const struct message *m);
 size_t message_bytes(const struct message *m);
 /* Returns the decoded form of a field if it has one, and otherwise its bytes. */
 struct wire_bytes message_field_content(const struct message_field *field);
+const char *message_part_name(enum message_part part);
+/* Formats a schema's GUID as a registry does, or as "" if it is zero. Returns `out`. */
+const char *message_format_guid(const struct uuid *guid, char out[MESSAGE_GUID_BYTES]);
 /* These return static names, or NULL for a plain, ordinary or uncompressed record respectively. */
 const char *message_status_name(const struct message *m);
 const char *message_marker_name(const struct message *m);

@@ -202,7 +202,7 @@ static bool bytes_match(const struct query_term *term, struct wire_bytes data)
 static bool field_matches(const struct query_term *term, const struct message_field *field)
 {
     struct wire_bytes json = field->decoded;
-    if (field->schema_id > 0) {
+    if (field->decoded.size > 0) {
         bool is_string = json.size >= 2 && json.data[0] == '"';
         if (bytes_match(term, json) ||
             (is_string && bytes_match(term, (struct wire_bytes){json.data + 1, json.size - 2}))) {

@@ -40,6 +40,7 @@ struct query {
     struct position to;  /* An offset or a time is inclusive. */
     bool follow;         /* Continue with new records. `to` must be the end of the log. */
     bool committed_only; /* Omit aborted and uncommitted records. */
+    bool skips_decoding; /* Deliver keys and values without asking for their schemas. */
     struct query_term terms[QUERY_MAX_TERMS];
     int term_count;
 };

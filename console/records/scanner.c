@@ -3,17 +3,16 @@
 #include <inttypes.h>
 
 #include "common/base/mem.h"
-#include "console/records/schema_registry.h"
+#include "console/records/record_decoder.h"
 
-enum { STEP_NS = 10 * 1000 * 1000, RECORDS_PER_CLOCK_READ = 64, SCHEMA_POLL_MS = 5 };
+enum { STEP_NS = 10 * 1000 * 1000, RECORDS_PER_CLOCK_READ = 64 };
 
 /* Returns false while the field's schema is being fetched. */
-static bool decode_field(struct scanner *s, struct message_field *field, struct bytes *storage,
+static bool decode_field(struct scanner *s, struct message *m, enum message_part part,
                          bool is_searched, bool *failed)
 {
     struct err_text error;
-    enum err e =
-        schema_registry_decode(s->registry, field, storage, (int64_t)uv_now(s->idle.loop), &error);
+    enum err e = record_decoder_decode(s->decoder, m, part, (int64_t)uv_now(s->idle.loop), &error);
     if (e != ERR_NONE && e != ERR_BUSY) {
         *failed = true;
         if (!s->decode_error_hides_matches) {
@@ -33,9 +32,9 @@ static bool decode_message(struct scanner *s, struct message *m)
     bool searches_key = searches_text || query_has_term(s->query, TERM_KEY);
     bool searches_value = searches_text || query_has_term(s->query, TERM_VALUE);
     bool failed = false;
-    if (!decode_field(s, &m->key, &s->decoded_key, searches_key, &failed) ||
+    if (!decode_field(s, m, MESSAGE_KEY, searches_key, &failed) ||
         ((searches_value || query_matches(s->query, m)) &&
-         !decode_field(s, &m->value, &s->decoded_value, searches_value, &failed))) {
+         !decode_field(s, m, MESSAGE_VALUE, searches_value, &failed))) {
         return false;
     }
     s->counts.undecoded += failed;
@@ -50,7 +49,7 @@ static void evaluate_message(struct scanner *s)
         return;
     }
     bool in_range = query_covers_time(s->query, m->timestamp_ms);
-    s->awaits_schema = in_range && s->registry != NULL && !decode_message(s, m);
+    s->awaits_schema = in_range && !s->query->skips_decoding && !decode_message(s, m);
     if (s->awaits_schema) {
         return;
     }
@@ -211,8 +210,8 @@ static void step(uv_idle_t *idle)
     if (!worked || s->awaits_schema) {
         uv_idle_stop(idle);
         if (!report.finished && !s->paused) {
-            uv_timer_start(&s->timer, on_timer, s->awaits_schema ? SCHEMA_POLL_MS : SCAN_POLL_MS,
-                           0);
+            uv_timer_start(&s->timer, on_timer,
+                           s->awaits_schema ? RECORD_DECODER_POLL_MS : SCAN_POLL_MS, 0);
         }
     }
     s->events->progress(s->ctx, &report);
@@ -247,7 +246,7 @@ struct scanner *scanner_new(struct uv_loop_s *loop, const struct target *target,
         return NULL;
     }
     admin_client_set_max_response(s->client.admin, BATCH_READER_MAX_BYTES);
-    s->registry = schema_registry_new(target->settings, timeout_ms);
+    s->decoder = record_decoder_new(target->settings, query->topic, timeout_ms);
     list_init(&s->requests);
     uv_idle_init(loop, &s->idle);
     uv_timer_init(loop, &s->timer);
@@ -279,9 +278,7 @@ void scanner_free(struct scanner *s)
         marker_index_free(&s->partitions[i].markers);
     }
     mem_free(s->partitions);
-    schema_registry_free(s->registry);
-    bytes_free(&s->decoded_key);
-    bytes_free(&s->decoded_value);
+    record_decoder_free(s->decoder);
     uv_close((uv_handle_t *)&s->idle, on_closed);
     uv_close((uv_handle_t *)&s->timer, on_closed);
 }

@@ -83,9 +83,7 @@ struct scanner {
     struct scan_request *processing; /* The response that `message` points into, or NULL. */
     struct message message;
     bool awaits_schema; /* `message` has been read but not yet evaluated. */
-    struct schema_registry *registry;
-    struct bytes decoded_key;
-    struct bytes decoded_value;
+    struct record_decoder *decoder;
     struct err_text decode_error;
     bool decode_error_hides_matches;
     struct scan_counts counts;

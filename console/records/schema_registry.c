@@ -7,40 +7,45 @@
 #include "common/base/assert.h"
 #include "common/base/config.h"
 #include "common/base/mem.h"
-#include "console/records/avro_json.h"
 #include "console/cluster/config/http_request.h"
 
 enum {
-    FRAMING_BYTES = 5,
     MAX_RESPONSE_BYTES = 2 << 20,
-    /* Other binary data can resemble the framing, and must not cause a request for every record. */
-    MAX_SCHEMAS = 1000,
-    MAX_CACHED_BYTES = 32 << 20, /* Of schema text; a parsed schema is several times as large. */
-    RETRY_MS = 30000,
-    SCHEMA_NOT_FOUND = 40403 /* The registry's error_code. */
+    MAX_SOURCE_BYTES = 8 << 20,
+    MAX_RETRIES = 3, /* Of an overloaded registry, as in Confluent's clients. */
+    FIRST_BACKOFF_MS = 100,
+    /* The registry's error codes from "subject not found" to "schema not found". */
+    FIRST_NOT_FOUND = 40401,
+    LAST_NOT_FOUND = 40403
 };
 
-struct schema {
-    int32_t id;
-    struct avro_schema *avro; /* NULL for JSON Schema, whose data is JSON, and after an error. */
-    enum err error;
-    const char *error_text;
+/* The schema that was asked for, or one that it refers to. */
+struct document {
+    struct schema_file file; /* The text is NULL until it has been read. */
+    const char *path;
+    const char *optional_query; /* NULL if there is none, or if it has failed. */
+    int *references;            /* Positions in the registry's `documents`. */
+    size_t reference_count;
+    bool is_listed;
 };
 
 struct schema_registry {
-    struct arena arena;
     struct setting_list urls;
     size_t url_index;
-    size_t failed_urls;
     CURLM *multi;
     CURL *request;
     bool in_flight;
     struct bytes response;
-    int64_t retry_at_ms; /* Until this time, uncached schemas fail with `failure`. */
+    int64_t retry_at_ms; /* Until this time, fetches fail with `failure`. */
     struct err_text failure;
-    struct schema schemas[MAX_SCHEMAS];
-    int schema_count;
-    size_t cached_bytes;
+
+    /* The fetch in progress. Its memory belongs to the caller's arena. */
+    struct document documents[SCHEMA_MAX_FILES];
+    int document_count;
+    int read_count;
+    size_t failed_urls;
+    int retries;
+    int64_t send_at_ms;
 };
 
 static size_t on_data(char *data, size_t size, size_t count, void *ctx)
@@ -89,21 +94,31 @@ void schema_registry_free(struct schema_registry *r)
     curl_multi_remove_handle(r->multi, r->request);
     curl_easy_cleanup(r->request);
     curl_multi_cleanup(r->multi);
-    for (int i = 0; i < r->schema_count; i++) {
-        avro_schema_free(r->schemas[i].avro);
-    }
     bytes_free(&r->response);
-    arena_free(&r->arena);
     mem_free(r);
 }
 
-static void start_request(struct schema_registry *r, int32_t id)
+static const char *escape(struct arena *arena, const char *text)
+{
+    char *escaped = curl_easy_escape(NULL, text, 0);
+    text = arena_strdup(arena, escaped != NULL ? escaped : "");
+    curl_free(escaped);
+    return text;
+}
+
+static void send_request(struct schema_registry *r, const struct document *document,
+                         const char *query)
 {
     struct bytes url = {0};
     bytes_printf(&url, "%s", r->urls.items[r->url_index]);
     url.size -= url.size > 0 && url.data[url.size - 1] == '/';
-    /* The "resolved" format includes the schemas that this one refers to. */
-    bytes_printf(&url, "/schemas/ids/%d?format=resolved", (int)id);
+    bytes_printf(&url, "%s", document->path);
+    if (document->optional_query != NULL) {
+        bytes_printf(&url, "?%s", document->optional_query);
+    }
+    if (query != NULL) {
+        bytes_printf(&url, "%c%s", document->optional_query != NULL ? '&' : '?', query);
+    }
     curl_easy_setopt(r->request, CURLOPT_URL, (char *)url.data);
     bytes_free(&url);
     r->response.size = 0;
@@ -111,125 +126,202 @@ static void start_request(struct schema_registry *r, int32_t id)
     curl_multi_add_handle(r->multi, r->request);
 }
 
-/* Caches the schema, or the fact that there is none. Returns false for any other response. */
-static bool cache_response(struct schema_registry *r, int32_t id, long status)
+/* Stores the position of the document that `reference` names, adding the document if it is new. */
+static enum err add_reference(struct schema_registry *r, const json_t *reference,
+                              struct arena *arena, int *position, struct err_text *error)
 {
-    json_t *body = json_loadb((const char *)r->response.data, r->response.size, 0, NULL);
-    const char *text = json_string_value(json_object_get(body, "schema"));
-    const char *type = json_string_value(json_object_get(body, "schemaType"));
-    struct schema schema = {.id = id};
-    if (json_integer_value(json_object_get(body, "error_code")) == SCHEMA_NOT_FOUND) {
-        schema = (struct schema){id, NULL, ERR_NOT_FOUND, "is not in the registry"};
-    } else if (status != 200 || text == NULL) {
-        json_decref(body);
-        return false;
-    } else if (type == NULL || strcmp(type, "AVRO") == 0) {
-        struct err_text error;
-        schema.avro = avro_schema_parse(&text, 1, &error);
-        if (schema.avro == NULL) {
-            schema =
-                (struct schema){id, NULL, ERR_UNSUPPORTED,
-                                arena_printf(&r->arena, "cannot be parsed: %.200s", error.text)};
-        }
-    } else if (strcmp(type, "JSON") != 0) {
-        schema.error = ERR_UNSUPPORTED;
-        schema.error_text = arena_printf(&r->arena, "has the unsupported type %.20s", type);
+    const char *name = json_string_value(json_object_get(reference, "name"));
+    const char *subject = json_string_value(json_object_get(reference, "subject"));
+    json_int_t version = json_integer_value(json_object_get(reference, "version"));
+    if (name == NULL || subject == NULL || version == 0) {
+        err_set(error, "the registry returned a reference without a name, a subject or a version");
+        return ERR_INVALID;
     }
-    r->schemas[r->schema_count++] = schema;
-    r->cached_bytes += schema.avro != NULL ? r->response.size : 0;
-    json_decref(body);
-    return true;
+    const char *path =
+        arena_printf(arena, "/subjects/%s/versions/%s", escape(arena, subject),
+                     version < 0 ? "latest" : arena_printf(arena, "%lld", (long long)version));
+    for (*position = 0; *position < r->document_count; ++*position) {
+        const struct document *known = &r->documents[*position];
+        if (strcmp(known->path, path) == 0 && strcmp(known->file.name, name) == 0) {
+            return ERR_NONE;
+        }
+    }
+    if (r->document_count == SCHEMA_MAX_FILES) {
+        err_set(error, "it refers to more than %d schemas", SCHEMA_MAX_FILES - 1);
+        return ERR_TOO_LARGE;
+    }
+    /* Records outlive the versions that their schemas refer to. */
+    r->documents[r->document_count++] = (struct document){
+        .file.name = arena_strdup(arena, name), .path = path, .optional_query = "deleted=true"};
+    return ERR_NONE;
 }
 
-/* Advances the request. Error messages omit the URL, which may contain a password. */
-static void fetch_schema(struct schema_registry *r, int32_t id, int64_t now_ms)
+static enum err accept_document(struct schema_registry *r, const json_t *body,
+                                struct schema_source *out, struct err_text *error)
 {
-    int unused;
-    long status = 0;
-    if (!r->in_flight) {
-        start_request(r, id);
+    struct document *document = &r->documents[r->read_count++];
+    const json_t *references = json_object_get(body, "references");
+    document->file.text =
+        arena_strdup(&out->arena, json_string_value(json_object_get(body, "schema")));
+    if (out->type == NULL) {
+        const char *type = json_string_value(json_object_get(body, "schemaType"));
+        out->type = arena_strdup(&out->arena, type != NULL ? type : "AVRO");
     }
-    curl_multi_perform(r->multi, &unused);
-    const CURLMsg *done = curl_multi_info_read(r->multi, &unused);
-    if (done == NULL) {
-        return;
+    const struct schema_format *format = schema_format_find(out->type);
+    size_t count = format != NULL && format->uses_references ? json_array_size(references) : 0;
+    document->references = arena_array(&out->arena, count, sizeof(int));
+    document->reference_count = count;
+    enum err e = ERR_NONE;
+    for (size_t i = 0; i < count && e == ERR_NONE; i++) {
+        e = add_reference(r, json_array_get(references, i), &out->arena, &document->references[i],
+                          error);
     }
-    CURLcode result = done->data.result;
-    curl_easy_getinfo(r->request, CURLINFO_RESPONSE_CODE, &status);
-    curl_multi_remove_handle(r->multi, r->request);
-    r->in_flight = false;
-    if (result == CURLE_OK && cache_response(r, id, status)) {
-        r->failed_urls = 0;
-        return;
+    if (e == ERR_NONE && out->arena.used_bytes > MAX_SOURCE_BYTES) {
+        err_set(error, "with its references, it is larger than %d MiB", MAX_SOURCE_BYTES >> 20);
+        return ERR_TOO_LARGE;
     }
-    if (result == CURLE_OK) {
-        err_set(&r->failure, "the schema registry returned HTTP %ld and no schema; check %s",
-                status,
-                status == 401 || status == 403 ? "basic.auth.user.info or bearer.auth.token"
-                                               : "schema.registry.url");
-    } else {
+    return e;
+}
+
+/* Turns to the next address after `failure`. Returns ERR_NONE if the request should be repeated. */
+static enum err change_address(struct schema_registry *r, bool is_overloaded, int64_t now_ms,
+                               struct err_text *error)
+{
+    r->url_index = (r->url_index + 1) % r->urls.count;
+    if (++r->failed_urls < r->urls.count) {
+        return ERR_NONE;
+    }
+    r->failed_urls = 0;
+    if (is_overloaded && r->retries < MAX_RETRIES) {
+        r->send_at_ms = now_ms + (FIRST_BACKOFF_MS << r->retries++);
+        return ERR_NONE;
+    }
+    r->retry_at_ms = now_ms + SCHEMA_RETRY_MS;
+    *error = r->failure;
+    return ERR_UNREACHABLE;
+}
+
+static enum err handle_refusal(struct schema_registry *r, bool by_guid, long status,
+                               json_int_t code, int64_t now_ms, struct err_text *error)
+{
+    struct document *document = &r->documents[r->read_count];
+    bool is_overloaded = status == 408 || status == 429 || (status >= 502 && status <= 504);
+    if (document->optional_query != NULL && !is_overloaded && status != 401) {
+        document->optional_query = NULL;
+        return ERR_NONE;
+    }
+    bool is_absent = code >= FIRST_NOT_FOUND && code <= LAST_NOT_FOUND;
+    if (r->read_count > 0 && (is_absent || status == 404)) {
+        err_set(error, "the registry does not have its reference %.100s at %.200s",
+                document->file.name, document->path);
+        return ERR_INVALID;
+    }
+    /* A registry without GUIDs does not know their path. */
+    if (is_absent || (by_guid && status == 404)) {
+        err_set(error, "it is not in the registry");
+        return ERR_NOT_FOUND;
+    }
+    /* These statuses can concern one schema, and say nothing about the others. */
+    bool is_specific = status == 400 || status == 403 || status == 422 || status == 500;
+    err_set(is_specific ? error : &r->failure,
+            "the schema registry returned HTTP %ld and no schema; check %s", status,
+            status == 401 || status == 403 ? "basic.auth.user.info or bearer.auth.token"
+            : status == 404 ? "schema.registry.url (Apicurio's ends in /apis/ccompat/v7)"
+            : status >= 500 || is_overloaded ? "the registry's log"
+                                             : "schema.registry.url");
+    return is_specific ? ERR_UNREACHABLE : change_address(r, is_overloaded, now_ms, error);
+}
+
+/* Returns ERR_NONE if the fetch goes on or is complete. */
+static enum err handle_response(struct schema_registry *r, const struct schema_request *request,
+                                CURLcode result, int64_t now_ms, struct schema_source *out,
+                                struct err_text *error)
+{
+    if (result == CURLE_WRITE_ERROR) {
+        err_set(error, "the registry's response is larger than %d MiB", MAX_RESPONSE_BYTES >> 20);
+        return ERR_TOO_LARGE;
+    }
+    if (result != CURLE_OK) {
         bool untrusted =
             result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
         err_set(&r->failure, "schema registry: %s; check schema.registry.%s",
                 curl_easy_strerror(result), untrusted ? "ssl.truststore.location" : "url");
+        return change_address(r, false, now_ms, error);
     }
-    r->url_index = (r->url_index + 1) % r->urls.count;
-    if (++r->failed_urls == r->urls.count) {
+    long status = 0;
+    curl_easy_getinfo(r->request, CURLINFO_RESPONSE_CODE, &status);
+    json_t *body = json_loadb((const char *)r->response.data, r->response.size, 0, NULL);
+    enum err e;
+    if (status == 200 && json_is_string(json_object_get(body, "schema"))) {
         r->failed_urls = 0;
-        r->retry_at_ms = now_ms + RETRY_MS;
+        e = accept_document(r, body, out, error);
+    } else {
+        e = handle_refusal(r, request->guid[0] != '\0', status,
+                           json_integer_value(json_object_get(body, "error_code")), now_ms, error);
+    }
+    json_decref(body);
+    return e;
+}
+
+/* Lists a document after those that it refers to. */
+static void list_document(struct schema_registry *r, int position, struct schema_source *out)
+{
+    struct document *document = &r->documents[position];
+    if (!document->is_listed) {
+        document->is_listed = true;
+        for (size_t i = 0; i < document->reference_count; i++) {
+            list_document(r, document->references[i], out);
+        }
+        out->files[out->file_count++] = document->file;
     }
 }
 
-static enum err decode_with(const struct schema *schema, struct message_field *field,
-                            struct bytes *storage, struct err_text *error)
+static void start_fetch(struct schema_registry *r, const struct schema_request *request,
+                        struct arena *arena)
 {
-    struct wire_bytes data = {field->raw.data + FRAMING_BYTES, field->raw.size - FRAMING_BYTES};
-    if (schema->error != ERR_NONE) {
-        err_set(error, "schema %d %s", (int)schema->id, schema->error_text);
-        return schema->error;
+    struct document *root = &r->documents[0];
+    *root = (struct document){.file.name = ""};
+    if (request->guid[0] != '\0') {
+        root->path = arena_printf(arena, "/schemas/guids/%s", request->guid);
+    } else {
+        root->path = arena_printf(arena, "/schemas/ids/%d", (int)request->id);
+        root->optional_query = arena_printf(arena, "subject=%s", escape(arena, request->subject));
     }
-    if (schema->avro != NULL) {
-        enum err e = avro_json_decode(schema->avro, data, storage, error);
-        if (e != ERR_NONE) {
-            err_wrap(error, "the data cannot be read with schema %d", (int)schema->id);
-            return e;
-        }
-        data = (struct wire_bytes){storage->data, (int32_t)storage->size};
-    }
-    field->schema_id = schema->id;
-    field->decoded = data;
-    return ERR_NONE;
+    r->document_count = 1;
+    r->read_count = r->retries = 0;
+    r->failed_urls = 0;
 }
 
-enum err schema_registry_decode(struct schema_registry *r, struct message_field *field,
-                                struct bytes *storage, int64_t now_ms, struct err_text *error)
+enum err schema_registry_fetch(struct schema_registry *r, const struct schema_request *request,
+                               int64_t now_ms, struct schema_source *out, struct err_text *error)
 {
-    if (field->raw.size < FRAMING_BYTES || field->raw.data[0] != 0) {
-        return ERR_NONE;
-    }
-    struct wire_in in = wire_in_of(field->raw.data + 1, FRAMING_BYTES - 1);
-    int32_t id = wire_get_i32(&in);
-    if (id <= 0) {
-        return ERR_NONE;
-    }
-    for (int i = 0; i < r->schema_count; i++) {
-        if (r->schemas[i].id == id) {
-            return decode_with(&r->schemas[i], field, storage, error);
-        }
-    }
-    if (r->schema_count == MAX_SCHEMAS) {
-        err_set(error, "the records name more than %d schemas; read a smaller range", MAX_SCHEMAS);
-        return ERR_TOO_LARGE;
-    }
-    if (r->cached_bytes >= MAX_CACHED_BYTES) {
-        err_set(error, "the records' schemas exceed %d MiB; read a smaller range",
-                MAX_CACHED_BYTES >> 20);
-        return ERR_TOO_LARGE;
-    }
+    int unused;
     if (now_ms < r->retry_at_ms) {
         *error = r->failure;
         return ERR_UNREACHABLE;
     }
-    fetch_schema(r, id, now_ms);
-    return ERR_BUSY;
+    if (r->document_count == 0) {
+        start_fetch(r, request, &out->arena);
+    }
+    if (!r->in_flight && now_ms >= r->send_at_ms) {
+        send_request(r, &r->documents[r->read_count], request->query);
+    }
+    curl_multi_perform(r->multi, &unused);
+    const CURLMsg *done = curl_multi_info_read(r->multi, &unused);
+    if (done == NULL) {
+        return ERR_BUSY;
+    }
+    CURLcode result = done->data.result;
+    curl_multi_remove_handle(r->multi, r->request);
+    r->in_flight = false;
+    enum err e = handle_response(r, request, result, now_ms, out, error);
+    if (e == ERR_NONE && r->read_count < r->document_count) {
+        return ERR_BUSY;
+    }
+    if (e == ERR_NONE) {
+        out->files = arena_array(&out->arena, (size_t)r->document_count, sizeof *out->files);
+        list_document(r, 0, out);
+    }
+    r->document_count = 0;
+    return e;
 }

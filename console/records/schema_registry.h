@@ -1,25 +1,39 @@
-/* Decodes keys and values that use the framing of Confluent's Schema Registry: a zero byte, a
- * big-endian 32-bit schema id, and the data. Schemas are fetched without blocking and are cached.
- */
+/* Fetches schemas, one at a time and without blocking, from a registry with Confluent's REST API.
+ *
+ * Happy path: one request reads the schema, and one more reads each schema that it refers to. Only
+ * requests that Confluent's, Redpanda's, Apicurio's and Karapace's registries share are relied on:
+ * a request that fails is repeated without its optional parameters.
+ *
+ * Failure modes: an address that is unreachable, overloaded or refuses the credentials is replaced
+ * by the next. If all fail, every fetch fails at once for SCHEMA_RETRY_MS. Error messages omit the
+ * address, which may contain a password. */
 #ifndef CONSOLE_RECORDS_SCHEMA_REGISTRY_H
 #define CONSOLE_RECORDS_SCHEMA_REGISTRY_H
 
-#include "console/records/message.h"
+#include "console/records/schema_format.h"
+
+enum { SCHEMA_RETRY_MS = 30000 };
 
 struct schema_registry;
 struct settings;
+
+struct schema_request {
+    int32_t id;
+    const char *guid;    /* If this is not "", it is used instead of the id. */
+    const char *subject; /* Selects the context of the id, as in Confluent's deserializers. */
+    const char *query;   /* Added to every request, or NULL. */
+};
 
 /* Returns NULL unless `settings` (client_config.h), which must outlive the result, has
  * schema.registry.url. `timeout_ms` applies to each HTTP request. */
 struct schema_registry *schema_registry_new(const struct settings *settings, int64_t timeout_ms);
 void schema_registry_free(struct schema_registry *r); /* Accepts NULL. */
 
-/* Decodes field->raw if it has the framing. field->decoded then points into `storage`.
+/* Fills `out`, which starts zeroed and whose arena the caller frees whatever the result.
  *
- * ERR_BUSY means that the schema is being fetched: repeat the same call shortly. Other errors set
- * `error`: ERR_NOT_FOUND if the registry has no such schema, ERR_UNREACHABLE if the request failed,
- * ERR_UNSUPPORTED for an unusable schema, or an error of avro_json_decode(). */
-enum err schema_registry_decode(struct schema_registry *r, struct message_field *field,
-                                struct bytes *storage, int64_t now_ms, struct err_text *error);
+ * ERR_BUSY means that the same call must be repeated shortly, before any other. Other errors set
+ * `error`. ERR_NOT_FOUND means that the registry does not have the schema itself. */
+enum err schema_registry_fetch(struct schema_registry *r, const struct schema_request *request,
+                               int64_t now_ms, struct schema_source *out, struct err_text *error);
 
 #endif

@@ -63,6 +63,7 @@ static const struct key_binding table[] = {
     {INPUT_REPUBLISH, "republish", "produce a copy of the selected record", {'R'}, 9},
     {INPUT_SEEK, "seek", "choose where to start reading messages", {'a'}, 9},
     {INPUT_FORMAT, "format", "show messages as text, JSON or hex", {'f'}, 10},
+    {INPUT_SCHEMA, "schema", "show the schemas of the record's key and value", {'I'}, 13},
     {INPUT_FILTER,
      "filter",
      "filter rows by a regular expression; a leading ! inverts it",

@@ -248,6 +248,18 @@ static void prompt_for_destination(struct ui *ui, bool republishing)
     command_open_prompt(ui, line);
 }
 
+static void open_schema(struct ui *ui)
+{
+    const struct message *m = require_record(ui);
+    if (m != NULL) {
+        view_stack_push(ui, &(struct view_target){.id = VIEW_SCHEMA,
+                                                  .topic = ui_view(ui)->scope.topic,
+                                                  .partition = m->partition,
+                                                  .message = m,
+                                                  .broker = MODEL_NO_BROKER});
+    }
+}
+
 static void copy_value(struct ui *ui, const struct message *m)
 {
     struct bytes text = {0};
@@ -308,6 +320,8 @@ bool record_commands_handle_key(struct ui *ui, int key)
         }
     } else if (input == INPUT_PRODUCE || input == INPUT_REPUBLISH) {
         prompt_for_destination(ui, input == INPUT_REPUBLISH);
+    } else if (input == INPUT_SCHEMA && view_supports_key(v->ops, input)) {
+        open_schema(ui);
     } else if (input == INPUT_COPY && selected != NULL) {
         copy_value(ui, selected);
     } else {

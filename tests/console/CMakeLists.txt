@@ -53,7 +53,8 @@ foreach(case Users Acls Quotas Logins)
 endforeach()
 
 add_test(NAME console_records COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_records.py -v)
-set_tests_properties(console_records PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
+add_test(NAME console_schemas COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_schemas.py -v)
+set_tests_properties(console_records console_schemas PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
 add_test(NAME console_incidents COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_incidents.py)

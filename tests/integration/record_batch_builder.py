@@ -31,12 +31,14 @@ def varint(value):
     return bytes(out) + bytes([value])
 
 
-def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None, timestamp_ms=None):
+def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None, timestamp_ms=None, headers=None):
     """Returns a batch with one record for each byte string in `values`. A producer is (id, epoch)."""
     records = bytearray()
+    pairs = (headers or {}).items()
+    header_bytes = varint(len(pairs)) + b''.join(varint(len(part)) + part for pair in pairs for part in pair)
     for i, value in enumerate(values):
         key = varint(len(keys[i])) + keys[i] if keys else b'\1'
-        record = b'\0\0' + varint(i) + key + varint(len(value)) + value + b'\0'
+        record = b'\0\0' + varint(i) + key + varint(len(value)) + value + header_bytes
         records += varint(len(record)) + record
     now = timestamp_ms or int(time.time() * 1000)
     count = len(values)

@@ -107,6 +107,18 @@ python_clients() {
     try kafka-python "$venv/bin/python" -B $HERE/python/check_kafka_python.py "$ADDRESS"
 }
 
+# Has its own environment, because it needs a newer confluent-kafka than the other tests.
+console_schemas() {
+    local python=$CACHE/python-schemas/bin/python
+    "$python" -c 'import confluent_kafka.schema_registry.protobuf' 2>/dev/null || {
+        python3 -m venv "$CACHE/python-schemas" &&
+            "$python" -m pip install -q 'confluent-kafka[avro,json,protobuf]==2.16.2' protobuf==7.37.1 fastavro==1.14.0
+    } >"$WORK/pip.out" 2>&1 || { skip console-schemas 'confluent-kafka could not be installed'; return; }
+    try console-schemas "$python" -B $HERE/python/check_schemas.py "$ADDRESS"
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] ||
+        TIME_LIMIT=600 try console-apicurio $HERE/with_apicurio.sh "$python" -B $HERE/python/check_schemas.py "$ADDRESS"
+}
+
 node_client() {
     have npm || { skip kafkajs 'npm is not installed'; return; }
     mkdir -p "$CACHE/node" && cp $HERE/node/package.json $HERE/node/*.js "$CACHE/node/"
@@ -296,6 +308,7 @@ python_clients
 node_client
 go_client
 java_client
+console_schemas
 kill "$BROKER_PID"
 wait "$BROKER_PID"
 code=$?

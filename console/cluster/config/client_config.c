@@ -88,7 +88,7 @@ const struct setting_def client_config_defs[] = {
         "allowed TLS versions; the oldest one listed is the minimum"),
 
     ROW("schema.registry.url", SETTING_LIST, NULL, NULL, 0,
-        "http or https addresses of the schema registry with which to decode Avro records"),
+        "http or https addresses of the schema registry with which to decode records"),
     ROW("schema.registry.ssl.truststore.location", SETTING_STRING, NULL, NULL, 0,
         "CA certificates for the schema registry, in PEM format; defaults to the system trust "
         "store"),
@@ -96,6 +96,15 @@ const struct setting_def client_config_defs[] = {
         "USER:PASSWORD for the schema registry"),
     ROW("bearer.auth.token", SETTING_PASSWORD, NULL, NULL, 0,
         "bearer token for the schema registry"),
+    ROW("protobuf.files", SETTING_LIST, NULL, NULL, SETTING_BARNABAS_ONLY,
+        ".proto files or descriptor sets with which to decode Protobuf without a registry"),
+    ROW("protobuf.import.paths", SETTING_LIST, NULL, NULL, SETTING_BARNABAS_ONLY,
+        "directories that hold the imports of the .proto files, besides their own directories"),
+    ROW("protobuf.key.message", SETTING_LIST, NULL, NULL, SETTING_BARNABAS_ONLY,
+        "the message in the Protobuf files that keys hold, such as shop.OrderId"),
+    ROW("protobuf.value.message", SETTING_LIST, NULL, NULL, SETTING_BARNABAS_ONLY,
+        "the message in the Protobuf files that values hold, such as shop.Order, or "
+        "orders=shop.Order for one topic"),
 
     IGNORED("sasl.client.callback.handler.class"),
     IGNORED("sasl.kerberos.service.name"),

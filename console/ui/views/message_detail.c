@@ -1,4 +1,5 @@
-/* The views of one record in full: a record that was read, or one that is about to be produced. */
+/* The views of one record in full: a record that was read, its schemas, or one that is about to be
+ * produced. */
 #include "console/ui/views/message_detail.h"
 
 #include <inttypes.h>
@@ -46,6 +47,9 @@ static void add_field(struct message_lines *lines, const char *name,
     }
     if (field->schema_id > 0) {
         text_add(title, ", schema %d", (int)field->schema_id);
+    } else if (!uuid_is_zero(&field->schema_guid)) {
+        char guid[MESSAGE_GUID_BYTES];
+        text_add(title, ", schema %s", message_format_guid(&field->schema_guid, guid));
     }
     add_text(lines, STYLE_TITLE, title);
     record_format_full(data, max_bytes, format, &body);
@@ -92,14 +96,29 @@ static void line_value(const struct row *row, struct cell *c)
 
 static const struct column column = {"", 20, 0, TEXT_LEFT, 0, line_value};
 
+static void add_rows(struct view *v, const struct message_lines *lines)
+{
+    v->extra = lines->items;
+    for (size_t i = 0; i < lines->count; i++) {
+        table_add(&v->table, (struct row){{"", (int64_t)i}, &lines->items[i], v});
+    }
+}
+
 static void load(struct view *v)
 {
     struct message_lines lines = {.limit = MAX_LINES};
     message_lines_add(&lines, v->message, v->format);
-    v->extra = lines.items;
-    for (size_t i = 0; i < lines.count; i++) {
-        table_add(&v->table, (struct row){{"", (int64_t)i}, &lines.items[i], v});
+    add_rows(v, &lines);
+}
+
+static void load_schema(struct view *v)
+{
+    struct message_lines lines = {.limit = MAX_LINES};
+    add_text(&lines, STYLE_NORMAL, v->schema.text.size > 0 ? (char *)v->schema.text.data : "");
+    if (v->schema.next_part < MESSAGE_PART_COUNT) {
+        add_text(&lines, STYLE_DIM, "Reading the schema...");
     }
+    add_rows(v, &lines);
 }
 
 static bool record_head(const struct view *v, int index, struct cell *line)
@@ -137,6 +156,15 @@ const struct view_ops view_message = {
     .parts = 1u << MODEL_CLUSTER,
     .shows_records = true,
     .load = load,
+    .head = record_head,
+};
+
+const struct view_ops view_schema = {
+    .name = "schema",
+    .columns = &column,
+    .column_count = 1,
+    .parts = 1u << MODEL_CLUSTER,
+    .load = load_schema,
     .head = record_head,
 };
 

@@ -22,6 +22,7 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_MESSAGE] = &view_message,
     [VIEW_CONTEXTS] = &view_contexts,
     [VIEW_DRAFT] = &view_draft,
+    [VIEW_SCHEMA] = &view_schema,
     [VIEW_DIR_REPLICAS] = &view_dir_replicas,
     [VIEW_DAMAGE] = &view_damage,
     [VIEW_CLIENTS] = &view_clients,
@@ -52,7 +53,8 @@ bool view_is_specific_key(enum input input)
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
            input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
            input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE ||
-           input == INPUT_MUTE || input == INPUT_QUOTA || input == INPUT_WHAT_IF;
+           input == INPUT_MUTE || input == INPUT_QUOTA || input == INPUT_WHAT_IF ||
+           input == INPUT_SCHEMA;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -98,6 +100,8 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops == &view_topics || ops == &view_messages;
     case INPUT_SEEK:
         return ops == &view_messages;
+    case INPUT_SCHEMA:
+        return ops == &view_messages || ops == &view_message;
     case INPUT_REPUBLISH:
     case INPUT_FORMAT:
         return ops->shows_records;
@@ -207,6 +211,7 @@ void view_free(struct view *v)
     mem_free(v->message);
     mem_free(v->scope.rack);
     mem_free(v->scope.nodes);
+    bytes_free(&v->schema.text);
     mem_free(v->scope.command);
     mem_free(v->scope.topic);
     mem_free(v->scope.transaction);

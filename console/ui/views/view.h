@@ -36,6 +36,7 @@ enum view_id {
     VIEW_MESSAGES,     /* The records of a topic or partition that match a query. */
     VIEW_MESSAGE,      /* One record in full. */
     VIEW_DRAFT,        /* The preview of a record to produce. */
+    VIEW_SCHEMA,       /* The schemas of one record's key and value. */
     VIEW_CONTEXTS,     /* The clusters defined in console.ini. */
     VIEW_EXPLAIN,      /* How the ACLs decide one request. */
     VIEW_TRANSACTION,  /* The partitions of one transaction. */
@@ -99,7 +100,13 @@ struct view {
     struct key_summary *keys;
     /* VIEW_MESSAGES holds a reference to a list that record_session.h fills. */
     struct record_list *records;
-    struct message *message; /* The record that VIEW_MESSAGE or VIEW_DRAFT shows and owns. */
+    struct message *message; /* The record that a view of one record shows and owns. */
+    /* For VIEW_SCHEMA. schema_session.h appends the text of one part after the other. */
+    struct {
+        bool is_requested;
+        enum message_part next_part;
+        struct bytes text;
+    } schema;
     enum record_format format;
     /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */
     const struct view_contexts *contexts;
@@ -206,6 +213,7 @@ extern const struct view_ops view_group;
 extern const struct view_ops view_messages;
 extern const struct view_ops view_message;
 extern const struct view_ops view_draft;
+extern const struct view_ops view_schema;
 extern const struct view_ops view_contexts;
 extern const struct view_ops view_users;
 extern const struct view_ops view_acls;

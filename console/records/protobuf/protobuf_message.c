@@ -1,0 +1,246 @@
+#include "console/records/protobuf/protobuf_message.h"
+
+#include <protobuf-c/protobuf-c.h>
+#include <string.h>
+
+enum { ALLOCATION_OVERHEAD_BYTES = 16 };
+
+/* A parsed message is a ProtobufCMessage and an array of these: one for each field, then one for
+ * each oneof, whose members share it. */
+struct slot {
+    union {
+        size_t count;              /* Of a repeated field. */
+        protobuf_c_boolean is_set; /* Of a single field. */
+        uint32_t number;           /* Of the member of a oneof that is set. */
+    };
+    union {
+        uint8_t *items;
+        ProtobufCBinaryData largest_value;
+    };
+};
+
+enum representation { SIGNED, UNSIGNED, REAL, BYTES };
+
+/* Strings are parsed as bytes, because they may contain a zero byte. */
+static const struct {
+    const char *name;
+    ProtobufCType parsed_as;
+    enum representation representation;
+    size_t size;
+} kinds[PROTOBUF_KIND_END] = {
+    [PROTOBUF_DOUBLE] = {"double", PROTOBUF_C_TYPE_DOUBLE, REAL, 8},
+    [PROTOBUF_FLOAT] = {"float", PROTOBUF_C_TYPE_FLOAT, REAL, 4},
+    [PROTOBUF_INT64] = {"int64", PROTOBUF_C_TYPE_INT64, SIGNED, 8},
+    [PROTOBUF_UINT64] = {"uint64", PROTOBUF_C_TYPE_UINT64, UNSIGNED, 8},
+    [PROTOBUF_INT32] = {"int32", PROTOBUF_C_TYPE_INT32, SIGNED, 4},
+    [PROTOBUF_FIXED64] = {"fixed64", PROTOBUF_C_TYPE_FIXED64, UNSIGNED, 8},
+    [PROTOBUF_FIXED32] = {"fixed32", PROTOBUF_C_TYPE_FIXED32, UNSIGNED, 4},
+    [PROTOBUF_BOOL] = {"bool", PROTOBUF_C_TYPE_INT64, SIGNED, 8},
+    [PROTOBUF_STRING] = {"string", PROTOBUF_C_TYPE_BYTES, BYTES, sizeof(ProtobufCBinaryData)},
+    [PROTOBUF_GROUP] = {"group", PROTOBUF_C_TYPE_BYTES, BYTES, sizeof(ProtobufCBinaryData)},
+    [PROTOBUF_MESSAGE] = {"message", PROTOBUF_C_TYPE_BYTES, BYTES, sizeof(ProtobufCBinaryData)},
+    [PROTOBUF_BYTES] = {"bytes", PROTOBUF_C_TYPE_BYTES, BYTES, sizeof(ProtobufCBinaryData)},
+    [PROTOBUF_UINT32] = {"uint32", PROTOBUF_C_TYPE_UINT32, UNSIGNED, 4},
+    [PROTOBUF_ENUM] = {"enum", PROTOBUF_C_TYPE_INT32, SIGNED, 4},
+    [PROTOBUF_SFIXED32] = {"sfixed32", PROTOBUF_C_TYPE_SFIXED32, SIGNED, 4},
+    [PROTOBUF_SFIXED64] = {"sfixed64", PROTOBUF_C_TYPE_SFIXED64, SIGNED, 8},
+    [PROTOBUF_SINT32] = {"sint32", PROTOBUF_C_TYPE_SINT32, SIGNED, 4},
+    [PROTOBUF_SINT64] = {"sint64", PROTOBUF_C_TYPE_SINT64, SIGNED, 8},
+};
+
+const char *protobuf_kind_name(enum protobuf_kind kind)
+{
+    return kinds[kind].name;
+}
+
+/* A single message that occurs several times is merged, so every occurrence is kept. */
+static bool is_merged(const struct protobuf_field *field)
+{
+    return field->kind == PROTOBUF_MESSAGE && !field->is_repeated && field->oneof == 0;
+}
+
+static size_t slot_offset(const struct protobuf_type *type, const struct protobuf_field *field)
+{
+    size_t index = field->oneof > 0 ? type->field_count + (size_t)field->oneof - 1
+                                    : (size_t)(field - type->fields);
+    return sizeof(ProtobufCMessage) + index * sizeof(struct slot);
+}
+
+static struct slot *slot_of(const struct protobuf_message *m, const struct protobuf_field *field)
+{
+    return (struct slot *)(void *)((char *)m->parsed + slot_offset(m->type, field));
+}
+
+void protobuf_type_prepare(struct protobuf_type *type, struct arena *arena)
+{
+    unsigned count = (unsigned)type->field_count;
+    ProtobufCFieldDescriptor *fields = arena_array(arena, count, sizeof *fields);
+    ProtobufCIntRange *ranges = arena_array(arena, count + 1, sizeof *ranges);
+    for (unsigned i = 0; i < count; i++) {
+        const struct protobuf_field *field = &type->fields[i];
+        size_t offset = slot_offset(type, field);
+        fields[i] = (ProtobufCFieldDescriptor){
+            .name = field->name,
+            .id = (uint32_t)field->number,
+            .label = field->is_repeated || is_merged(field) ? PROTOBUF_C_LABEL_REPEATED
+                                                            : PROTOBUF_C_LABEL_OPTIONAL,
+            .type = kinds[field->kind].parsed_as,
+            .quantifier_offset = (unsigned)offset,
+            .offset = (unsigned)(offset + offsetof(struct slot, items)),
+            .flags = field->oneof > 0 ? PROTOBUF_C_FIELD_FLAG_ONEOF : 0};
+        ranges[i] = (ProtobufCIntRange){field->number, i};
+    }
+    ranges[count].orig_index = count;
+    ProtobufCMessageDescriptor layout = {.magic = PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+                                         .name = type->name,
+                                         .sizeof_message =
+                                             sizeof(ProtobufCMessage) +
+                                             (count + type->oneof_count) * sizeof(struct slot),
+                                         .n_fields = count,
+                                         .fields = fields,
+                                         .n_field_ranges = count,
+                                         .field_ranges = ranges};
+    type->layout = arena_dup(arena, &layout, sizeof layout);
+}
+
+const struct protobuf_field *protobuf_type_find(const struct protobuf_type *type, int32_t number)
+{
+    size_t low = 0;
+    for (size_t high = type->field_count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (type->fields[middle].number < number) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low < type->field_count && type->fields[low].number == number ? &type->fields[low]
+                                                                         : NULL;
+}
+
+static void *allocate(void *ctx, size_t size)
+{
+    struct protobuf_memory *memory = ctx;
+    size += ALLOCATION_OVERHEAD_BYTES;
+    memory->is_exhausted |= memory->arena.used_bytes + size > memory->max_bytes;
+    return memory->is_exhausted ? NULL : arena_alloc(&memory->arena, size);
+}
+
+static void keep(void *ctx, void *pointer)
+{
+    (void)ctx;
+    (void)pointer;
+}
+
+/* Joins the occurrences of a message into the first, since their concatenation is their merger. */
+static bool merge(struct slot *slot, struct protobuf_memory *memory)
+{
+    ProtobufCBinaryData *parts = (void *)slot->items;
+    size_t size = 0;
+    for (size_t i = 0; i < slot->count; i++) {
+        size += parts[i].len;
+    }
+    ProtobufCBinaryData all = {0, allocate(memory, size)};
+    for (size_t i = 0; i < slot->count && all.data != NULL; i++) {
+        if (parts[i].len > 0) {
+            memcpy(all.data + all.len, parts[i].data, parts[i].len);
+            all.len += parts[i].len;
+        }
+    }
+    parts[0] = all;
+    slot->count = 1;
+    return all.data != NULL;
+}
+
+bool protobuf_message_parse(const struct protobuf_type *type, struct wire_bytes data,
+                            struct protobuf_memory *memory, struct protobuf_message *out)
+{
+    ProtobufCAllocator allocator = {allocate, keep, memory};
+    *out = (struct protobuf_message){
+        type, protobuf_c_message_unpack(type->layout, &allocator, (size_t)data.size, data.data)};
+    if (out->parsed == NULL) {
+        return false;
+    }
+    for (unsigned i = 0; i < out->parsed->n_unknown_fields; i++) {
+        uint32_t number = out->parsed->unknown_fields[i].tag;
+        if (number == 0 || number > PROTOBUF_MAX_FIELD_NUMBER) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < type->field_count; i++) {
+        struct slot *slot = slot_of(out, &type->fields[i]);
+        if (is_merged(&type->fields[i]) && slot->count > 1 && !merge(slot, memory)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+size_t protobuf_message_count(const struct protobuf_message *m, const struct protobuf_field *field)
+{
+    const struct slot *slot = slot_of(m, field);
+    return field->is_repeated || is_merged(field) ? slot->count
+           : field->oneof > 0                     ? slot->number == (uint32_t)field->number
+                                                  : slot->is_set != 0;
+}
+
+struct protobuf_value protobuf_message_get(const struct protobuf_message *m,
+                                           const struct protobuf_field *field, size_t index)
+{
+    struct protobuf_value value = {.bytes = {(const uint8_t *)"", 0}};
+    const struct slot *slot = slot_of(m, field);
+    size_t size = kinds[field->kind].size;
+    union {
+        int32_t i32;
+        int64_t i64;
+        uint32_t u32;
+        uint64_t u64;
+        float f32;
+        double f64;
+        ProtobufCBinaryData bytes;
+    } item;
+    if (index >= protobuf_message_count(m, field)) {
+        return value;
+    }
+    memcpy(&item,
+           field->is_repeated || is_merged(field) ? (const void *)(slot->items + index * size)
+                                                  : (const void *)&slot->largest_value,
+           size);
+    switch (kinds[field->kind].representation) {
+    case SIGNED:
+        value.integer = size == 4 ? item.i32 : item.i64;
+        break;
+    case UNSIGNED:
+        value.natural = size == 4 ? item.u32 : item.u64;
+        break;
+    case REAL:
+        value.real = size == 4 ? (double)item.f32 : item.f64;
+        break;
+    case BYTES:
+        if (item.bytes.len > 0) {
+            value.bytes = (struct wire_bytes){item.bytes.data, (int32_t)item.bytes.len};
+        }
+        break;
+    }
+    return value;
+}
+
+bool protobuf_message_get_unknown(const struct protobuf_message *m, size_t index,
+                                  struct protobuf_field *field, struct protobuf_value *value)
+{
+    if (index >= m->parsed->n_unknown_fields) {
+        return false;
+    }
+    const ProtobufCMessageUnknownField *unknown = &m->parsed->unknown_fields[index];
+    struct wire_in in = wire_in_of(unknown->data, unknown->len);
+    bool is_varint = unknown->wire_type == PROTOBUF_C_WIRE_TYPE_VARINT;
+    *field = (struct protobuf_field){.number = (int32_t)unknown->tag,
+                                     .kind = is_varint ? PROTOBUF_UINT64 : PROTOBUF_BYTES};
+    *value = (struct protobuf_value){0};
+    if (is_varint || unknown->wire_type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED) {
+        value->natural = wire_get_uvarint(&in);
+    }
+    size_t left = wire_in_left(&in);
+    value->bytes = (struct wire_bytes){unknown->data + unknown->len - left, (int32_t)left};
+    return true;
+}

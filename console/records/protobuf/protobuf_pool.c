@@ -1,0 +1,502 @@
+#include "console/records/protobuf/protobuf_pool.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+
+enum {
+    MAX_NAME_BYTES = 1024,
+    MAX_NESTING = 32,
+    MAX_POOL_BYTES = 32 << 20,
+    MAX_PARSING_BYTES = 128 << 20
+};
+
+/* Field numbers in descriptor.proto. */
+enum { NAME = 1, SET_FILE = 1, ENUM_VALUE = 2, VALUE_NUMBER = 2, OPTIONS_MAP_ENTRY = 7 };
+enum {
+    FILE_PACKAGE = 2,
+    FILE_IMPORT,
+    FILE_MESSAGE,
+    FILE_ENUM,
+    FILE_EXTENSION = 7,
+    FILE_SYNTAX = 12
+};
+enum {
+    MESSAGE_FIELD = 2,
+    MESSAGE_NESTED,
+    MESSAGE_ENUM,
+    MESSAGE_EXTENSION = 6,
+    MESSAGE_OPTIONS,
+    MESSAGE_ONEOF
+};
+enum {
+    FIELD_EXTENDEE = 2,
+    FIELD_NUMBER,
+    FIELD_LABEL,
+    FIELD_KIND,
+    FIELD_TYPE_NAME,
+    FIELD_ONEOF = 9,
+    FIELD_OPTIONAL = 17
+};
+enum { LABEL_REPEATED = 3 };
+
+enum descriptor { SET, SOURCE, MESSAGE, OPTIONS, ONEOF, FIELD, ENUM, VALUE, DESCRIPTOR_COUNT };
+
+/* The fields of each descriptor that are read: strings and messages, then integers. */
+static const int32_t descriptor_fields[DESCRIPTOR_COUNT][2][8] = {
+    [SET] = {{SET_FILE}},
+    [SOURCE] = {{NAME, FILE_PACKAGE, FILE_IMPORT, FILE_MESSAGE, FILE_ENUM, FILE_EXTENSION,
+                 FILE_SYNTAX}},
+    [MESSAGE] = {{NAME, MESSAGE_FIELD, MESSAGE_NESTED, MESSAGE_ENUM, MESSAGE_EXTENSION,
+                  MESSAGE_OPTIONS, MESSAGE_ONEOF}},
+    [OPTIONS] = {{0}, {OPTIONS_MAP_ENTRY}},
+    [ONEOF] = {{NAME}},
+    [FIELD] = {{NAME, FIELD_EXTENDEE, FIELD_TYPE_NAME},
+               {FIELD_NUMBER, FIELD_LABEL, FIELD_KIND, FIELD_ONEOF, FIELD_OPTIONAL}},
+    [ENUM] = {{NAME, ENUM_VALUE}},
+    [VALUE] = {{NAME}, {VALUE_NUMBER}},
+};
+
+struct named_type {
+    struct protobuf_type type;
+    struct named_type *previous;
+    UT_hash_handle hh;
+};
+
+/* A field or an enum value, until protobuf_pool_link() gives it to its type. */
+struct declaration {
+    struct protobuf_field field;
+    struct protobuf_type *owner; /* NULL for an extension. */
+    const char *scope;
+    const char *type_name;
+    const char *extendee;
+    size_t position;
+};
+
+struct file_name {
+    bool is_added; /* Otherwise the file is only imported. */
+    UT_hash_handle hh;
+};
+
+struct protobuf_pool {
+    struct arena arena;
+    struct named_type *types; /* By name. */
+    struct named_type *newest_type;
+    struct protobuf_type last_file;
+
+    /* These are used only until the pool is linked. */
+    struct protobuf_memory memory;
+    struct protobuf_type descriptors[DESCRIPTOR_COUNT];
+    struct file_name *files;
+    struct declaration *declarations;
+    size_t declaration_count;
+    size_t declaration_capacity;
+    bool is_proto3; /* Of the file that is being added. */
+    struct err_text *error;
+};
+
+static int compare_fields(const void *a, const void *b)
+{
+    return ((const struct protobuf_field *)a)->number - ((const struct protobuf_field *)b)->number;
+}
+
+struct protobuf_pool *protobuf_pool_new(void)
+{
+    struct protobuf_pool *pool = mem_zalloc(sizeof *pool);
+    pool->memory.max_bytes = MAX_PARSING_BYTES;
+    for (int i = 0; i < DESCRIPTOR_COUNT; i++) {
+        struct protobuf_type *type = &pool->descriptors[i];
+        type->fields = arena_array(&pool->memory.arena, 16, sizeof *type->fields);
+        for (int is_integer = 0; is_integer < 2; is_integer++) {
+            for (const int32_t *number = descriptor_fields[i][is_integer]; *number != 0; number++) {
+                type->fields[type->field_count++] =
+                    (struct protobuf_field){.number = *number,
+                                            .kind = is_integer ? PROTOBUF_INT32 : PROTOBUF_BYTES,
+                                            .is_repeated = !is_integer};
+            }
+        }
+        qsort(type->fields, type->field_count, sizeof *type->fields, compare_fields);
+        protobuf_type_prepare(type, &pool->memory.arena);
+    }
+    return pool;
+}
+
+static void free_parsing_state(struct protobuf_pool *pool)
+{
+    HASH_CLEAR(hh, pool->files);
+    arena_free(&pool->memory.arena);
+    mem_free(pool->declarations);
+    pool->declarations = NULL;
+    pool->declaration_count = pool->declaration_capacity = 0;
+}
+
+void protobuf_pool_free(struct protobuf_pool *pool)
+{
+    if (pool != NULL) {
+        free_parsing_state(pool);
+        HASH_CLEAR(hh, pool->types);
+        arena_free(&pool->arena);
+        mem_free(pool);
+    }
+}
+
+size_t protobuf_pool_bytes(const struct protobuf_pool *pool)
+{
+    return pool->arena.used_bytes + pool->declaration_count * sizeof *pool->declarations;
+}
+
+static size_t count(const struct protobuf_message *m, int32_t number)
+{
+    return protobuf_message_count(m, protobuf_type_find(m->type, number));
+}
+
+static struct wire_bytes item(const struct protobuf_message *m, int32_t number, size_t index)
+{
+    return protobuf_message_get(m, protobuf_type_find(m->type, number), index).bytes;
+}
+
+/* Of several occurrences of a single field, the last one counts. */
+static struct wire_bytes last(const struct protobuf_message *m, int32_t number)
+{
+    return item(m, number, count(m, number) - 1);
+}
+
+static int32_t integer(const struct protobuf_message *m, int32_t number)
+{
+    return (int32_t)protobuf_message_get(m, protobuf_type_find(m->type, number), 0).integer;
+}
+
+static bool parse(struct protobuf_pool *pool, enum descriptor descriptor, struct wire_bytes data,
+                  struct protobuf_message *out)
+{
+    bool fits = protobuf_pool_bytes(pool) <= MAX_POOL_BYTES;
+    if (fits && protobuf_message_parse(&pool->descriptors[descriptor], data, &pool->memory, out)) {
+        return true;
+    }
+    err_set(pool->error, "the Protobuf descriptor is %s",
+            fits && !pool->memory.is_exhausted ? "malformed" : "too large");
+    return false;
+}
+
+/* Stores SCOPE.NAME, or NAME if the scope is empty. Names are printed without escaping. */
+static bool read_name(struct protobuf_pool *pool, const char *scope, struct wire_bytes name,
+                      const char **out)
+{
+    static const char allowed[] =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.";
+    if (strlen(scope) + (size_t)name.size < MAX_NAME_BYTES) {
+        *out = arena_printf(&pool->arena, "%s%s%.*s", scope, scope[0] != '\0' ? "." : "",
+                            (int)name.size, name.data);
+        if ((*out)[strspn(*out, allowed)] == '\0') {
+            return true;
+        }
+    }
+    err_set(pool->error, "the Protobuf descriptor has an invalid or overlong name");
+    return false;
+}
+
+static struct named_type *find_type(const struct protobuf_pool *pool, const void *name, size_t size)
+{
+    struct named_type *found;
+    HASH_FIND(hh, pool->types, name, size, found);
+    return found;
+}
+
+/* A second type of the same name is valid but cannot be found. */
+static struct protobuf_type *add_type(struct protobuf_pool *pool, const char *scope,
+                                      const struct protobuf_message *descriptor)
+{
+    struct named_type *named = arena_alloc(&pool->arena, sizeof *named);
+    if (!read_name(pool, scope, last(descriptor, NAME), &named->type.name)) {
+        return NULL;
+    }
+    size_t size = strlen(named->type.name);
+    named->previous = pool->newest_type;
+    pool->newest_type = named;
+    if (find_type(pool, named->type.name, size) == NULL) {
+        HASH_ADD_KEYPTR(hh, pool->types, named->type.name, size, named);
+    }
+    return &named->type;
+}
+
+static void declare(struct protobuf_pool *pool, struct declaration declaration)
+{
+    declaration.position = pool->declaration_count;
+    *MEM_PUSH(pool->declarations, pool->declaration_count, pool->declaration_capacity) =
+        declaration;
+}
+
+static bool add_fields(struct protobuf_pool *pool, const char *scope, struct protobuf_type *owner,
+                       const struct protobuf_message *parent, int32_t number)
+{
+    for (size_t i = 0; i < count(parent, number); i++) {
+        struct protobuf_message m;
+        struct declaration d = {.owner = owner, .scope = scope};
+        if (!parse(pool, FIELD, item(parent, number, i), &m) ||
+            !read_name(pool, owner == NULL ? scope : "", last(&m, NAME), &d.field.name) ||
+            !read_name(pool, "", last(&m, FIELD_TYPE_NAME), &d.type_name) ||
+            !read_name(pool, "", last(&m, FIELD_EXTENDEE), &d.extendee)) {
+            return false;
+        }
+        uint32_t kind = (uint32_t)integer(&m, FIELD_KIND);
+        uint32_t oneof = (uint32_t)integer(&m, FIELD_ONEOF);
+        bool in_oneof = count(&m, FIELD_ONEOF) > 0;
+        d.field.number = integer(&m, FIELD_NUMBER);
+        d.field.is_repeated = integer(&m, FIELD_LABEL) == LABEL_REPEATED;
+        if (kind >= PROTOBUF_KIND_END || d.field.number <= 0 ||
+            d.field.number > PROTOBUF_MAX_FIELD_NUMBER ||
+            (in_oneof && (owner == NULL || oneof >= owner->oneof_count || d.field.is_repeated))) {
+            err_set(pool->error, "the Protobuf field %s of %s is invalid", d.field.name, scope);
+            return false;
+        }
+        /* The kind may be left out if the field names a type. */
+        d.field.kind = kind == 0 ? PROTOBUF_MESSAGE : (enum protobuf_kind)kind;
+        bool is_optional = integer(&m, FIELD_OPTIONAL) != 0;
+        d.field.has_presence = !pool->is_proto3 || in_oneof || is_optional || owner == NULL;
+        d.field.oneof = in_oneof && !is_optional ? (int)oneof + 1 : 0;
+        if (owner == NULL) {
+            d.field.name = arena_printf(&pool->arena, "[%s]", d.field.name);
+        }
+        declare(pool, d);
+    }
+    return true;
+}
+
+static bool add_enums(struct protobuf_pool *pool, const char *scope,
+                      const struct protobuf_message *parent, int32_t number)
+{
+    for (size_t i = 0; i < count(parent, number); i++) {
+        struct protobuf_message m;
+        struct protobuf_type *type;
+        if (!parse(pool, ENUM, item(parent, number, i), &m) ||
+            (type = add_type(pool, scope, &m)) == NULL) {
+            return false;
+        }
+        type->is_enum = true;
+        for (size_t k = 0; k < count(&m, ENUM_VALUE); k++) {
+            struct protobuf_message value;
+            struct declaration d = {.owner = type};
+            if (!parse(pool, VALUE, item(&m, ENUM_VALUE, k), &value) ||
+                !read_name(pool, "", last(&value, NAME), &d.field.name)) {
+                return false;
+            }
+            d.field.number = integer(&value, VALUE_NUMBER);
+            declare(pool, d);
+        }
+    }
+    return true;
+}
+
+static bool add_oneofs(struct protobuf_pool *pool, struct protobuf_type *type,
+                       const struct protobuf_message *descriptor)
+{
+    type->oneof_count = count(descriptor, MESSAGE_ONEOF);
+    type->oneofs = arena_array(&pool->arena, type->oneof_count, sizeof *type->oneofs);
+    for (size_t i = 0; i < type->oneof_count; i++) {
+        struct protobuf_message m;
+        if (!parse(pool, ONEOF, item(descriptor, MESSAGE_ONEOF, i), &m) ||
+            !read_name(pool, "", last(&m, NAME), &type->oneofs[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool add_messages(struct protobuf_pool *pool, struct protobuf_type *outer,
+                         const struct protobuf_message *parent, int32_t number, int depth)
+{
+    outer->nested_count = count(parent, number);
+    outer->nested = arena_array(&pool->arena, outer->nested_count, sizeof(void *));
+    if (depth > MAX_NESTING && outer->nested_count > 0) {
+        err_set(pool->error, "Protobuf types are nested more than %d deep", MAX_NESTING);
+        return false;
+    }
+    for (size_t i = 0; i < outer->nested_count; i++) {
+        struct protobuf_message m;
+        struct protobuf_message options;
+        struct protobuf_type *type;
+        if (!parse(pool, MESSAGE, item(parent, number, i), &m) ||
+            !parse(pool, OPTIONS, last(&m, MESSAGE_OPTIONS), &options) ||
+            (type = add_type(pool, outer->name, &m)) == NULL || !add_oneofs(pool, type, &m) ||
+            !add_fields(pool, type->name, type, &m, MESSAGE_FIELD) ||
+            !add_fields(pool, type->name, NULL, &m, MESSAGE_EXTENSION) ||
+            !add_enums(pool, type->name, &m, MESSAGE_ENUM) ||
+            !add_messages(pool, type, &m, MESSAGE_NESTED, depth + 1)) {
+            return false;
+        }
+        type->is_map_entry = integer(&options, OPTIONS_MAP_ENTRY) != 0;
+        outer->nested[i] = type;
+    }
+    return true;
+}
+
+static struct file_name *find_file(struct protobuf_pool *pool, struct wire_bytes name, bool create)
+{
+    struct file_name *file;
+    HASH_FIND(hh, pool->files, name.data, (size_t)name.size, file);
+    if (file == NULL && create) {
+        file = arena_alloc(&pool->memory.arena, sizeof *file);
+        HASH_ADD_KEYPTR(hh, pool->files, name.data, (size_t)name.size, file);
+    }
+    return file;
+}
+
+static bool add_file(struct protobuf_pool *pool, const struct protobuf_message *m,
+                     struct protobuf_type *file)
+{
+    struct wire_bytes syntax = last(m, FILE_SYNTAX);
+    pool->is_proto3 = syntax.size == 6 && memcmp(syntax.data, "proto3", 6) == 0;
+    find_file(pool, last(m, NAME), true)->is_added = true;
+    for (size_t i = 0; i < count(m, FILE_IMPORT); i++) {
+        find_file(pool, item(m, FILE_IMPORT, i), true);
+    }
+    return read_name(pool, "", last(m, FILE_PACKAGE), &file->name) &&
+           add_messages(pool, file, m, FILE_MESSAGE, 1) &&
+           add_enums(pool, file->name, m, FILE_ENUM) &&
+           add_fields(pool, file->name, NULL, m, FILE_EXTENSION);
+}
+
+bool protobuf_pool_add_set(struct protobuf_pool *pool, struct wire_bytes set,
+                           struct err_text *error)
+{
+    struct protobuf_message files;
+    struct protobuf_message file;
+    pool->error = error;
+    bool valid = parse(pool, SET, set, &files);
+    for (size_t i = 0; valid && i < count(&files, SET_FILE); i++) {
+        valid = parse(pool, SOURCE, item(&files, SET_FILE, i), &file) &&
+                add_file(pool, &file, &pool->last_file);
+    }
+    return valid;
+}
+
+static bool add_builtin_imports(struct protobuf_pool *pool)
+{
+    struct protobuf_message files;
+    struct protobuf_message file;
+    bool valid = parse(pool, SET, protobuf_builtin_imports, &files);
+    for (size_t i = valid ? count(&files, SET_FILE) : 0; valid && i > 0; i--) {
+        valid = parse(pool, SOURCE, item(&files, SET_FILE, i - 1), &file);
+        const struct file_name *name = valid ? find_file(pool, last(&file, NAME), false) : NULL;
+        if (name != NULL && !name->is_added) {
+            valid = add_file(pool, &file, &(struct protobuf_type){0});
+        }
+    }
+    return valid;
+}
+
+/* protoc writes names in full, after a dot. Other writers keep them relative to their scope. */
+static struct protobuf_type *resolve(const struct protobuf_pool *pool, const char *scope,
+                                     const char *name)
+{
+    char full[2 * MAX_NAME_BYTES + 2];
+    int size = name[0] == '.' ? 0 : (int)strlen(scope);
+    name += name[0] == '.';
+    for (int tried = 0;; tried++) {
+        snprintf(full, sizeof full, "%.*s%s%s", size, scope, size > 0 ? "." : "", name);
+        struct named_type *found = find_type(pool, full, strlen(full));
+        if (found != NULL || size == 0 || tried == 2 * MAX_NESTING) {
+            return found != NULL ? &found->type : NULL;
+        }
+        const char *dot = memrchr(scope, '.', (size_t)size);
+        size = dot != NULL ? (int)(dot - scope) : 0;
+    }
+}
+
+static bool resolve_field(const struct protobuf_pool *pool, struct declaration *d)
+{
+    struct protobuf_field *field = &d->field;
+    const char *missing = NULL;
+    if (d->owner == NULL) {
+        d->owner = resolve(pool, d->scope, d->extendee);
+        missing = d->owner == NULL || d->owner->is_enum ? d->extendee : NULL;
+    }
+    if (field->kind == PROTOBUF_MESSAGE || field->kind == PROTOBUF_ENUM ||
+        field->kind == PROTOBUF_GROUP) {
+        field->type = resolve(pool, d->scope, d->type_name);
+        if (field->type == NULL) {
+            missing = d->type_name;
+        } else if (field->type->is_enum) {
+            field->kind = PROTOBUF_ENUM;
+        } else {
+            field->kind = field->kind == PROTOBUF_GROUP ? PROTOBUF_GROUP : PROTOBUF_MESSAGE;
+            field->has_presence = true;
+        }
+    }
+    if (missing != NULL) {
+        err_set(pool->error, "the field %s of %s needs the type %s, which is not defined",
+                field->name, d->scope, missing + (missing[0] == '.'));
+    }
+    return missing == NULL;
+}
+
+static int compare_declarations(const void *left, const void *right)
+{
+    const struct declaration *a = left;
+    const struct declaration *b = right;
+    if (a->field.number != b->field.number) {
+        return a->field.number < b->field.number ? -1 : 1;
+    }
+    return a->position < b->position ? -1 : 1;
+}
+
+/* Of several enum aliases or extensions with one number, the first is kept. */
+static void distribute_fields(struct protobuf_pool *pool)
+{
+    if (pool->declaration_count > 0) {
+        qsort(pool->declarations, pool->declaration_count, sizeof *pool->declarations,
+              compare_declarations);
+    }
+    for (size_t i = 0; i < pool->declaration_count; i++) {
+        struct protobuf_type *type = pool->declarations[i].owner;
+        const struct protobuf_field *field = &pool->declarations[i].field;
+        if (type->fields == NULL) {
+            type->fields = arena_array(&pool->arena, type->field_count, sizeof *type->fields);
+            type->field_count = 0;
+        }
+        if (type->field_count == 0 || type->fields[type->field_count - 1].number != field->number) {
+            type->fields[type->field_count++] = *field;
+        }
+    }
+}
+
+bool protobuf_pool_link(struct protobuf_pool *pool, struct err_text *error)
+{
+    pool->error = error;
+    if (!add_builtin_imports(pool)) {
+        return false;
+    }
+    for (size_t i = 0; i < pool->declaration_count; i++) {
+        if (!resolve_field(pool, &pool->declarations[i])) {
+            return false;
+        }
+        pool->declarations[i].owner->field_count++;
+    }
+    distribute_fields(pool);
+    for (struct named_type *named = pool->newest_type; named != NULL; named = named->previous) {
+        struct protobuf_type *type = &named->type;
+        type->is_map_entry = type->is_map_entry && type->field_count == 2 &&
+                             type->fields[0].type == NULL &&
+                             type->fields[0].kind != PROTOBUF_BYTES &&
+                             type->fields[0].kind > PROTOBUF_FLOAT && !type->fields[1].is_repeated;
+        if (!type->is_enum) {
+            protobuf_type_prepare(type, &pool->arena);
+        }
+    }
+    free_parsing_state(pool);
+    return true;
+}
+
+const struct protobuf_type *protobuf_pool_find(const struct protobuf_pool *pool,
+                                               struct wire_bytes name)
+{
+    const struct named_type *found = find_type(pool, name.data, (size_t)name.size);
+    return found != NULL && !found->type.is_enum ? &found->type : NULL;
+}
+
+const struct protobuf_type *protobuf_pool_last_file(const struct protobuf_pool *pool)
+{
+    return &pool->last_file;
+}

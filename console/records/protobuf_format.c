@@ -1,0 +1,297 @@
+#include "console/records/protobuf_format.h"
+
+#include <errno.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/cluster/config/read_file.h"
+#include "console/records/message.h"
+#include "console/records/protobuf/protobuf_text.h"
+#include "console/records/protobuf/protoc.h"
+#include "console/records/protobuf_json.h"
+
+enum { MAX_INDEXES = 100, LENGTH_DELIMITED_FIELD_1 = 0x0a };
+
+/* A registry does not say what the schema's own file is called. */
+static const char root_name[] = "(schema)";
+
+struct compiled {
+    struct protobuf_pool *pool;
+    struct protoc *protoc;
+    struct bytes descriptors; /* A FileDescriptorSet of the files that need no compiling. */
+};
+
+static struct wire_bytes contents(const struct bytes *b)
+{
+    return (struct wire_bytes){b->data, (int32_t)b->size};
+}
+
+static void put_field_1(struct bytes *out, const void *data, size_t size)
+{
+    struct wire_out field = {.bytes = *out};
+    wire_put_i8(&field, LENGTH_DELIMITED_FIELD_1);
+    wire_put_uvarint(&field, size);
+    wire_put_raw(&field, data, size);
+    *out = field.bytes;
+}
+
+/* Text that declares anything has characters that base64 lacks. */
+static bool is_descriptor(const char *text)
+{
+    size_t size = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=");
+    return size > 0 && size % 4 == 0 && text[size] == '\0';
+}
+
+/* Adds a file to a set. A second name field overrides the one that the file was registered with. */
+static bool add_descriptor(struct bytes *set, const char *name, const char *base64)
+{
+    struct bytes file = {0};
+    size_t length = strlen(base64);
+    int size = EVP_DecodeBlock(bytes_extend(&file, length), (const uint8_t *)base64, (int)length);
+    if (size >= 0) {
+        file.size = (size_t)(size - (base64[length - 1] == '=') - (base64[length - 2] == '='));
+        put_field_1(&file, name, strlen(name));
+        put_field_1(set, file.data, file.size);
+    }
+    bytes_free(&file);
+    return size >= 0;
+}
+
+/* Waits for protoc, if it was started, and builds the pool. */
+static enum err finish(struct compiled *c, bool keeps_descriptors, int64_t now_ms,
+                       struct err_text *error)
+{
+    if (c->protoc != NULL) {
+        struct bytes output = {0};
+        enum err e = protoc_poll(c->protoc, now_ms, &output, error);
+        c->descriptors.size = e == ERR_NONE && !keeps_descriptors ? 0 : c->descriptors.size;
+        bytes_append(&c->descriptors, output.data, output.size);
+        bytes_free(&output);
+        if (e != ERR_NONE) {
+            return e;
+        }
+        protoc_free(c->protoc);
+        c->protoc = NULL;
+    }
+    c->pool = protobuf_pool_new();
+    bool valid = protobuf_pool_add_set(c->pool, contents(&c->descriptors), error) &&
+                 protobuf_pool_link(c->pool, error);
+    bytes_free(&c->descriptors);
+    return valid ? ERR_NONE : ERR_INVALID;
+}
+
+static bool start_source(struct compiled *c, const struct schema_source *source, int64_t now_ms,
+                         struct err_text *error)
+{
+    struct protoc_text texts[SCHEMA_MAX_FILES];
+    struct protoc_input input = {
+        .texts = texts, .files = (const char *[]){root_name}, .file_count = 1};
+    for (int i = 0; i < source->file_count; i++) {
+        const char *name = i == source->file_count - 1 ? root_name : source->files[i].name;
+        if (!is_descriptor(source->files[i].text)) {
+            texts[input.text_count++] = (struct protoc_text){name, source->files[i].text};
+        } else if (!add_descriptor(&c->descriptors, name, source->files[i].text)) {
+            err_set(error, "%.100s is neither .proto text nor a descriptor in base64", name);
+            return false;
+        }
+    }
+    input.descriptors = contents(&c->descriptors);
+    return input.text_count == 0 || (c->protoc = protoc_start(&input, now_ms, error)) != NULL;
+}
+
+static enum err compile(void **state, const struct schema_source *source, int64_t now_ms,
+                        struct err_text *error)
+{
+    if (*state == NULL) {
+        *state = mem_zalloc(sizeof(struct compiled));
+        if (!start_source(*state, source, now_ms, error)) {
+            return ERR_INVALID;
+        }
+    }
+    return finish(*state, false, now_ms, error);
+}
+
+static const char *absolute_path(const char *path, struct arena *arena, struct err_text *error)
+{
+    char *resolved = realpath(path, NULL);
+    if (resolved == NULL) {
+        err_set(error, "cannot read %s: %s", path, strerror(errno));
+        return NULL;
+    }
+    path = arena_strdup(arena, resolved);
+    free(resolved);
+    return path;
+}
+
+static bool read_descriptor_set(struct compiled *c, const char *path, struct err_text *error)
+{
+    char *data;
+    size_t size;
+    if (file_read(path, &data, &size, error) != ERR_NONE) {
+        return false;
+    }
+    bool is_set = size > 0 && data[0] == LENGTH_DELIMITED_FIELD_1;
+    if (is_set) {
+        bytes_append(&c->descriptors, data, size);
+    } else {
+        err_set(error, "%s is not a descriptor set, and its name does not end in .proto", path);
+    }
+    mem_free(data);
+    return is_set;
+}
+
+static bool start_files(struct compiled *c, struct setting_list files, struct setting_list search,
+                        struct arena *arena, int64_t now_ms, struct err_text *error)
+{
+    const char **sources = arena_array(arena, files.count, sizeof *sources);
+    const char **directories = arena_array(arena, search.count + files.count, sizeof *directories);
+    struct protoc_input input = {.directories = directories, .files = sources};
+    for (size_t i = 0; i < search.count; i++) {
+        const char *directory = absolute_path(search.items[i], arena, error);
+        if (directory == NULL) {
+            return false;
+        }
+        directories[input.directory_count++] = directory;
+    }
+    for (size_t i = 0; i < files.count; i++) {
+        const char *extension = strrchr(files.items[i], '.');
+        const char *path = absolute_path(files.items[i], arena, error);
+        if (path != NULL && extension != NULL && strcmp(extension, ".proto") == 0) {
+            sources[input.file_count++] = path;
+            directories[input.directory_count++] =
+                arena_printf(arena, "%.*s/", (int)(strrchr(path, '/') - path), path);
+        } else if (path == NULL || !read_descriptor_set(c, path, error)) {
+            return false;
+        }
+    }
+    input.descriptors = contents(&c->descriptors);
+    return input.file_count == 0 || (c->protoc = protoc_start(&input, now_ms, error)) != NULL;
+}
+
+enum err protobuf_format_compile_files(void **state, struct setting_list files,
+                                       struct setting_list directories, int64_t now_ms,
+                                       struct err_text *error)
+{
+    if (files.count == 0) {
+        err_set(error, "a message is named but no file defines it; use --proto-file FILE");
+        return ERR_INVALID;
+    }
+    if (*state == NULL) {
+        struct arena arena = {0};
+        *state = mem_zalloc(sizeof(struct compiled));
+        bool started = start_files(*state, files, directories, &arena, now_ms, error);
+        arena_free(&arena);
+        if (!started) {
+            return ERR_INVALID;
+        }
+    }
+    return finish(*state, true, now_ms, error);
+}
+
+static const struct protobuf_type *follow_indexes(const struct protobuf_type *type,
+                                                  const int64_t *indexes, int64_t count,
+                                                  bool counts_map_entries)
+{
+    for (int64_t level = 0; level < count && type != NULL; level++) {
+        const struct protobuf_type *outer = type;
+        int64_t position = 0;
+        type = NULL;
+        for (size_t i = 0; i < outer->nested_count && type == NULL; i++) {
+            if ((counts_map_entries || !outer->nested[i]->is_map_entry) &&
+                position++ == indexes[level]) {
+                type = outer->nested[i];
+            }
+        }
+    }
+    return type != NULL && !type->is_map_entry ? type : NULL;
+}
+
+/* Returns the message type of `data`, and stores the message's bytes, which follow any indexes. */
+static const struct protobuf_type *select_message(const struct compiled *c,
+                                                  const struct schema_data *data,
+                                                  struct wire_bytes *bytes, struct err_text *error)
+{
+    int64_t indexes[MAX_INDEXES] = {0};
+    bool in_header = data->header_rest.size >= 0;
+    struct wire_bytes frame = in_header ? data->header_rest : data->payload;
+    struct wire_in in = wire_in_of(frame.data, (size_t)frame.size);
+    int64_t count = data->has_id ? wire_get_varint(&in) : 0;
+    for (int64_t i = 0; i < count && i < MAX_INDEXES; i++) {
+        indexes[i] = wire_get_varint(&in);
+    }
+    if (in.error != ERR_NONE || count < 0 || count > MAX_INDEXES) {
+        err_set(error, "the message indexes after the schema id are malformed");
+        return NULL;
+    }
+    *bytes = in_header ? data->payload : (struct wire_bytes){in.at, (int32_t)wire_in_left(&in)};
+    const struct protobuf_type *file = protobuf_pool_last_file(c->pool);
+    const struct protobuf_type *type;
+    if (data->message != NULL) {
+        type = protobuf_pool_find(c->pool, message_text_bytes(data->message));
+        err_set(type == NULL ? error : NULL,
+                "there is no message \"%s\"; give --value-message or --key-message a full name%s%s",
+                data->message, file->nested_count > 0 ? ", such as " : "",
+                file->nested_count > 0 ? file->nested[0]->name : "");
+        return type;
+    }
+    /* No indexes stand for the first message. A serializer that works from a descriptor counts the
+     * nested types that maps imply, and one that works from text does not. */
+    count += count == 0;
+    type = follow_indexes(file, indexes, count, true);
+    type = type != NULL ? type : follow_indexes(file, indexes, count, false);
+    err_set(type == NULL ? error : NULL, "the schema has no message at the record's indexes");
+    return type;
+}
+
+static enum err decode(const void *state, const struct schema_data *data, struct bytes *out,
+                       struct err_text *error)
+{
+    const struct compiled *c = state;
+    struct wire_bytes bytes;
+    const struct protobuf_type *type = select_message(c, data, &bytes, error);
+    return type == NULL ? ERR_CORRUPT : protobuf_json_decode(c->pool, type, bytes, out, error);
+}
+
+static const char *describe(const void *state, const struct schema_source *source,
+                            const struct schema_data *data, struct bytes *text,
+                            struct err_text *error)
+{
+    struct wire_bytes unused;
+    const struct protobuf_type *type = select_message(state, data, &unused, error);
+    bool is_readable = source->file_count > 0;
+    for (int i = 0; i < source->file_count; i++) {
+        is_readable = is_readable && !is_descriptor(source->files[i].text);
+    }
+    if (type != NULL && !is_readable) {
+        protobuf_text_append(type, text);
+    }
+    return type != NULL ? type->name : NULL;
+}
+
+static size_t memory_bytes(const void *state)
+{
+    return protobuf_pool_bytes(((const struct compiled *)state)->pool);
+}
+
+static void free_compiled(void *state)
+{
+    struct compiled *c = state;
+    if (c != NULL) {
+        protobuf_pool_free(c->pool);
+        protoc_free(c->protoc);
+        bytes_free(&c->descriptors);
+        mem_free(c);
+    }
+}
+
+const struct schema_format protobuf_format = {.type = "PROTOBUF",
+                                              .title = "Protobuf",
+                                              .uses_references = true,
+                                              .fallback_query = "format=serialized",
+                                              .compile = compile,
+                                              .decode = decode,
+                                              .describe = describe,
+                                              .memory_bytes = memory_bytes,
+                                              .free = free_compiled};

@@ -1,0 +1,19 @@
+/* The Protobuf format. A schema's file is .proto text, which protoc compiles, or a base64
+ * FileDescriptorProto, as confluent-kafka registers it and format=serialized returns it. The schema
+ * id is followed by message indexes, which select one of the file's messages. */
+#ifndef CONSOLE_RECORDS_PROTOBUF_FORMAT_H
+#define CONSOLE_RECORDS_PROTOBUF_FORMAT_H
+
+#include "common/base/config.h"
+#include "console/records/schema_format.h"
+
+extern const struct schema_format protobuf_format;
+
+/* Like protobuf_format.compile, for local `files`: those that end in .proto are text, and others
+ * are FileDescriptorSets. Imports are found in `directories`, then beside the files. Data for the
+ * result must name its message. */
+enum err protobuf_format_compile_files(void **state, struct setting_list files,
+                                       struct setting_list directories, int64_t now_ms,
+                                       struct err_text *error);
+
+#endif

@@ -1,0 +1,358 @@
+#include "console/records/protobuf_json.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "console/records/avro_logical.h"
+#include "console/records/json_text.h"
+
+enum {
+    MAX_DEPTH = 100, /* As in Protobuf's own parsers. */
+    NANOS_PER_SECOND = 1000000000,
+    /* Absent fields are shown, so a few bytes can stand for much output. */
+    BASE_BYTES = 1 << 20,
+    MAX_EXPANSION = 1000,
+    MAX_OUTPUT_BYTES = 16 << 20,
+    MAX_MEMORY_BYTES = 128 << 20 /* Parsing allocates as it works, so this limits its time too. */
+};
+
+struct decoder {
+    const struct protobuf_pool *pool;
+    struct protobuf_memory memory;
+    struct bytes *out;
+    size_t max_output_bytes;
+    int depth;
+    enum err result;
+    struct err_text *error;
+};
+
+static bool require(struct decoder *d, bool condition, enum err e, const struct protobuf_type *type,
+                    const char *problem)
+{
+    if (!condition && d->result == ERR_NONE) {
+        d->result = e;
+        err_set(d->error, "%s: %s", type->name, problem);
+    }
+    return d->result == ERR_NONE;
+}
+
+static bool has_room(struct decoder *d, const struct protobuf_type *type)
+{
+    return require(d, d->out->size <= d->max_output_bytes && !d->memory.is_exhausted, ERR_TOO_LARGE,
+                   type, "the decoded message is too large");
+}
+
+static void put(struct decoder *d, const char *text)
+{
+    bytes_append(d->out, text, strlen(text));
+}
+
+/* Starts the next member of an object or an array. */
+static void separate(struct decoder *d)
+{
+    uint8_t previous = d->out->data[d->out->size - 1];
+    put(d, previous == '{' || previous == '[' ? "" : ",");
+}
+
+static bool parse(struct decoder *d, const struct protobuf_type *type, struct wire_bytes data,
+                  struct protobuf_message *out)
+{
+    bool parsed = protobuf_message_parse(type, data, &d->memory, out);
+    const char *problem = "the bytes are not such a message";
+    for (size_t i = 0; !parsed && i < type->field_count; i++) {
+        problem = type->fields[i].kind == PROTOBUF_GROUP ? "groups cannot be decoded" : problem;
+    }
+    return has_room(d, type) && require(d, parsed, ERR_CORRUPT, type, problem);
+}
+
+static struct protobuf_value value_of(const struct protobuf_message *m, size_t position)
+{
+    return protobuf_message_get(m, &m->type->fields[position], 0);
+}
+
+static void put_message(struct decoder *d, const struct protobuf_type *type,
+                        struct wire_bytes data);
+
+/* proto2 allows any bytes in a string. */
+static void put_string(struct decoder *d, struct wire_bytes text)
+{
+    size_t start = d->out->size;
+    if (!json_text_add_string(d->out, text)) {
+        d->out->size = start;
+        json_text_add_hex(d->out, text);
+    }
+}
+
+static void put_enum(struct decoder *d, const struct protobuf_type *type, int32_t number)
+{
+    const struct protobuf_field *symbol = protobuf_type_find(type, number);
+    if (strcmp(type->name, "google.protobuf.NullValue") == 0) {
+        put(d, "null");
+    } else if (symbol != NULL) {
+        bytes_printf(d->out, "\"%s\"", symbol->name);
+    } else {
+        bytes_printf(d->out, "%" PRId32, number);
+    }
+}
+
+static void put_value(struct decoder *d, const struct protobuf_field *field,
+                      struct protobuf_value value)
+{
+    switch (field->kind) {
+    case PROTOBUF_DOUBLE:
+    case PROTOBUF_FLOAT:
+        json_text_add_real(d->out, value.real, field->kind == PROTOBUF_FLOAT);
+        break;
+    case PROTOBUF_UINT32:
+    case PROTOBUF_UINT64:
+    case PROTOBUF_FIXED32:
+    case PROTOBUF_FIXED64:
+        bytes_printf(d->out, "%" PRIu64, value.natural);
+        break;
+    case PROTOBUF_BOOL:
+        put(d, value.integer != 0 ? "true" : "false");
+        break;
+    case PROTOBUF_STRING:
+        put_string(d, value.bytes);
+        break;
+    case PROTOBUF_BYTES:
+        json_text_add_hex(d->out, value.bytes);
+        break;
+    case PROTOBUF_ENUM:
+        put_enum(d, field->type, (int32_t)value.integer);
+        break;
+    case PROTOBUF_MESSAGE:
+    case PROTOBUF_GROUP:
+        put_message(d, field->type, value.bytes);
+        break;
+    default:
+        bytes_printf(d->out, "%" PRId64, value.integer);
+        break;
+    }
+}
+
+static void put_map_entry(struct decoder *d, const struct protobuf_type *type,
+                          struct wire_bytes data)
+{
+    struct protobuf_message entry;
+    if (parse(d, type, data, &entry)) {
+        const char *quote = type->fields[0].kind == PROTOBUF_STRING ? "" : "\"";
+        put(d, quote);
+        put_value(d, &type->fields[0], value_of(&entry, 0));
+        bytes_printf(d->out, "%s:", quote);
+        put_value(d, &type->fields[1], value_of(&entry, 1));
+    }
+}
+
+static void put_field(struct decoder *d, const struct protobuf_message *m,
+                      const struct protobuf_field *field)
+{
+    if (!field->is_repeated) {
+        put_value(d, field, protobuf_message_get(m, field, 0));
+        return;
+    }
+    bool is_map = field->type != NULL && field->type->is_map_entry;
+    put(d, is_map ? "{" : "[");
+    for (size_t i = 0; i < protobuf_message_count(m, field) && has_room(d, m->type); i++) {
+        separate(d);
+        if (is_map) {
+            put_map_entry(d, field->type, protobuf_message_get(m, field, i).bytes);
+        } else {
+            put_value(d, field, protobuf_message_get(m, field, i));
+        }
+    }
+    put(d, is_map ? "}" : "]");
+}
+
+static void put_members(struct decoder *d, const struct protobuf_message *m)
+{
+    for (size_t i = 0; i < m->type->field_count && has_room(d, m->type); i++) {
+        const struct protobuf_field *field = &m->type->fields[i];
+        if (field->is_repeated || !field->has_presence || protobuf_message_count(m, field) > 0) {
+            separate(d);
+            bytes_printf(d->out, "\"%s\":", field->name);
+            put_field(d, m, field);
+        }
+    }
+    struct protobuf_field field;
+    struct protobuf_value value;
+    size_t count = 0;
+    for (; has_room(d, m->type) && protobuf_message_get_unknown(m, count, &field, &value);
+         count++) {
+        separate(d);
+        bytes_printf(d->out,
+                     "%s{\"number\":%" PRId32 ",\"value\":", count == 0 ? "\"@unknown\":[" : "",
+                     field.number);
+        put_value(d, &field, value);
+        put(d, "}");
+    }
+    put(d, count > 0 ? "]" : "");
+}
+
+/* Returns the digits, 3, 6 or 9, that the nanoseconds need, and scales them to those digits. */
+static int32_t shorten_nanos(int64_t *nanos, int64_t *per_second)
+{
+    int32_t digits = 9;
+    for (*per_second = NANOS_PER_SECOND; digits > 3 && *nanos % 1000 == 0; digits -= 3) {
+        *nanos /= 1000;
+        *per_second /= 1000;
+    }
+    return digits;
+}
+
+static bool put_timestamp(struct decoder *d, const struct protobuf_message *m)
+{
+    int64_t fraction = value_of(m, 1).integer;
+    int64_t per_second;
+    int64_t units;
+    struct avro_type type = {.kind = AVRO_LONG,
+                             .logical = AVRO_TIMESTAMP,
+                             .scale = shorten_nanos(&fraction, &per_second)};
+    return fraction >= 0 && fraction < per_second &&
+           !__builtin_mul_overflow(value_of(m, 0).integer, per_second, &units) &&
+           !__builtin_add_overflow(units, fraction, &units) &&
+           avro_logical_add_integer(&type, units, d->out);
+}
+
+static bool put_duration(struct decoder *d, const struct protobuf_message *m)
+{
+    int64_t seconds = value_of(m, 0).integer;
+    int64_t fraction = value_of(m, 1).integer;
+    int64_t per_second;
+    int digits = shorten_nanos(&fraction, &per_second);
+    if (fraction <= -per_second || fraction >= per_second || (seconds < 0 && fraction > 0) ||
+        (seconds > 0 && fraction < 0)) {
+        return false;
+    }
+    bytes_printf(d->out, "\"%s%" PRId64, seconds == 0 && fraction < 0 ? "-" : "", seconds);
+    if (fraction != 0) {
+        bytes_printf(d->out, ".%0*" PRId64, digits, imaxabs(fraction));
+    }
+    put(d, "s\"");
+    return true;
+}
+
+static bool put_decimal(struct decoder *d, const struct protobuf_message *m)
+{
+    struct avro_type type = {
+        .kind = AVRO_BYTES, .logical = AVRO_DECIMAL, .scale = (int32_t)value_of(m, 2).integer};
+    return avro_logical_add_bytes(&type, value_of(m, 0).bytes, d->out);
+}
+
+static bool put_only_field(struct decoder *d, const struct protobuf_message *m)
+{
+    put_field(d, m, &m->type->fields[0]);
+    return true;
+}
+
+static bool put_chosen_field(struct decoder *d, const struct protobuf_message *m)
+{
+    for (size_t i = 0; i < m->type->field_count; i++) {
+        if (protobuf_message_count(m, &m->type->fields[i]) > 0) {
+            put_field(d, m, &m->type->fields[i]);
+            return true;
+        }
+    }
+    put(d, "null");
+    return true;
+}
+
+static bool put_any(struct decoder *d, const struct protobuf_message *m);
+
+/* Types with a JSON form of their own. `put` writes nothing and returns false if the value has no
+ * such form. A schema may define these names itself, so the number of fields is checked too. */
+static const struct special_type {
+    const char *name;
+    size_t field_count;
+    bool (*put)(struct decoder *d, const struct protobuf_message *m);
+} special_types[] = {
+    {"google.protobuf.Timestamp", 2, put_timestamp},
+    {"google.protobuf.Duration", 2, put_duration},
+    {"google.protobuf.Any", 2, put_any},
+    {"google.protobuf.Struct", 1, put_only_field},
+    {"google.protobuf.ListValue", 1, put_only_field},
+    {"google.protobuf.Value", 6, put_chosen_field},
+    {"google.protobuf.DoubleValue", 1, put_only_field},
+    {"google.protobuf.FloatValue", 1, put_only_field},
+    {"google.protobuf.Int64Value", 1, put_only_field},
+    {"google.protobuf.UInt64Value", 1, put_only_field},
+    {"google.protobuf.Int32Value", 1, put_only_field},
+    {"google.protobuf.UInt32Value", 1, put_only_field},
+    {"google.protobuf.BoolValue", 1, put_only_field},
+    {"google.protobuf.StringValue", 1, put_only_field},
+    {"google.protobuf.BytesValue", 1, put_only_field},
+    {"confluent.type.Decimal", 3, put_decimal},
+};
+
+static const struct special_type *find_special_type(const struct protobuf_type *type)
+{
+    for (size_t i = 0; i < sizeof special_types / sizeof *special_types; i++) {
+        if (special_types[i].field_count == type->field_count &&
+            strcmp(special_types[i].name, type->name) == 0) {
+            return &special_types[i];
+        }
+    }
+    return NULL;
+}
+
+static bool put_any(struct decoder *d, const struct protobuf_message *m)
+{
+    struct wire_bytes url = value_of(m, 0).bytes;
+    const uint8_t *slash = memrchr(url.data, '/', (size_t)url.size);
+    const struct protobuf_type *type =
+        slash == NULL
+            ? NULL
+            : protobuf_pool_find(
+                  d->pool,
+                  (struct wire_bytes){slash + 1, (int32_t)(url.data + url.size - slash - 1)});
+    struct protobuf_message content;
+    if (type == NULL || !protobuf_message_parse(type, value_of(m, 1).bytes, &d->memory, &content)) {
+        return false;
+    }
+    put(d, "{\"@type\":");
+    put_string(d, url);
+    if (find_special_type(type) != NULL) {
+        put(d, ",\"value\":");
+        put_message(d, type, value_of(m, 1).bytes);
+    } else {
+        put_members(d, &content);
+    }
+    put(d, "}");
+    return true;
+}
+
+static void put_message(struct decoder *d, const struct protobuf_type *type, struct wire_bytes data)
+{
+    struct protobuf_message m;
+    if (!require(d, d->depth < MAX_DEPTH, ERR_TOO_LARGE, type, "messages are nested too deeply") ||
+        !parse(d, type, data, &m)) {
+        return;
+    }
+    const struct special_type *special = find_special_type(type);
+    d->depth++;
+    if (special == NULL || !special->put(d, &m)) {
+        put(d, "{");
+        put_members(d, &m);
+        put(d, "}");
+    }
+    d->depth--;
+}
+
+enum err protobuf_json_decode(const struct protobuf_pool *pool, const struct protobuf_type *type,
+                              struct wire_bytes data, struct bytes *out, struct err_text *error)
+{
+    size_t limit = BASE_BYTES + (size_t)data.size * MAX_EXPANSION;
+    struct decoder d = {.pool = pool,
+                        .memory.max_bytes = limit < MAX_MEMORY_BYTES ? limit : MAX_MEMORY_BYTES,
+                        .out = out,
+                        .max_output_bytes = limit < MAX_OUTPUT_BYTES ? limit : MAX_OUTPUT_BYTES,
+                        .error = error};
+    out->size = 0;
+    if (require(&d, data.size <= MAX_OUTPUT_BYTES, ERR_TOO_LARGE, type,
+                "the message is too large")) {
+        put_message(&d, type, data);
+    }
+    has_room(&d, type);
+    arena_free(&d.memory.arena);
+    return d.result;
+}

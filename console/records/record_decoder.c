@@ -1,0 +1,381 @@
+#include "console/records/record_decoder.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/records/protobuf_format.h"
+#include "console/records/schema_registry.h"
+
+enum {
+    MAGIC_ID = 0,
+    MAGIC_GUID = 1,
+    /* Other binary data can resemble an id, and must not cause a request for every record. */
+    MAX_SCHEMAS = 1000,
+    MAX_CACHED_BYTES = 64 << 20
+};
+
+struct schema_name {
+    int32_t id;
+    struct uuid guid;
+    enum message_part part; /* The subject, and so the meaning of an id, depends on this. */
+};
+
+enum stage { FETCH, COMPILE, FETCH_FALLBACK, COMPILE_FALLBACK, READY, FAILED };
+
+struct schema {
+    struct schema_name name;
+    enum stage stage;
+    struct schema_source source;
+    struct schema_source fallback; /* See fallback_query in schema_format.h. */
+    const struct schema_format *format;
+    void *compiled;
+    size_t cached_bytes;
+    enum err error;
+    struct err_text error_text;
+    int64_t retry_at_ms;
+};
+
+struct record_decoder {
+    struct arena arena;
+    const struct settings *settings;
+    struct schema_registry *registry;
+    const char *subjects[MESSAGE_PART_COUNT];
+    const char *local_messages[MESSAGE_PART_COUNT];
+    struct schema local; /* The files of protobuf.files. */
+    struct schema *schemas[MAX_SCHEMAS];
+    int schema_count;
+    size_t cached_bytes;
+    struct schema *loading;
+    /* Failures expire only between records. Otherwise a record whose two schemas each take long to
+     * fail would never be finished. */
+    int32_t record_partition;
+    int64_t record_offset;
+    int64_t record_started_ms;
+    struct bytes decoded[MESSAGE_PART_COUNT];
+    struct bytes definition;
+    struct schema_file definition_file;
+};
+
+/* Reads entries of the form [TOPIC=]MESSAGE. One for the topic takes precedence. */
+static const char *find_local_message(struct setting_list entries, const char *topic)
+{
+    const char *message = NULL;
+    for (size_t i = 0; i < entries.count; i++) {
+        const char *entry = entries.items[i];
+        size_t size = strcspn(entry, "=");
+        if (entry[size] == '\0') {
+            message = entry;
+        } else if (size == strlen(topic) && strncmp(entry, topic, size) == 0) {
+            return entry + size + 1;
+        }
+    }
+    return message;
+}
+
+struct record_decoder *record_decoder_new(const struct settings *settings, const char *topic,
+                                          int64_t timeout_ms)
+{
+    struct record_decoder *d = mem_zalloc(sizeof *d);
+    d->settings = settings;
+    d->registry = schema_registry_new(settings, timeout_ms);
+    d->local = (struct schema){.stage = COMPILE, .format = &protobuf_format};
+    for (enum message_part part = 0; part < MESSAGE_PART_COUNT && settings != NULL; part++) {
+        const char *name = message_part_name(part);
+        d->subjects[part] = arena_printf(&d->arena, "%s-%s", topic, name);
+        d->local_messages[part] = find_local_message(
+            settings_list(settings, arena_printf(&d->arena, "protobuf.%s.message", name)), topic);
+    }
+    /* Files without any message would be ignored. An empty name makes each value report that. */
+    if (settings != NULL && settings_list(settings, "protobuf.files").count > 0 &&
+        settings_list(settings, "protobuf.key.message").count == 0 &&
+        settings_list(settings, "protobuf.value.message").count == 0) {
+        d->local_messages[MESSAGE_VALUE] = "";
+    }
+    return d;
+}
+
+static void free_compiled(struct schema *s)
+{
+    if (s->compiled != NULL) {
+        s->format->free(s->compiled);
+        s->compiled = NULL;
+    }
+}
+
+static void clear_schema(struct record_decoder *d, struct schema *s)
+{
+    free_compiled(s);
+    arena_free(&s->source.arena);
+    arena_free(&s->fallback.arena);
+    d->cached_bytes -= s->cached_bytes;
+    *s = s == &d->local ? (struct schema){.stage = COMPILE, .format = s->format}
+                        : (struct schema){.name = s->name};
+}
+
+void record_decoder_free(struct record_decoder *d)
+{
+    if (d == NULL) {
+        return;
+    }
+    schema_registry_free(d->registry);
+    clear_schema(d, &d->local);
+    for (int i = 0; i < d->schema_count; i++) {
+        clear_schema(d, d->schemas[i]);
+    }
+    bytes_free(&d->decoded[MESSAGE_KEY]);
+    bytes_free(&d->decoded[MESSAGE_VALUE]);
+    bytes_free(&d->definition);
+    arena_free(&d->arena);
+    mem_free(d);
+}
+
+static enum err fetch(struct record_decoder *d, struct schema *s, int64_t now_ms,
+                      struct err_text *error)
+{
+    char guid[MESSAGE_GUID_BYTES];
+    struct schema_request request = {s->name.id, message_format_guid(&s->name.guid, guid),
+                                     d->subjects[s->name.part], NULL};
+    if (s->stage == FETCH_FALLBACK) {
+        request.query = s->format->fallback_query;
+        return schema_registry_fetch(d->registry, &request, now_ms, &s->fallback, error);
+    }
+    enum err e = schema_registry_fetch(d->registry, &request, now_ms, &s->source, error);
+    if (e == ERR_NONE && (s->format = schema_format_find(s->source.type)) == NULL) {
+        err_set(error, "its type %.20s is not supported", s->source.type);
+        return ERR_UNSUPPORTED;
+    }
+    return e;
+}
+
+static enum err compile(struct record_decoder *d, struct schema *s, int64_t now_ms,
+                        struct err_text *error)
+{
+    if (s == &d->local) {
+        return protobuf_format_compile_files(
+            &s->compiled, settings_list(d->settings, "protobuf.files"),
+            settings_list(d->settings, "protobuf.import.paths"), now_ms, error);
+    }
+    return s->format->compile == NULL
+               ? ERR_NONE
+               : s->format->compile(&s->compiled, s->stage == COMPILE ? &s->source : &s->fallback,
+                                    now_ms, error);
+}
+
+/* Does one step of the work on d->loading. */
+static void advance(struct record_decoder *d, int64_t now_ms)
+{
+    struct schema *s = d->loading;
+    struct err_text error;
+    bool is_fetch = s->stage == FETCH || s->stage == FETCH_FALLBACK;
+    enum err e = is_fetch ? fetch(d, s, now_ms, &error) : compile(d, s, now_ms, &error);
+    if (e == ERR_BUSY) {
+        return;
+    }
+    if (e == ERR_NONE) {
+        s->stage = is_fetch ? s->stage + 1 : READY;
+    } else {
+        if (s->error == ERR_NONE) {
+            s->error = e;
+            s->error_text = error;
+        }
+        free_compiled(s);
+        s->stage = s->stage == COMPILE && s != &d->local && s->format->fallback_query != NULL
+                       ? FETCH_FALLBACK
+                       : FAILED;
+        s->retry_at_ms = now_ms + SCHEMA_RETRY_MS;
+    }
+    if (s->stage >= READY) {
+        arena_free(&s->fallback.arena);
+        s->cached_bytes = s->source.arena.used_bytes +
+                          (s->compiled != NULL ? s->format->memory_bytes(s->compiled) : 0);
+        d->cached_bytes += s->cached_bytes;
+        d->loading = NULL;
+    }
+}
+
+static enum err load(struct record_decoder *d, struct schema *s, int64_t now_ms,
+                     struct err_text *error)
+{
+    if (s->stage == FAILED && s->retry_at_ms <= d->record_started_ms) {
+        clear_schema(d, s);
+    }
+    if (s->stage < READY && d->loading == NULL) {
+        if (d->cached_bytes >= MAX_CACHED_BYTES) {
+            err_set(error, "the records' schemas exceed %d MiB; read a smaller range",
+                    MAX_CACHED_BYTES >> 20);
+            return ERR_TOO_LARGE;
+        }
+        d->loading = s;
+    }
+    if (s->stage < READY) {
+        advance(d, now_ms);
+    }
+    if (s->stage == FAILED) {
+        *error = s->error_text;
+    }
+    return s->stage == READY ? ERR_NONE : s->stage == FAILED ? s->error : ERR_BUSY;
+}
+
+/* Reads an id or a GUID from the start of `bytes`, and removes it. */
+static bool take_name(struct wire_bytes *bytes, struct schema_name *name)
+{
+    if (bytes->size <= 0) {
+        return false;
+    }
+    struct wire_in in = wire_in_of(bytes->data, (size_t)bytes->size);
+    int8_t magic = wire_get_i8(&in);
+    int32_t id = magic == MAGIC_ID ? wire_get_i32(&in) : 0;
+    struct uuid guid = magic == MAGIC_GUID ? wire_get_uuid(&in) : uuid_zero();
+    if (in.error != ERR_NONE || (id <= 0 && uuid_is_zero(&guid))) {
+        return false;
+    }
+    name->id = id;
+    name->guid = guid;
+    *bytes = (struct wire_bytes){in.at, (int32_t)wire_in_left(&in)};
+    return true;
+}
+
+/* Returns the value of the last such header, as Confluent's Java deserializers do, or null. */
+static struct wire_bytes find_id_header(const struct message *m, enum message_part part)
+{
+    const char *name = part == MESSAGE_KEY ? "__key_schema_id" : "__value_schema_id";
+    for (int32_t i = m->header_count - 1; i >= 0; i--) {
+        if (wire_str_equal(m->headers[i].key, wire_str(name))) {
+            return m->headers[i].value;
+        }
+    }
+    return message_text_bytes(NULL);
+}
+
+static struct schema *find_or_add_schema(struct record_decoder *d, const struct schema_name *name)
+{
+    for (int i = 0; i < d->schema_count; i++) {
+        const struct schema_name *known = &d->schemas[i]->name;
+        if (known->id == name->id && known->part == name->part &&
+            uuid_equal(&known->guid, &name->guid)) {
+            return d->schemas[i];
+        }
+    }
+    if (d->schema_count == MAX_SCHEMAS) {
+        return NULL;
+    }
+    struct schema *s = d->schemas[d->schema_count++] = arena_alloc(&d->arena, sizeof *s);
+    s->name = *name;
+    return s;
+}
+
+struct lookup {
+    struct schema_name name;
+    struct schema_data data;
+    struct schema *schema; /* NULL if there is none. */
+};
+
+static void wrap_error(const struct record_decoder *d, const struct lookup *l, const char *context,
+                       struct err_text *error)
+{
+    char guid[MESSAGE_GUID_BYTES];
+    if (l->schema == &d->local) {
+        err_wrap(error, "%sprotobuf.files", context);
+    } else if (l->name.id > 0) {
+        err_wrap(error, "%sschema %d", context, (int)l->name.id);
+    } else {
+        err_wrap(error, "%sschema %s", context, message_format_guid(&l->name.guid, guid));
+    }
+}
+
+static enum err look_up(struct record_decoder *d, const struct message *m, enum message_part part,
+                        int64_t now_ms, struct lookup *l, struct err_text *error)
+{
+    *l = (struct lookup){.name.part = part,
+                         .data = {.payload = part == MESSAGE_KEY ? m->key.raw : m->value.raw,
+                                  .header_rest = find_id_header(m, part)}};
+    if (l->data.payload.size < 0) {
+        return ERR_NONE;
+    }
+    if (m->partition != d->record_partition || m->offset != d->record_offset) {
+        d->record_partition = m->partition;
+        d->record_offset = m->offset;
+        d->record_started_ms = now_ms;
+    }
+    bool in_header = take_name(&l->data.header_rest, &l->name);
+    l->data.header_rest = in_header ? l->data.header_rest : message_text_bytes(NULL);
+    l->data.has_id = in_header || take_name(&l->data.payload, &l->name);
+    enum err e = ERR_NONE;
+    if (l->data.has_id && d->registry != NULL) {
+        l->schema = find_or_add_schema(d, &l->name);
+        if (l->schema == NULL) {
+            err_set(error, "the records name more than %d schemas; read a smaller range",
+                    MAX_SCHEMAS);
+            return ERR_TOO_LARGE;
+        }
+    } else if (d->local_messages[part] != NULL) {
+        l->data.message = d->local_messages[part];
+        l->schema = &d->local;
+    } else if (l->data.has_id) {
+        err_set(error, "no registry is configured; use --schema-registry URL");
+        e = ERR_NOT_FOUND;
+    }
+    e = l->schema != NULL ? load(d, l->schema, now_ms, error) : e;
+    if (e != ERR_NONE && e != ERR_BUSY) {
+        wrap_error(d, l, "", error);
+    }
+    /* A header leaves no doubt that the data has a schema. */
+    return e == ERR_NOT_FOUND && in_header ? ERR_INVALID : e;
+}
+
+enum err record_decoder_decode(struct record_decoder *d, struct message *m, enum message_part part,
+                               int64_t now_ms, struct err_text *error)
+{
+    struct lookup l;
+    enum err e = look_up(d, m, part, now_ms, &l, error);
+    if (e != ERR_NONE || l.schema == NULL) {
+        return e;
+    }
+    struct bytes *json = &d->decoded[part];
+    e = l.schema->format->decode(l.schema->compiled, &l.data, json, error);
+    if (e != ERR_NONE) {
+        wrap_error(d, &l,
+                   part == MESSAGE_KEY ? "cannot read the key with "
+                                       : "cannot read the value with ",
+                   error);
+        return e;
+    }
+    struct message_field *field = part == MESSAGE_KEY ? &m->key : &m->value;
+    field->schema_id = l.name.id;
+    field->schema_guid = l.name.guid;
+    field->decoded = (struct wire_bytes){json->data, (int32_t)json->size};
+    return ERR_NONE;
+}
+
+enum err record_decoder_describe(struct record_decoder *d, const struct message *m,
+                                 enum message_part part, int64_t now_ms, struct record_schema *out,
+                                 struct err_text *error)
+{
+    struct lookup l;
+    enum err e = look_up(d, m, part, now_ms, &l, error);
+    const struct schema *s = l.schema;
+    *out = (struct record_schema){.id = l.name.id};
+    message_format_guid(&l.name.guid, out->guid);
+    if (s == NULL || e == ERR_BUSY) {
+        return e;
+    }
+    out->format = s->format;
+    out->files = s->source.files;
+    out->file_count = s->source.file_count;
+    if (e != ERR_NONE || s->format->describe == NULL) {
+        return e;
+    }
+    d->definition.size = 0;
+    out->message = s->format->describe(s->compiled, &s->source, &l.data, &d->definition, error);
+    if (d->definition.size > 0) {
+        d->definition_file = (struct schema_file){"", (const char *)d->definition.data};
+        out->files = &d->definition_file;
+        out->file_count = 1;
+    }
+    if (out->message == NULL) {
+        wrap_error(d, &l, "", error);
+        return ERR_CORRUPT;
+    }
+    return ERR_NONE;
+}

@@ -1,0 +1,52 @@
+/* Decodes the keys and values of one topic to JSON, and describes their schemas.
+ *
+ * A schema is named as Confluent's serializers name it: by a zero byte and a 32-bit id, or by the
+ * byte 1 and a 16-byte GUID, either in the header __key_schema_id or __value_schema_id or before
+ * the data. Data that names none, or for which there is no registry, is decoded with the Protobuf
+ * message that the settings give for the topic.
+ *
+ * Schemas are fetched and compiled without blocking, and are cached. A failure is cached for
+ * SCHEMA_RETRY_MS. */
+#ifndef CONSOLE_RECORDS_RECORD_DECODER_H
+#define CONSOLE_RECORDS_RECORD_DECODER_H
+
+#include "console/records/message.h"
+#include "console/records/schema_format.h"
+
+enum { RECORD_DECODER_POLL_MS = 5 };
+
+struct record_decoder;
+struct settings;
+
+/* The pointers are valid until the next call of the decoder. */
+struct record_schema {
+    int32_t id;                         /* 0 unless the record has one. */
+    char guid[MESSAGE_GUID_BYTES];      /* "" unless the record has one. */
+    const struct schema_format *format; /* NULL if unknown. */
+    const char *message;                /* The Protobuf message, or NULL. */
+    const struct schema_file *files;    /* The schema is last, after its references. */
+    int file_count;
+};
+
+/* `settings` (client_config.h) may be NULL. It must outlive the result. `timeout_ms`
+ * applies to each request to the registry. */
+struct record_decoder *record_decoder_new(const struct settings *settings, const char *topic,
+                                          int64_t timeout_ms);
+void record_decoder_free(struct record_decoder *d); /* Accepts NULL. */
+
+/* Decodes the key or the value of `m`, if it has a schema. The field's `decoded` is then valid JSON
+ * until the next call for the same part.
+ *
+ * ERR_BUSY means that the call must be repeated after RECORD_DECODER_POLL_MS. Other errors set
+ * `error`. ERR_NOT_FOUND means that the data starts like an id that the registry does not have, so
+ * it may be ordinary binary data. */
+enum err record_decoder_decode(struct record_decoder *d, struct message *m, enum message_part part,
+                               int64_t now_ms, struct err_text *error);
+
+/* Finds the schema of the key or the value. Fails like record_decoder_decode(), and then leaves in
+ * `out` what is known. Data without a schema gives ERR_NONE and no files. */
+enum err record_decoder_describe(struct record_decoder *d, const struct message *m,
+                                 enum message_part part, int64_t now_ms, struct record_schema *out,
+                                 struct err_text *error);
+
+#endif

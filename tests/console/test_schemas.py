@@ -1,0 +1,221 @@
+"""Tests decoding with schema registries and local Protobuf files, and showing a record's schema.
+
+tests/interop/python/check_schemas.py compares the decoded values with Confluent's deserializers."""
+import base64
+import json
+import os
+import pathlib
+import struct
+import subprocess
+import unittest
+import uuid
+
+from records_fixture import RecordsTest
+import cluster_fixture
+import kafka_client
+from record_batch_builder import batch_of, varint
+from schema_registry_fixture import Registry, reference
+
+PROTOS = pathlib.Path(__file__).resolve().with_name('schemas')
+# A shop.Order as written by ProtobufSerializer of confluent-kafka 2.16.2, without the schema id.
+ORDER_INDEXES = b'\2\2'
+ORDER_BYTES = bytes.fromhex(
+    '080710011a050a016110011a040a00100022030a017822002a0b0a045a6fc3ab120308c60f32060a02f83a18023a0e08ffffffffffffffffff0110e8'
+    '07420b1080b6ca91feffffffff014a2a0a280a0161122332210a0911000000000000f83f0a0208000a031a01620a0b2a090a070a0163120220015226'
+    '0a20747970652e676f6f676c65617069732e636f6d2f73686f702e4f726465724964120208035a006000720082011008fcffffffffffffffff011203'
+    '0a0179')
+ORDER = (
+    '{"order_id":7,"state":"PAID","counts":{"a":1,"":0},"lines":[{"sku":"x"},{"sku":""}],"customer":{"name":"Zoë","born":{"ye'
+    'ar":1990,"month":0,"day":0}},"price":-19.90,"placed":"1969-12-31T23:59:59.000001Z","delay":"-0.500s","notes":{"a":[1.5,n'
+    'ull,"b",{"c":true}]},"extra":{"@type":"type.googleapis.com/shop.OrderId","id":3},"rank":0,"discount":0,"voucher":{"sku":'
+    '""},"lines_by_id":{"-4":{"sku":"y"}}}')
+CITY = {'type': 'record', 'name': 'City', 'fields': [{'name': 'name', 'type': 'string'}]}
+TRIP = {'type': 'record', 'name': 'Trip', 'fields': [{'name': 'to', 'type': 'City'}]}
+NODE = 'syntax = "proto3"; message Node { int32 id = 1; Node next = 2; oneof pick { string text = 3; sint32 number = 4; } }'
+
+
+def framed(entry, data):
+    return struct.pack('>bi', 0, entry['id']) + data
+
+
+def guid(entry):
+    return b'\1' + uuid.UUID(entry['guid']).bytes
+
+
+def delimited(number, data):
+    size = varint(len(data) // 2)
+    return bytes([number << 3 | 2, size[0] | len(data) % 2]) + size[1:] + data
+
+
+class Schemas(RecordsTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.servers = cluster_fixture.Cluster(1).start()
+        cls.addClassCleanup(cls.servers.close)
+
+    def setUp(self):
+        super().setUp()
+        self.create()
+        self.env['no_proxy'] = '*'
+        self.registry = Registry()
+        self.addCleanup(self.registry.close)
+        self.url = '--schema-registry', self.registry.url
+
+    def append(self, *values, **options):
+        with kafka_client.Conn(self.leader().address) as conn:
+            cluster_fixture.wait_for('the append', lambda: conn.produce(self.topic, {0: batch_of(values, **options)})[0][0] == 0)
+
+    def add_order(self):
+        customer = self.registry.add('common/customer.proto', (PROTOS / 'common/customer.proto').read_text(), 'PROTOBUF')
+        return self.registry.add('shop.Order', (PROTOS / 'order.proto').read_text(), 'PROTOBUF', [reference('common/customer.proto', customer)])
+
+    def add_trip(self):
+        return self.registry.add('Trip', TRIP, references=[reference('City', self.registry.add('a city/1', CITY, deleted=True))])
+
+    def descriptor_set(self, name, text):
+        pathlib.Path(self.home, name).write_text(text)
+        subprocess.run(['protoc', '-o', 'set.pb', name], cwd=self.home, check=True)
+        return pathlib.Path(self.home, 'set.pb').read_bytes()
+
+    def descriptor(self, text):
+        data = self.descriptor_set('registered.proto', text)
+        return base64.b64encode(data[2 + (data[1] >= 0x80):]).decode()
+
+    def assert_not_decoded(self, reason, *options):
+        self.assertEqual(self.consume('--from', '-1', '--value', 'absent', *options, status=1), [])
+        self.assertIn(reason, self.stderr)
+
+    def test_every_registry_and_format(self):
+        order = self.add_order()
+        self.append(framed(self.add_trip(), b'\x08Oslo'), framed(self.registry.add('notes', {}, 'JSON'), b'{"a": 1}'),
+                    framed(order, ORDER_INDEXES + ORDER_BYTES), framed(order, b'\0\x08\5'),
+                    # Order.Line follows a map. Python counts the map's entry type, and Java does not if it works from text.
+                    framed(order, b'\4\2\2\n\1x'), framed(order, b'\4\2\0\n\1y'))
+        for self.registry.dialect in 'confluent', 'redpanda', 'apicurio', 'karapace':
+            self.assertEqual(self.values(*self.url), ['{"to":{"name":"Oslo"}}', '{"a": 1}', ORDER, '{"id":5}', '{"sku":"x"}', '{"sku":"y"}'])
+
+    def test_guids_and_headers(self):
+        trip, order = self.add_trip(), self.add_order()
+        self.append(b'\x08\5', keys=[b'\x08Oslo'], headers={b'__key_schema_id': guid(trip), b'__value_schema_id': guid(order) + b'\0'})
+        self.append(guid(trip) + b'\x08Rome')
+        self.append(ORDER_BYTES, headers={b'__value_schema_id': framed(order, ORDER_INDEXES)})
+        first, second, third = self.consume(*self.url)
+        self.assertEqual((first['key'], first['key_schema_guid'], first['value']), ('{"to":{"name":"Oslo"}}', trip['guid'], '{"id":5}'))
+        self.assertEqual((second['value'], third['value'], third['value_schema_id']), ('{"to":{"name":"Rome"}}', ORDER, order['id']))
+        self.assert_not_decoded('use --schema-registry')
+        self.append(b'\x08Oslo', headers={b'__value_schema_id': guid(trip)})
+        self.registry.dialect = 'redpanda'
+        self.assert_not_decoded('schema %s: it is not in the registry' % trip['guid'], *self.url)
+
+    def test_protobuf_encoding(self):
+        node = self.registry.add('node', NODE, 'PROTOBUF')
+        expected = {b'': '{"id":0}',
+                    b'\x08\1\x08\2': '{"id":2}',
+                    b'\x1a\1a\x20\3': '{"id":0,"number":-2}',
+                    b'\x12\2\x08\1\x12\2\x1a\0': '{"id":0,"next":{"id":1,"text":""}}',
+                    b'\x1a\1\xff': '{"id":0,"text":"0xff"}',
+                    b'\x38\x96\1\x42\2hi\x4d\1\2\3\4': '{"id":0,"@unknown":[{"number":7,"value":150},{"number":8,"value":"0x6869"},'
+                                                      '{"number":9,"value":"0x01020304"}]}'}
+        self.append(*(framed(node, b'\0' + data) for data in expected))
+        self.assertEqual(self.values(*self.url), list(expected.values()))
+        deep = b''
+        for _ in range(100):
+            deep = delimited(2, deep)
+        for data, reason in ((b'\0' + deep, 'nested too deeply'), (b'\0\x12\5\x08', 'Node: the bytes are not such a message'),
+                             (b'\0\0\0', 'not such a message'), (b'\2\2', 'no message at'), (b'\4\0', 'indexes after the schema id')):
+            self.append(framed(node, data))
+            self.assert_not_decoded(reason, *self.url)
+
+    def test_descriptors_and_missing_protoc(self):
+        base = self.registry.add('base', self.descriptor(NODE), 'PROTOBUF')
+        mixed = self.registry.add('mixed', 'syntax = "proto3"; import "a/node.proto"; message Tree { Node root = 1; }', 'PROTOBUF',
+                                  [reference('a/node.proto', base)])
+        self.append(framed(base, b'\0\x08\1'), framed(self.registry.add('text', NODE, 'PROTOBUF', serialized=base['schema']), b'\0\x08\2'),
+                    framed(mixed, b'\0\n\2\x08\3'))
+        self.assertEqual(self.values(*self.url), ['{"id":1}', '{"id":2}', '{"root":{"id":3}}'])
+        self.assertIn('  string text = 3; // oneof pick\n', self.barnabas('topic', 'describe-schema', self.topic, *self.url))
+        self.env['PATH'] = self.home
+        self.assertEqual(self.values('--to', '1', *self.url), ['{"id":1}', '{"id":2}'])
+        self.assert_not_decoded('install it (Debian: protobuf-compiler)', *self.url)
+
+    def test_local_files(self):
+        self.append(ORDER_BYTES, framed({'id': 9}, ORDER_INDEXES + ORDER_BYTES), keys=[b'\x08\1', b''])
+        files = '--proto-file', str(PROTOS / 'order.proto')
+        records = self.consume(*files, '--key-message', 'shop.OrderId', '--value-message', 'other=X,%s=shop.Order,Y' % self.topic)
+        self.assertEqual([(record['key'], record['value']) for record in records], [('{"id":1}', ORDER), ('{"id":0}', ORDER)])
+        self.assert_not_decoded('no message "Order"', *files, '--value-message', 'Order')
+        self.assert_not_decoded('--value-message', *files)
+        self.assert_not_decoded('use --proto-file', '--value-message', 'shop.Order')
+        self.assert_not_decoded('cannot read absent.proto', '--proto-file', 'absent.proto', '--value-message', 'A')
+        pathlib.Path(self.home, 'own.proto').write_text('syntax = "proto3"; import "legacy.proto"; message Own { legacy.Event event = 1; }')
+        own = '--proto-file', 'own.proto', '--value-message', 'Own'
+        self.append(b'\n\5\x08\0\xa0\6\2')
+        self.assert_not_decoded('legacy.proto: File not found', *own)
+        self.assertEqual(self.values('--from', '2', *own, '--proto-path', str(PROTOS)), ['{"event":{"id":0,"[legacy.priority]":2}}'])
+        self.append(b'\n\4\x1b\x08\1\x1c')
+        self.assert_not_decoded('groups cannot be decoded', *own, '--proto-path', str(PROTOS))
+        self.descriptor_set('node.proto', NODE)
+        self.append(b'\x08\7')
+        self.env['PATH'] = self.home
+        self.assertEqual(self.values('--from', '4', '--proto-file', 'set.pb', '--value-message', 'Node'), ['{"id":7}'])
+
+    def test_unusable_schemas(self):
+        add, node = self.registry.add, self.registry.add('node', NODE, 'PROTOBUF')
+        many = [reference('%d.proto' % i, node) for i in range(256)]
+        for entry, reason in ((add('a', 'message {', 'PROTOBUF'), 'protoc: (schema):1:9'), (add('b', '<a/>', 'XML'), 'type XML is not supported'),
+                              (add('c', NODE, 'PROTOBUF', [reference('../up.proto', node)]), 'not a plain relative path'),
+                              (add('d', NODE, 'PROTOBUF', many), 'more than 255 schemas'), (add('e', ' ' * 2200000), 'larger than 2 MiB'),
+                              (add('f', TRIP, references=[dict(name='City', subject='gone', version=3)]), 'its reference City'),
+                              (add('g', 'AAAA', 'PROTOBUF'), 'descriptor is malformed'), (add('h', {}, 'JSON'), 'not valid JSON'),
+                              (add('i', TRIP, references=[dict(name='Trip', subject='i', version=1)]), 'City')):
+            self.append(framed(entry, b'\0'))
+            self.assert_not_decoded(reason, *self.url)
+
+    def test_failing_registry(self):
+        first, second = self.registry.add('a', '"long"'), self.registry.add('b', '"long"')
+        self.append(framed(first, b'\2'), framed(second, b'\4'), framed(first, b'\6'))
+        self.registry.failures[:] = 503, 429
+        self.assertEqual(self.values(*self.url), ['1', '2', '3'])
+        self.registry.paths.clear()
+        self.registry.failures[:] = 403, 403
+        self.assertEqual(self.values(*self.url, '--value', '2', status=1), ['2'])
+        self.assertEqual(self.registry.paths, ['/schemas/ids/1?subject=%s-value' % self.topic, '/schemas/ids/1',
+                                               '/schemas/ids/2?subject=%s-value' % self.topic])
+        self.assert_not_decoded('/apis/ccompat/v7', '--schema-registry', self.registry.url + '/apis')
+
+    def test_protoc_ends_with_the_scan(self):
+        stub = pathlib.Path(self.home, 'protoc')
+        stub.write_text('#!/bin/sh\necho $$ >%s/pid\nexec /bin/sleep 100\n' % self.home)
+        stub.chmod(0o755)
+        self.env['PATH'] = self.home + ':' + self.env['PATH']
+        self.append(framed(self.registry.add('node', NODE, 'PROTOBUF'), b'\0'))
+        scan = self.start('consume', *self.url)
+        pid = pathlib.Path(self.home, 'pid')
+        cluster_fixture.wait_for('protoc', lambda: pid.exists() and pid.read_text())
+        scan.terminate()
+        self.assertIn('INCOMPLETE', scan.communicate()[1])
+        self.assertFalse(os.path.exists('/proc/' + pid.read_text().strip()))
+
+    def test_describing_a_schema(self):
+        trip, order = self.add_trip(), self.add_order()
+        self.append(b'plain', framed({'id': 99}, b''), framed(order, ORDER_INDEXES + ORDER_BYTES), keys=[b'k', b'k', framed(trip, b'\0')])
+        describe = 'topic', 'describe-schema', *self.url
+        text = self.barnabas(*describe, self.topic)
+        self.assertRegex(text, '(?s)^partition 0, offset 2\n\nkey: Avro, schema 2\n{\n  "type": "record".*reference: City.*'
+                               'value: Protobuf, schema 4, message shop.Order\nsyntax.*reference: common/customer.proto')
+        shown = json.loads(self.barnabas(*describe, self.topic, '--format', 'json'))
+        self.assertEqual((shown['value']['schema'], shown['key']['references']), (order['schema'], [{'name': 'City', 'schema': json.dumps(CITY)}]))
+        self.assertIn('value: no schema', self.barnabas(*describe, self.topic + '-0', '0'))
+        self.assertIn('not in the registry', self.barnabas(*describe, self.topic + '-0', '1', status=1))
+        self.barnabas(*describe, self.topic + '-0', '3', status=1)
+        self.barnabas(*describe, self.topic, '1', status=2)
+        self.barnabas(*describe, 'absent', status=3)
+        self.command += self.url
+        screens = self.screens(':messages %s-0 2' % self.topic, 'I', 'Esc Enter I', 'G')
+        self.assertRegex(screens[1], '(?s)offset 2.*key: Avro, schema 2.*"name": "Trip"')
+        self.assertIn('key: Avro, schema 2', screens[2])
+        self.assertIn('google.type.Date born = 2;', screens[3])
+
+
+if __name__ == '__main__':
+    unittest.main()

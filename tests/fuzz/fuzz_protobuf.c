@@ -1,0 +1,45 @@
+/* Fuzzes the console's reading of Protobuf descriptors and messages. The input is a 16-bit size, a
+ * FileDescriptorSet of that size, and data that is decoded as each message of the set's last file.
+ */
+#include <jansson.h>
+
+#include "common/base/assert.h"
+#include "console/records/protobuf/protobuf_text.h"
+#include "console/records/protobuf_json.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void decode(const struct protobuf_pool *pool, const struct protobuf_type *type,
+                   struct wire_bytes data)
+{
+    struct bytes out = {0};
+    protobuf_text_append(type, &out);
+    if (protobuf_json_decode(pool, type, data, &out, NULL) == ERR_NONE) {
+        json_error_t error;
+        json_t *value =
+            json_loadb((const char *)out.data, out.size,
+                       JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
+        /* These two are limits of Jansson, not of JSON. */
+        ASSERT(value != NULL || json_error_code(&error) == json_error_null_byte_in_key ||
+               json_error_code(&error) == json_error_numeric_overflow);
+        json_decref(value);
+    }
+    bytes_free(&out);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct wire_in in = wire_in_of(data, size);
+    uint16_t set_size = wire_get_u16(&in);
+    struct wire_bytes set = {wire_get_raw(&in, set_size), set_size};
+    struct protobuf_pool *pool = protobuf_pool_new();
+    if (in.error == ERR_NONE && protobuf_pool_add_set(pool, set, NULL) &&
+        protobuf_pool_link(pool, NULL)) {
+        const struct protobuf_type *file = protobuf_pool_last_file(pool);
+        for (size_t i = 0; i < file->nested_count && i < 4; i++) {
+            decode(pool, file->nested[i], (struct wire_bytes){in.at, (int32_t)wire_in_left(&in)});
+        }
+    }
+    protobuf_pool_free(pool);
+    return 0;
+}
