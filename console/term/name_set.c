@@ -240,21 +240,21 @@ static char *cut_words(const struct words *w, size_t shared, int cells, char out
         first--;
     }
     const char *rest = w->name + w->starts[first];
-    int room = cells - text_cells(join_words(w, first, head));
-    if (room < cells / 2) {
+    int rest_cells = cells - text_cells(join_words(w, first, head));
+    if (rest_cells < cells / 2) {
         return text_fit(join_words(w, w->count, text), cells, TEXT_NAME, out);
     }
-    /* text_fit keeps the first (room - 1) / 2 cells and the last room / 2. */
+    /* text_fit keeps the first (rest_cells - 1) / 2 cells and the last rest_cells / 2. */
     const char *telling = w->name + shared;
     int before = text_cells(rest) - text_cells(telling);
-    if (before >= (room - 1) / 2 && text_cells(telling) > room / 4) {
+    if (before >= (rest_cells - 1) / 2 && text_cells(telling) > rest_cells / 4) {
         if (first == 0) {
             text_add(head, "%s", glyph(GLYPH_ELLIPSIS));
-            room--;
+            rest_cells--;
         }
-        rest = text_suffix(rest, MAX(room, text_cells(telling) + room / 4));
+        rest = text_suffix(rest, MAX(rest_cells, text_cells(telling) + rest_cells / 4));
     }
-    text_add(text, "%s%s", head, text_fit(rest, MAX(room, 0), TEXT_NAME, out));
+    text_add(text, "%s%s", head, text_fit(rest, MAX(rest_cells, 0), TEXT_NAME, out));
     return text_fit(text, cells, TEXT_LEFT, out);
 }
 

@@ -196,13 +196,13 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     enum style style = describe_causes(ui, cause);
     enum model_health health = displayed_health(ui);
     int at = screen_put(s, row, 0, view_severity_style(health), model_health_name(health)) + 1;
-    int room = screen_columns(s) - at - 4;
+    int free_cells = screen_columns(s) - at - 4;
     enum priority lowest = INTERVAL;
     list_status_items(ui, &list, now_ms);
-    while (lowest < ESSENTIAL && text_cells(cause) + items_cells(&list, lowest) > room) {
+    while (lowest < ESSENTIAL && text_cells(cause) + items_cells(&list, lowest) > free_cells) {
         lowest++;
     }
-    int cells = MIN(text_cells(cause), room - items_cells(&list, lowest));
+    int cells = MIN(text_cells(cause), free_cells - items_cells(&list, lowest));
     if (cells >= MIN_CAUSE_CELLS) {
         screen_put(s, row, at, STYLE_DIM, glyph(GLYPH_DOT));
         screen_put(s, row, at + 2, style, text_fit(cause, cells, TEXT_LEFT, fitted));

@@ -221,11 +221,11 @@ static void load(struct view *v)
     }
     v->extra = all.items;
     for (size_t i = 0; i < all.count; i++) {
-        const struct participant *who = &all.items[i];
-        const char *id = who->client != NULL  ? who->client->key
-                         : who->group != NULL ? who->group
-                                              : who->name;
-        table_add(&v->table, (struct row){{id, who->writes}, who, v->model});
+        const struct participant *participant = &all.items[i];
+        const char *id = participant->client != NULL  ? participant->client->key
+                         : participant->group != NULL ? participant->group
+                                                      : participant->name;
+        table_add(&v->table, (struct row){{id, participant->writes}, participant, v->model});
     }
 }
 
