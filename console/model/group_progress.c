@@ -98,6 +98,7 @@ static void add_commit(struct commit_history *h, const struct step *s)
                       h->caught_up_ms < MAX(h->oldest.at_ms, h->first_ms);
     h->least_lag = least;
     h->has_committed = true;
+    h->has_stalled = false;
     h->commit_ms = h->waiting_since_ms = commit_ms;
     h->unseen_commit_ms = 0;
     add_position(h, (struct commit_position){commit_ms, o->committed, o->lag});
@@ -119,19 +120,20 @@ static void add_sample(struct commit_history *h, const struct step *s)
     }
     if (o->lag == 0) {
         h->caught_up_ms = s->now_ms;
-        h->falls_behind = false;
+        h->falls_behind = h->has_stalled = false;
         h->waiting_since_ms = h->unseen_commit_ms = 0;
     }
 }
 
 /* A consumer is not to blame for the time before it was assigned the partition, or for an outage.
- */
+ * An outage does not explain a stall that began before it. */
 static void excuse_wait(struct commit_history *h, const struct step *s)
 {
-    int64_t until_ms = s->group->outage_ms;
+    int64_t until_ms = h->has_stalled ? 0 : s->group->outage_ms;
     if (s->previous != NULL && s->previous->progress == MODEL_STOPPED &&
         (s->offset->member >= 0 || model_group_is_rebalancing(s->group))) {
         until_ms = s->now_ms;
+        h->has_stalled = false;
     }
     if (h->waiting_since_ms != 0 && until_ms >= h->waiting_since_ms) {
         h->waiting_since_ms = MIN(until_ms, s->now_ms);
@@ -210,7 +212,7 @@ static enum model_progress evaluate_lag(const struct model_group *g, const struc
         now_ms - h->waiting_since_ms >= (was_active ? GROUP_MIN_STALL_MS : GROUP_MIN_OBSERVED_MS)) {
         return MODEL_BLOCKED;
     }
-    if (waiting_ms_of(o, now_ms) < limit_ms) {
+    if (!h->has_stalled && waiting_ms_of(o, now_ms) < limit_ms) {
         return h->falls_behind ? MODEL_FALLS_BEHIND
                : was_active    ? MODEL_KEEPS_UP
                                : MODEL_PROGRESS_UNKNOWN;
@@ -341,6 +343,9 @@ void group_progress_update(struct model *draft, struct model_group *g,
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
         o->progress = is_sampled(o) ? evaluate(g, o) : MODEL_PROGRESS_UNKNOWN;
+        if (o->progress == MODEL_STALLED) {
+            o->history->has_stalled = true;
+        }
         o->rate_milli = o->history != NULL && is_sampled(o) ? rate_milli_of(g, o) : o->rate_milli;
     }
     sum_offsets(g);

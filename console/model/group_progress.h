@@ -40,6 +40,7 @@ struct commit_history {
     struct commit_position latest;
     uint8_t interval_samples; /* Saturates at the number that makes interval_ms reliable. */
     bool has_committed;       /* The console has seen a commit. */
+    bool has_stalled;         /* The current wait has been reported as a stall. */
     bool falls_behind;        /* As of the last commit. */
 };
 

@@ -512,6 +512,27 @@ static void test_an_outage_does_not_count_towards_a_stall(void **state)
     end(&s);
 }
 
+static void test_a_stall_outlasts_an_outage(void **state)
+{
+    (void)state;
+    struct fixture s = begin_with(900);
+    s.leader = 2;
+    steps(&s, 40, 100, 0);
+    assert_int_equal(group(&s)->progress, MODEL_STALLED);
+    s.broker_gone = true;
+    steps(&s, 10, 0, 0);
+    assert_true(group(&s)->in_outage);
+    s.broker_gone = false;
+    for (int poll = 0; poll < 10; poll++) {
+        steps(&s, 1, 100, 0);
+        assert_int_equal(group(&s)->progress, MODEL_STALLED);
+    }
+    assert_int_equal(group(&s)->waiting_ms, 60 * TICK_MS);
+    steps(&s, 2, 0, 1000);
+    assert_int_not_equal(group(&s)->progress, MODEL_STALLED);
+    end(&s);
+}
+
 static void test_last_member_leaves(void **state)
 {
     (void)state;
@@ -790,6 +811,7 @@ int main(void)
         cmocka_unit_test(test_a_stall_is_relative_to_the_commit_interval),
         cmocka_unit_test(test_stalls_that_began_before_the_observation),
         cmocka_unit_test(test_an_outage_does_not_count_towards_a_stall),
+        cmocka_unit_test(test_a_stall_outlasts_an_outage),
         cmocka_unit_test(test_last_member_leaves),
         cmocka_unit_test(test_periodic_commits_are_healthy),
         cmocka_unit_test(test_byte_rate_follows_log_growth),
