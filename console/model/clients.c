@@ -188,9 +188,16 @@ const char *client_kind_name(enum client_kind kind)
     return kind == CLIENT_NODE ? "broker" : kind == CLIENT_CONSOLE ? "console" : "app";
 }
 
-const char *client_label(const char *client_id)
+char *client_label(const char *client_id, char out[TEXT_MAX])
 {
-    return client_id == NULL ? "(other ids)" : client_id[0] == '\0' ? "(no id)" : client_id;
+    out[0] = '\0';
+    if (client_id == NULL || client_id[0] == '\0') {
+        text_add(out, "%s", client_id == NULL ? "(other ids)" : "(no id)");
+    } else {
+        const char *quote = strchr(client_id, '(') != NULL ? "\"" : "";
+        text_add(out, "%s%s%s", quote, client_id, quote);
+    }
+    return out;
 }
 
 static bool same_tenant(const struct model_client *a, const struct model_client *b)
@@ -287,10 +294,11 @@ bool client_is_flooding(const struct model *m, const struct model_client *client
 
 void client_flood_name(const struct client_flood *flood, char out[TEXT_MAX])
 {
+    char label[TEXT_MAX];
     if (flood->client_id == NULL) {
         text_add(out, "user %.100s at %.64s", flood->user, flood->host);
     } else {
-        text_add(out, "client %.100s (%.100s at %.64s)", client_label(flood->client_id),
+        text_add(out, "client %.100s (%.100s at %.64s)", client_label(flood->client_id, label),
                  flood->user, flood->host);
     }
 }
@@ -315,7 +323,8 @@ int64_t clients_count_floods(const struct model *m)
 static bool same_source(const struct client_flood *a, const struct client_flood *b)
 {
     return strcmp(a->user, b->user) == 0 && strcmp(a->host, b->host) == 0 &&
-           strcmp(client_label(a->client_id), client_label(b->client_id)) == 0;
+           (a->client_id == NULL || b->client_id == NULL ? a->client_id == b->client_id
+                                                         : strcmp(a->client_id, b->client_id) == 0);
 }
 
 /* A client chooses its own id, so a shell must not interpret any of the command's characters. The

@@ -120,8 +120,9 @@ struct client_rates client_rates_unknown(void);
 /* Combines bytes and requests into one measure for sorting. Unknown rates count as 0. */
 int64_t client_load(const struct client_rates *rates);
 const char *client_kind_name(enum client_kind kind);
-/* Returns the client id for display, with a placeholder if it is empty or NULL. */
-const char *client_label(const char *client_id);
+/* Formats the client id for display, with a placeholder in parentheses if it is empty or NULL. An
+ * id that could pass for a placeholder is quoted. Returns `out`. */
+char *client_label(const char *client_id, char out[TEXT_MAX]);
 
 /* Looks for a flood among one broker's clients, in which those of a user and host are neighbours.
  * `total` is all of the broker's traffic. An application that has the broker to itself floods

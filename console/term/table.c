@@ -507,6 +507,28 @@ void table_print_csv(struct table *t, FILE *to)
     }
 }
 
+/* Returns the width of the widest cell, except for cells that are far wider than the median. Any
+ * client can choose such a name, and it must not push every other row off the terminal. */
+static int printed_width(struct table *t, int column)
+{
+    enum { ALWAYS_ALIGNED_CELLS = 64 };
+    struct cell cell;
+    size_t counts[TEXT_MAX] = {0};
+    for (size_t i = 0; i < t->shown_count; i++) {
+        table_get_cell(t, column, &t->rows[t->shown[i]], &cell);
+        counts[MIN(text_cells(cell.text), TEXT_MAX - 1)]++;
+    }
+    int median = 0;
+    for (size_t rows = counts[0]; 2 * rows < t->shown_count; rows += counts[median]) {
+        median++;
+    }
+    int width = MIN(MAX(2 * median, ALWAYS_ALIGNED_CELLS), TEXT_MAX - 1);
+    while (width > 0 && counts[width] == 0) {
+        width--;
+    }
+    return MAX(width, MAX(text_cells(t->columns[column].title), t->columns[column].min_cells));
+}
+
 void table_print(struct table *t, FILE *to)
 {
     struct cell cell;
@@ -514,12 +536,7 @@ void table_print(struct table *t, FILE *to)
     char line[TABLE_MAX_COLUMNS * TEXT_MAX];
     int widths[TABLE_MAX_COLUMNS] = {0};
     for (int c = 0; c < t->column_count; c++) {
-        widths[c] = MAX(text_cells(t->columns[c].title), t->columns[c].min_cells);
-        for (size_t i = 0; i < t->shown_count; i++) {
-            table_get_cell(t, c, &t->rows[t->shown[i]], &cell);
-            int cells = text_cells(cell.text);
-            widths[c] = MAX(widths[c], cells);
-        }
+        widths[c] = printed_width(t, c);
     }
     for (size_t i = 0; i <= t->shown_count; i++) {
         size_t at = 0;
@@ -529,7 +546,7 @@ void table_print(struct table *t, FILE *to)
             } else {
                 table_get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
             }
-            text_fit(cell.text, widths[c], t->columns[c].align, fitted);
+            text_fit(cell.text, MAX(widths[c], text_cells(cell.text)), t->columns[c].align, fitted);
             at += (size_t)snprintf(line + at, sizeof line - at, "%s%s", c == 0 ? "" : "  ", fitted);
             ASSERT(at < sizeof line);
         }

@@ -29,7 +29,8 @@ static int64_t rate_of(const struct row *row, enum client_measure measure)
 static void id_value(const struct row *row, struct cell *c)
 {
     const struct model_client *client = row->item;
-    cell_text(c, client_label(client->client_id));
+    char label[TEXT_MAX];
+    cell_text(c, client_label(client->client_id, label));
     c->style = client_is_flooding(row->owner, client) ? STYLE_NOTICE
                : client->kind != CLIENT_APPLICATION   ? STYLE_DIM
                                                       : STYLE_NORMAL;
@@ -456,6 +457,7 @@ static void describe_problems(const struct model *m, const struct model_client *
 static bool detail_header(const struct view *v, int index, struct cell *line)
 {
     const struct model_client *c = detailed_client(v);
+    char label[TEXT_MAX];
     if (index > 1 || (index > 0 && c == NULL)) {
         return false;
     }
@@ -463,7 +465,7 @@ static bool detail_header(const struct view *v, int index, struct cell *line)
         text_add(line->text, "the client has disconnected, or is not among the busiest");
     } else if (c->user == NULL && index == 0) {
         text_add(line->text, "client id %s at %s; rates are those of its commits",
-                 client_label(c->client_id), c->host);
+                 client_label(c->client_id, label), c->host);
     } else if (index == 0) {
         describe_connections(c, line->text);
     } else {

@@ -37,7 +37,7 @@ static void consider_writer(struct overview_busiest *b, const struct model_clien
 
 void overview_load_busiest(struct view *v, struct overview_busiest *b)
 {
-    char rate[TEXT_MAX];
+    char text[TEXT_MAX];
     const struct model_clients *clients = clients_of(v->model);
     b->partition = find_hot_partition(v->model);
     for (int i = 0; i < clients->count; i++) {
@@ -51,12 +51,13 @@ void overview_load_busiest(struct view *v, struct overview_busiest *b)
         b->partition_line.opens = VIEW_PARTITION;
         text_add(b->partition_line.cause.what, "hot partition %s-%d: %s records/s",
                  b->partition->topic->name, (int)b->partition->partition,
-                 text_rate(b->partition->rate_milli, rate));
+                 text_rate(b->partition->rate_milli, text));
         table_add(&v->table, (struct row){{"hot partition", 0}, &b->partition_line, v->model});
     }
     if (b->client != NULL) {
         b->client_line.opens = VIEW_CLIENT;
-        text_add(b->client_line.cause.what, "top client %s", client_label(b->client->client_id));
+        text_add(b->client_line.cause.what, "top client %s",
+                 client_label(b->client->client_id, text));
         table_add(&v->table, (struct row){{"top client", 0}, &b->client_line, v->model});
     }
 }
@@ -96,7 +97,7 @@ static void summarize_partition(const struct view *v, int name_cells, struct sum
              percent_of(p->rate_milli, o->throughput.rate_milli), dot, (int)p->leader);
     if (b->writer != NULL) {
         text_add(out->details[1], "%d%% from %s", percent_of(b->writer_rate_milli, p->rate_milli),
-                 client_label(b->writer->client_id));
+                 client_label(b->writer->client_id, text));
     }
 }
 

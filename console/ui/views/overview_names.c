@@ -49,9 +49,10 @@ char *overview_client_name(const struct model *m, const struct model_client *cli
                            char out[TEXT_MAX])
 {
     struct name_set set = {0};
+    char label[TEXT_MAX];
     const struct model_clients *clients = clients_of(m);
     for (int i = 0; i < MIN(2 * NEIGHBOURS, clients->count); i++) {
-        name_set_add(&set, client_label(clients->items[i].client_id));
+        name_set_add(&set, client_label(clients->items[i].client_id, label));
     }
-    return shorten(&set, client_label(client->client_id), cells, out);
+    return shorten(&set, client_label(client->client_id, label), cells, out);
 }

@@ -110,8 +110,9 @@ static bool knows_clients(const struct view *v, const struct model_partition *p)
     return clients_of(v->model)->brokers > 0 && (leader == NULL || leader->reports_statistics);
 }
 
-static void add_clients(const struct view *v, struct participants *all)
+static void add_clients(struct view *v, struct participants *all)
 {
+    char label[TEXT_MAX];
     const struct model_clients *clients = clients_of(v->model);
     for (int i = 0; i < clients->count; i++) {
         const struct model_client *c = &clients->items[i];
@@ -121,7 +122,7 @@ static void add_clients(const struct view *v, struct participants *all)
             if (writes ? p->has_written : p->has_read) {
                 *MEM_PUSH(all->items, all->count, all->capacity) = (struct participant){
                     .writes = writes,
-                    .name = client_label(c->client_id),
+                    .name = arena_strdup(&v->arena, client_label(c->client_id, label)),
                     .client = c,
                     .bytes_milli = p->rates.milli[writes ? CLIENT_BYTES_IN : CLIENT_BYTES_OUT],
                     .records_milli =
@@ -146,6 +147,7 @@ static struct participant *find_member(const struct participants *all, size_t co
 
 static void add_groups(struct view *v, struct participants *all)
 {
+    char label[TEXT_MAX];
     size_t client_count = all->count;
     for (int i = 0; i < v->model->group_count; i++) {
         const struct model_group *g = &v->model->groups[i];
@@ -165,7 +167,7 @@ static void add_groups(struct view *v, struct participants *all)
         if (p->client == NULL && member != NULL) {
             struct model_client client = client_of_member(&v->arena, g, member);
             p->client = arena_dup(&v->arena, &client, sizeof client);
-            p->name = client_label(client.client_id);
+            p->name = arena_strdup(&v->arena, client_label(client.client_id, label));
         }
         p->group = g->group;
         p->lag = o->lag;

@@ -300,6 +300,26 @@ static void test_the_quota_key_quotes_hostile_names(void **state)
     assert_true(shows("too long"));
 }
 
+static void test_printed_list_with_misleading_ids(void **state)
+{
+    (void)state;
+    char *long_id = memset(arena_alloc(&arena, 251), 'x', 250);
+    char *text = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&text, &size);
+    add(1, "alice", long_id, 30, 1000);
+    add(1, "alice", "(other ids)", 20, 1000);
+    add(1, "alice", NULL, 10, 1000);
+    poll_twice();
+    keys("W");
+    table_print(&ui_view(&ui)->table, to);
+    fclose(to);
+    assert_non_null(strstr(text, long_id));
+    assert_non_null(strstr(text, "\n\"(other ids)\"   app "));
+    assert_non_null(strstr(text, "\n(other ids)     app "));
+    free(text);
+}
+
 static void test_a_partition_shows_its_writers_keys_and_replicas(void **state)
 {
     (void)state;
@@ -340,6 +360,7 @@ static int run(const char *name)
         TEST(test_the_remedy_of_a_flood_is_safe_to_paste),
         TEST(test_snapshots_and_recordings_keep_the_busiest),
         TEST(test_the_quota_key_quotes_hostile_names),
+        TEST(test_printed_list_with_misleading_ids),
         TEST(test_a_partition_shows_its_writers_keys_and_replicas)};
     return screen_columns(screen) < 80 ? 0 : cmocka_run_group_tests_name(name, tests, NULL, NULL);
 }
