@@ -47,6 +47,18 @@ struct area panel_inside(struct area area, bool boxed)
                          area.columns - 2 * margin};
 }
 
+/* The note may say that the data is stale, so a long title must not displace it. */
+static int note_cells(struct area area, struct panel_frame frame)
+{
+    int limit = panel_inside(area, frame.boxed).columns - 12;
+    return frame.note == NULL ? 0 : MIN(text_cells(frame.note), limit);
+}
+
+int panel_title_cells(struct area area, struct panel_frame frame)
+{
+    return panel_inside(area, frame.boxed).columns - note_cells(area, frame) - 2;
+}
+
 struct area panel_draw(struct screen *s, struct area area, struct panel_frame frame)
 {
     struct area inside = panel_inside(area, frame.boxed);
@@ -57,9 +69,8 @@ struct area panel_draw(struct screen *s, struct area area, struct panel_frame fr
     if (frame.boxed) {
         draw_box(s, area);
     }
-    /* The note may say that the data is stale, so a long title must not displace it. */
-    int note = frame.note == NULL ? 0 : MIN(text_cells(frame.note), inside.columns - 12);
-    int title = MIN(text_cells(frame.title), inside.columns - note - 2);
+    int note = note_cells(area, frame);
+    int title = MIN(text_cells(frame.title), panel_title_cells(area, frame));
     draw_label(s, area.row, inside.column, title, STYLE_TITLE, frame.title);
     draw_label(s, area.row, inside.column + inside.columns - note, note, frame.note_style,
                frame.note);

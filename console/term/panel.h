@@ -16,6 +16,8 @@ struct panel_frame {
 };
 
 struct area panel_inside(struct area area, bool boxed);
+/* Returns the width that the note leaves for the title. */
+int panel_title_cells(struct area area, struct panel_frame frame);
 /* Draws a frame around the edge of `area` and returns the area inside it. Sanitizes the text. */
 struct area panel_draw(struct screen *s, struct area area, struct panel_frame frame);
 /* Draws `text` word-wrapped in `area`, and returns the number of rows used. If `s` is NULL, only

@@ -10,6 +10,7 @@
 #include "console/ui/views/message_detail.h"
 #include "console/ui/views/replicas.h"
 #include "console/ui/views/security.h"
+#include "console/ui/views/short_names.h"
 
 enum { MIN_TABLE_ROWS = 5, MIN_PREVIEW_ROWS = 7 };
 
@@ -62,7 +63,8 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
     title[0] = (char)toupper(title[0]);
     struct area area =
         fitted_rows(body, rows, (int)MIN(preview->table.row_count, (size_t)rows) + 2 + boxed);
-    table_draw_in(&preview->table, s, panel_draw(s, area, frame), TABLE_PLAIN_TITLES);
+    table_draw_in(&preview->table, s, short_names_draw_panel(v->model, s, area, frame),
+                  TABLE_PLAIN_TITLES);
     view_free(preview);
     return rows;
 }

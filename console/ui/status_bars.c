@@ -11,6 +11,7 @@
 #include "console/model/text_format.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
+#include "console/ui/views/short_names.h"
 
 static enum model_health displayed_health(const struct ui *ui)
 {
@@ -53,7 +54,8 @@ static void draw_title(const struct ui *ui, struct screen *s)
     }
     int end = columns - text_cells(right);
     int cells = MIN(text_cells(title), MAX(end - text_cells(alarm), 0));
-    int at = screen_put(s, 0, 0, STYLE_NORMAL, text_fit(title, cells, TEXT_NAME, text));
+    int at = screen_put(s, 0, 0, STYLE_NORMAL,
+                        short_names_title(ui_view(ui)->model, title, cells, text));
     int centre = MIN((columns - text_cells(alarm)) / 2, end - text_cells(alarm));
     screen_put(s, 0, MAX(at, centre), STYLE_NORMAL, alarm);
     screen_put(s, 0, end, STYLE_NORMAL, right);

@@ -4,6 +4,7 @@
 
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
+#include "console/ui/views/short_names.h"
 
 enum { LABEL_CELLS = 11, MAX_DETAILS = 2 };
 
@@ -90,7 +91,7 @@ static void summarize_partition(const struct view *v, int name_cells, struct sum
     out->line = &b->partition_line;
     text_add(number, "-%d", (int)p->partition);
     text_add(out->name, "%s%s",
-             overview_topic_name(v->model, p->topic->name, name_cells - text_cells(number), text),
+             short_names_topic(v->model, p->topic->name, name_cells - text_cells(number), text),
              number);
     text_add(out->rate, "%s rec/s", text_group_digits(text_rate(p->rate_milli, text)));
     text_add(out->details[0], "%s %s %d%% %s broker %d", out->rate, dot,
@@ -127,7 +128,7 @@ static void summarize_client(const struct view *v, int name_cells, struct summar
     }
     bool reads = c->rates.milli[CLIENT_BYTES_OUT] > c->rates.milli[CLIENT_BYTES_IN];
     out->line = &o->busiest.client_line;
-    overview_client_name(v->model, c, name_cells, out->name);
+    short_names_client(v->model, c, name_cells, out->name);
     byte_rate(c, reads ? CLIENT_BYTES_OUT : CLIENT_BYTES_IN, out->rate);
     text_add(out->details[0], "%s %s %s %s req/s", reads ? "reads" : "writes", out->rate, dot,
              text_group_digits(text_rate(c->rates.milli[CLIENT_REQUESTS], text)));

@@ -5,6 +5,7 @@
 
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
+#include "console/ui/views/short_names.h"
 
 enum {
     SEVERITY_CELLS = 11,
@@ -94,9 +95,9 @@ static void shorten_group_cause(const struct model *m, struct model_cause *c, in
         return;
     }
     replace_name(c->what, strlen("group "), g->group,
-                 overview_group_name(m, g->group, BRIEF_NAME_CELLS, text));
+                 short_names_group(m, g->group, BRIEF_NAME_CELLS, text));
     replace_name(c->symptoms, 0, worst->topic,
-                 overview_topic_name(m, worst->topic, BRIEF_NAME_CELLS, text));
+                 short_names_topic(m, worst->topic, BRIEF_NAME_CELLS, text));
     if (text_cells(cause_text(c, text)) > cells) {
         c->symptoms[0] = '\0';
         text_add(c->symptoms, "lag %s", text_count(model_group_lag(g), text));

@@ -53,12 +53,6 @@ struct overview {
 void overview_draw(struct view *v, struct screen *s, struct area area);
 /* Formats how long the problem of an overview_line has lasted. */
 void overview_since_value(const struct row *row, struct cell *c);
-/* Shortens the name of a topic, group or client to at most `cells` cells, starting with the prefix
- * that it shares with others. The result is sanitized and not padded. */
-char *overview_topic_name(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);
-char *overview_group_name(const struct model *m, const char *name, int cells, char out[TEXT_MAX]);
-char *overview_client_name(const struct model *m, const struct model_client *client, int cells,
-                           char out[TEXT_MAX]);
 
 /* Fills `b`, and adds its lines to the view's table. */
 void overview_load_busiest(struct view *v, struct overview_busiest *b);

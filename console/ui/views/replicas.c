@@ -4,6 +4,7 @@
 
 #include "console/model/freshness.h"
 #include "console/term/panel.h"
+#include "console/ui/views/short_names.h"
 
 /* An in-sync follower with less time lag than this may only have a batch in flight. */
 enum { IN_FLIGHT_MS = 2500 };
@@ -268,7 +269,7 @@ void replicas_draw(const struct model *m, const struct model_partition *p, int32
     t.stale = m->unreachable_ms != 0 || model_quorum_is_lost(m);
     struct panel_frame frame = {
         title, note, t.stale ? STYLE_DIM : view_fault_style(model_partition_fault(p)), boxed};
-    table_draw_in(&t, s, panel_draw(s, area, frame),
+    table_draw_in(&t, s, short_names_draw_panel(m, s, area, frame),
                   TABLE_PLAIN_TITLES | (cursor == NULL ? 0 : TABLE_CURSOR));
     table_free(&t);
 }

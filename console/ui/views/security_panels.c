@@ -4,6 +4,7 @@
 
 #include "console/term/panel.h"
 #include "console/ui/views/security.h"
+#include "console/ui/views/short_names.h"
 
 enum { SIDE_BY_SIDE_COLUMNS = 130 };
 
@@ -52,7 +53,8 @@ static void draw_entries(const struct model *m, enum security_kind kind, const c
     const char *title =
         arena_printf(&arena, "%ss for %s", security_kinds[kind].noun,
                      principal != NULL ? principal : security_resource_word(&arena, resource));
-    struct area inside = panel_draw(s, area, (struct panel_frame){title, text, STYLE_DIM, boxed});
+    struct area inside =
+        short_names_draw_panel(m, s, area, (struct panel_frame){title, text, STYLE_DIM, boxed});
     if (table.row_count > 0) {
         table_draw_in(&table, s, inside, TABLE_PLAIN_TITLES);
     } else {

@@ -10,6 +10,7 @@
 #include "console/model/clients.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 #include "tests/unit/console/screen_fixture.h"
+#include "console/ui/views/short_names.h"
 
 enum { GROUPS = 8 };
 
@@ -118,6 +119,28 @@ static void test_hot_partition_and_top_client_open_their_views(void **state)
     assert_true(shows("crawler"));
 }
 
+static void test_a_title_loses_the_shared_prefix_of_its_name(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"Replicas of prod.eu-central-1.commerce.order-placed.v2-1", "Replicas of ",
+         "order-placed.v2-1"},
+        {"Group prod.eu-central-1.commerce.checkout.service-3, problems only", "Group ",
+         "service-3, problems only"},
+        {"Transaction prod.eu-central-1.commerce.checkout.payments", "Transaction ",
+         "checkout.payments"}};
+    struct model *m = with_stalled_groups();
+    model_find_topic(m, "orders")->name = "prod.eu-central-1.commerce.order-placed.v2";
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char title[TEXT_MAX];
+        char expected[TEXT_MAX] = "";
+        text_add(expected, "%s%s%s", cases[i][1], glyph(GLYPH_ELLIPSIS), cases[i][2]);
+        assert_string_equal(short_names_title(m, cases[i][0], 34, title), expected);
+        assert_string_equal(short_names_title(m, cases[i][0], 80, title), cases[i][0]);
+    }
+    model_unref(m);
+}
+
 /* Returns the number of columns from the middle of `label` to the newest value. */
 static int columns_before_now(const char *label)
 {
@@ -159,6 +182,8 @@ static int run(const char *name)
         cmocka_unit_test_setup_teardown(test_a_notice_takes_one_row_and_keeps_the_end_of_its_name,
                                         start, stop),
         cmocka_unit_test_setup_teardown(test_hot_partition_and_top_client_open_their_views, start,
+                                        stop),
+        cmocka_unit_test_setup_teardown(test_a_title_loses_the_shared_prefix_of_its_name, start,
                                         stop),
         cmocka_unit_test_setup_teardown(test_the_time_axis_follows_the_samples, start, stop),
     };
