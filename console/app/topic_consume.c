@@ -1,11 +1,11 @@
 #include "console/app/topic_consume.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #ifdef __GLIBC__
 #include <malloc.h>
 #endif
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -15,7 +15,7 @@
 #include "console/records/scanner.h"
 #include "console/records/topic_client.h"
 
-enum { PROGRESS_MS = 250, WARNING_MS = 10000, FOLLOW_OFFSETS = 10, MAX_GAP_LINES = 20 };
+enum { PROGRESS_MS = 250, WARNING_MS = 10000, FOLLOW_RECORDS = 10, MAX_GAP_LINES = 20 };
 
 struct consume {
     const struct options *options;
@@ -78,7 +78,7 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
         return false;
     }
     q->follow = r->follow;
-    q->from = r->follow ? (struct position){POSITION_BEFORE_END, FOLLOW_OFFSETS} : q->from;
+    q->from = r->follow ? (struct position){POSITION_BEFORE_END, FOLLOW_RECORDS} : q->from;
     /* Raw output has no place to mark a record as aborted. */
     q->committed_only = r->committed || o->format == FORMAT_RAW;
     return valid && topic_consume_add_conditions(r, q, error);
@@ -146,10 +146,11 @@ static void on_progress(void *ctx, const struct scan_report *report)
             snprintf(c->warned, sizeof c->warned, "%s", problem);
             c->next_notice_ms = uv_now(&c->loop) + WARNING_MS;
         }
-    } else if (report->offsets_total > 0 && isatty(STDERR_FILENO)) {
-        meter_with_percent(report->offsets_read, report->offsets_total, 20, meter);
-        text_add(meter, "  %s read, %" PRId64 " found%s", text_size(report->counts.bytes, size),
-                 report->counts.matches, report->problem_count > 0 ? ", with errors" : "");
+    } else if (report->offsets_total + report->counts.bytes > 0 && isatty(STDERR_FILENO)) {
+        meter_with_percent(report->offsets_read, MAX(report->offsets_total, 1), 20, meter);
+        text_add(meter, "  %s read, %s found%s", text_size(report->counts.bytes, size),
+                 TEXT_COUNT(report->counts.matches),
+                 report->problem_count > 0 ? ", with errors" : "");
         erase_progress(c);
         fputs(meter, stderr);
         c->progress_cells = text_cells(meter);
@@ -207,9 +208,8 @@ static int print_statement(const struct consume *c)
     query_describe(&c->query, text);
     print_notice(text);
     if (r->counts.aborted + r->counts.uncommitted > 0) {
-        fprintf(stderr,
-                "barnabas: %" PRId64 " aborted and %" PRId64 " uncommitted records were %s\n",
-                r->counts.aborted, r->counts.uncommitted,
+        fprintf(stderr, "barnabas: %s aborted and %s uncommitted records were %s\n",
+                TEXT_COUNT(r->counts.aborted), TEXT_COUNT(r->counts.uncommitted),
                 c->query.committed_only ? "omitted" : "included");
     }
     print_notice(r->decode_problem);

@@ -145,7 +145,7 @@ static const char *separator(const char *list)
 static void add_partitions(char out[TEXT_MAX], int64_t count, const char *state)
 {
     if (count > 0) {
-        text_add(out, "%s%lld partition%s %s", separator(out), (long long)count,
+        text_add(out, "%s%s partition%s %s", separator(out), TEXT_COUNT(count),
                  count == 1 ? "" : "s", state);
     }
 }
@@ -158,7 +158,7 @@ static void add_partition_symptoms(const struct diagnosis *d, enum fault fault,
     add_partitions(out, counts[MODEL_UNDER_MIN_ISR], "under min ISR");
     add_partitions(out, counts[MODEL_UNDER_REPLICATED], "under-replicated");
     if (d->at_min_isr[fault] > 0) {
-        text_add(out, " (%lld at min ISR)", (long long)d->at_min_isr[fault]);
+        text_add(out, " (%s at min ISR)", TEXT_COUNT(d->at_min_isr[fault]));
     }
     if (counts[MODEL_OFFLINE] + counts[MODEL_UNDER_MIN_ISR] > 0) {
         c->severity = MODEL_HEALTH_CRITICAL;
@@ -422,7 +422,7 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
             struct model_cause *c = add_cause(&d, r->id, r->severity, r->advice);
             c->since_ms = r->since_ms;
             if (r->count > 0 && r->named[0] == '\0') {
-                text_add(c->what, "%s (%lld)", r->what, (long long)r->count);
+                text_add(c->what, "%s (%s)", r->what, TEXT_COUNT(r->count));
             } else {
                 model_reason_text(r, c->what, sizeof c->what);
             }

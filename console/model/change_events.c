@@ -131,8 +131,8 @@ static void compare_damage(struct comparison *c, const struct model_broker *b)
         for (size_t k = 0; k < sizeof counters / sizeof *counters; k++) {
             if (model_known(counters[k].old_count) &&
                 counters[k].new_count > counters[k].old_count) {
-                add_event(c, counters[k].severity, name, "%s: %lld", counters[k].label,
-                          (long long)(counters[k].new_count - counters[k].old_count));
+                add_event(c, counters[k].severity, name, "%s: %s", counters[k].label,
+                          TEXT_COUNT(counters[k].new_count - counters[k].old_count));
             }
         }
     }
@@ -256,15 +256,15 @@ static void compare_topics(struct comparison *c)
         const struct model_topic *previous = next_topic(c->before, &next, t->name);
         if (previous == NULL || !uuid_equal(&previous->id, &t->id)) {
             add_event(c, MODEL_HEALTH_OK, t->name,
-                      previous == NULL ? "created with partition count %d"
-                                       : "recreated with partition count %d",
-                      t->partition_count);
+                      previous == NULL ? "created with partition count %s"
+                                       : "recreated with partition count %s",
+                      TEXT_COUNT(t->partition_count));
             continue;
         }
         if (previous->partition_count != t->partition_count && previous->error == NULL &&
             t->error == NULL) {
-            add_event(c, MODEL_HEALTH_OK, t->name, "partitions %d -> %d", previous->partition_count,
-                      t->partition_count);
+            add_event(c, MODEL_HEALTH_OK, t->name, "partitions %s -> %s",
+                      TEXT_COUNT(previous->partition_count), TEXT_COUNT(t->partition_count));
         }
         for (int j = 0; j < t->partition_count; j++) {
             const struct model_partition *p = &t->partitions[j];
@@ -289,7 +289,8 @@ static void summarize_unlisted(struct comparison *c)
     for (int i = 0; i < CHANGE_KINDS; i++) {
         if (c->counts[i] > MAX_LISTED) {
             add_event(c, c->unlisted_severity[i], "partitions",
-                      "%d more partitions changed their %s", c->counts[i] - MAX_LISTED, labels[i]);
+                      "%s more partitions changed their %s", TEXT_COUNT(c->counts[i] - MAX_LISTED),
+                      labels[i]);
         }
     }
 }

@@ -307,7 +307,7 @@ void client_flood_amount(const struct client_flood *flood, char out[TEXT_MAX])
 {
     char amount[TEXT_MAX];
     if (flood->measure == CLIENT_REQUESTS) {
-        text_add(out, "%s requests/s", text_rate(flood->rate_milli, amount));
+        text_add(out, "%s requests/s", text_group_digits(text_rate(flood->rate_milli, amount)));
     } else {
         text_add(out, "%s/s %s", text_size(flood->rate_milli / 1000, amount),
                  flood->measure == CLIENT_BYTES_IN ? "in" : "out");

@@ -168,7 +168,7 @@ int damage_causes(const struct model *m, const struct model_reason *reason,
     }
     if (remaining > 0) {
         out[count] = blank;
-        text_add(out[count].what, "other %s: %lld%s", reason->what, (long long)remaining,
+        text_add(out[count].what, "other %s: %s%s", reason->what, TEXT_COUNT(remaining),
                  damage_count_unlisted(m) > 0 ? " or more" : "");
         text_add(out[count++].remedy, "list them with: barnabas partition list-damage");
     }
@@ -203,7 +203,7 @@ void damage_describe_conflicts(const struct model *m, struct model_cause *cause)
             text_add(cause->symptoms, "broker %d keeps %s and does not replicate",
                      (int)m->brokers[i].id, damage_offsets_text(&range, text));
             if (others > 0) {
-                text_add(cause->symptoms, "; %lld more such replica%s", others,
+                text_add(cause->symptoms, "; %s more such replica%s", TEXT_COUNT(others),
                          others == 1 ? "" : "s");
             }
             return;

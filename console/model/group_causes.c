@@ -151,10 +151,11 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     } else if (g->progress == MODEL_BELOW_START) {
         text_add(out->symptoms, ", log start %s", text_number(o->log_start_offset, number));
     } else {
-        text_add(out->symptoms, ", lag %s", text_number(o->lag, number));
+        text_add(out->symptoms, ", lag %s", text_count(o->lag, number));
     }
     if (count > 1) {
-        text_add(out->symptoms, ", and %d more partition%s", count - 1, count == 2 ? "" : "s");
+        text_add(out->symptoms, ", and %s more partition%s", TEXT_COUNT(count - 1),
+                 count == 2 ? "" : "s");
     }
     if (g->progress == MODEL_STALLED && g->waiting_ms > 0) {
         text_add(out->symptoms, ", no progress for %s", text_age(g->waiting_ms, number));
@@ -186,7 +187,7 @@ int model_group_causes(const struct model *m, const struct model_reason *r, stru
         struct model_cause *c = &out[count];
         *c =
             (struct model_cause){.reason = r->id, .severity = r->severity, .since_ms = r->since_ms};
-        text_add(c->what, "other groups with problems: %lld", (long long)(r->count - count));
+        text_add(c->what, "other groups with problems: %s", TEXT_COUNT(r->count - count));
         text_add(c->remedy, "%s", r->advice);
         count++;
     }

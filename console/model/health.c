@@ -223,7 +223,7 @@ char *model_reason_text(const struct model_reason *r, char *out, size_t size)
     if (r->named[0] != '\0' || r->count == 0) {
         snprintf(out, size, "%s", r->named[0] != '\0' ? r->named : r->what);
     } else {
-        snprintf(out, size, "%s: %lld", r->what, (long long)r->count);
+        snprintf(out, size, "%s: %s", r->what, TEXT_COUNT(r->count));
     }
     return out;
 }

@@ -121,9 +121,9 @@ static void describe_blocked_groups(const struct model *m, struct model_cause *o
         }
     }
     if (count > MAX_NAMED) {
-        text_add(out->symptoms, " and %d more", count - MAX_NAMED);
+        text_add(out->symptoms, " and %s more", TEXT_COUNT(count - MAX_NAMED));
     }
-    text_add(out->what, "%d %s blocked by this outage", count,
+    text_add(out->what, "%s %s blocked by this outage", TEXT_COUNT(count),
              count == 1 ? "group is" : "groups are");
 }
 

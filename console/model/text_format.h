@@ -59,6 +59,9 @@ size_t text_line(const char *safe, int cells);
 char *text_number(int64_t value, char out[TEXT_MAX]);
 /* Like text_number, with thousands separators: "152,769". For the screen, not for JSON or CSV. */
 char *text_count(int64_t value, char out[TEXT_MAX]);
+/* A count for a sentence, in a buffer that lasts to the end of the enclosing block. Offsets and ids
+ * get no separators in a sentence, so that they can be pasted into a command. */
+#define TEXT_COUNT(value) text_count((int64_t)(value), (char[TEXT_MAX]){0})
 /* Adds thousands separators to the number with which `text` starts, possibly after a sign, ">=",
  * "~" or "up to ". Does not change a date or a name that starts with digits. Returns `text`. */
 char *text_group_digits(char text[TEXT_MAX]);

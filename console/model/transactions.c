@@ -94,7 +94,7 @@ void transaction_list_partitions(const struct model_transaction *t, char out[TEX
         }
     }
     if (count > MAX_LISTED) {
-        text_add(out, " and %d more", count - MAX_LISTED);
+        text_add(out, " and %s more", TEXT_COUNT(count - MAX_LISTED));
     }
 }
 
@@ -110,6 +110,6 @@ void transactions_describe_hanging(const struct model *m, struct model_cause *ou
         }
     }
     if (count > 1) {
-        text_add(out->symptoms, " (%d hanging transactions in total)", count);
+        text_add(out->symptoms, " (%s hanging transactions in total)", TEXT_COUNT(count));
     }
 }

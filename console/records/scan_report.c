@@ -7,16 +7,17 @@ void scan_report_summary(const struct scan_report *r, const struct query *q, cha
     const struct scan_counts *n = &r->counts;
     char size[TEXT_MAX];
     if (q->term_count > 0 || n->matches != n->records) {
-        text_add(out, "%" PRId64 " match%s in ", n->matches, n->matches == 1 ? "" : "es");
+        text_add(out, "%s match%s in ", TEXT_COUNT(n->matches), n->matches == 1 ? "" : "es");
     }
-    text_add(out, "%" PRId64 " record%s (%s)", n->records, n->records == 1 ? "" : "s",
+    text_add(out, "%s record%s (%s)", TEXT_COUNT(n->records), n->records == 1 ? "" : "s",
              text_size(n->bytes, size));
     if (r->partitions == 1 && r->offsets_read > 0) {
         text_add(out, ", offsets %" PRId64 " to %" PRId64, r->first_offset,
                  r->first_offset + r->offsets_read - 1);
     } else if (r->partitions > 1 && r->partitions_read == r->partitions) {
-        text_add(out, ", all %d partitions", r->partitions);
+        text_add(out, ", all %s partitions", TEXT_COUNT(r->partitions));
     } else if (r->partitions > 1) {
-        text_add(out, ", %d of %d partitions", r->partitions_read, r->partitions);
+        text_add(out, ", %s of %s partitions", TEXT_COUNT(r->partitions_read),
+                 TEXT_COUNT(r->partitions));
     }
 }

@@ -57,7 +57,7 @@ static int draw_preview(const struct view *v, const struct view_target *to, stru
     int visible = rows - 2 - boxed;
     view_show(preview, v->model);
     if (preview->table.row_count > (size_t)visible) {
-        text_add(note, "first %d of %zu", visible, preview->table.row_count);
+        text_add(note, "first %d of %s", visible, TEXT_COUNT(preview->table.row_count));
     }
     struct panel_frame frame = {view_title(preview, title), note, STYLE_DIM, boxed};
     title[0] = (char)toupper(title[0]);

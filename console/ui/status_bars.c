@@ -105,8 +105,9 @@ static void add_playback_position(const struct ui *ui, struct status_items *list
     if (localtime_r(&seconds, &local) != NULL) {
         strftime(clock, sizeof clock, "%H:%M:%S", &local);
     }
-    text_add(add_item(list, STYLE_WARNING, ESSENTIAL), "PLAYBACK %s, %s ago, %d of %d", clock,
-             text_age(now_ms - ui->recorded->taken_ms, age), ui->past_index, ui->past_count);
+    text_add(add_item(list, STYLE_WARNING, ESSENTIAL), "PLAYBACK %s, %s ago, %s of %s", clock,
+             text_age(now_ms - ui->recorded->taken_ms, age), TEXT_COUNT(ui->past_index),
+             TEXT_COUNT(ui->past_count));
 }
 
 /* Adds the age of the oldest data on the screen, and whether any is missing. A large cluster's
@@ -150,7 +151,8 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
                  text_count((int64_t)t->row_count, total));
     }
     if (marks_count(&t->marks) > 0) {
-        text_add(add_item(list, STYLE_EMPHASIS, ESSENTIAL), "%zu marked", marks_count(&t->marks));
+        text_add(add_item(list, STYLE_EMPHASIS, ESSENTIAL), "%s marked",
+                 TEXT_COUNT(marks_count(&t->marks)));
     }
     /* A screen keeps its filter, so the user must be able to see at once that rows are hidden. */
     if (t->filter[0] != '\0') {

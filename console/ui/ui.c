@@ -270,7 +270,7 @@ static void copy_names(struct ui *ui)
         if (count == 1) {
             ui_set_message(ui, STYLE_NORMAL, "copied: %s", ui->copy);
         } else {
-            ui_set_message(ui, STYLE_NORMAL, "copied %zu names, one per line", count);
+            ui_set_message(ui, STYLE_NORMAL, "copied %s names, one per line", TEXT_COUNT(count));
         }
     }
     bytes_free(&names);

@@ -193,7 +193,7 @@ static void add_traffic(const struct client_rates *rates, char out[TEXT_MAX])
     client_byte_rate(&in, rates->milli[CLIENT_BYTES_IN]);
     client_byte_rate(&to, rates->milli[CLIENT_BYTES_OUT]);
     text_add(out, "%s in, %s out, %s requests/s", in.text, to.text,
-             text_rate(rates->milli[CLIENT_REQUESTS], requests));
+             text_group_digits(text_rate(rates->milli[CLIENT_REQUESTS], requests)));
 }
 
 static bool list_header(const struct view *v, int index, struct cell *line)
@@ -209,7 +209,7 @@ static bool list_header(const struct view *v, int index, struct cell *line)
                 count++;
             }
         }
-        text_add(line->text, "%d application client%s%s", count, count == 1 ? "" : "s",
+        text_add(line->text, "%s application client%s%s", TEXT_COUNT(count), count == 1 ? "" : "s",
                  count > 0 ? ": " : "");
         if (count > 0) {
             add_traffic(&total, line->text);
@@ -431,7 +431,8 @@ static void describe_connections(const struct model_client *c, char out[TEXT_MAX
     text_add(out, "%s, %s connection%s", c->software != NULL ? c->software : "unknown library",
              text_count(c->connections, text), c->connections == 1 ? "" : "s");
     if (c->rates.milli[CLIENT_CONNECTIONS_OPENED] > 0) {
-        text_add(out, " (%s new/s)", text_rate(c->rates.milli[CLIENT_CONNECTIONS_OPENED], text));
+        text_add(out, " (%s new/s)",
+                 text_group_digits(text_rate(c->rates.milli[CLIENT_CONNECTIONS_OPENED], text)));
     }
     text_add(out, ": ");
     add_traffic(&c->rates, out);

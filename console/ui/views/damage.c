@@ -106,8 +106,8 @@ static bool head(const struct view *v, int index, struct cell *line)
         }
     }
     if (damage_count_unlisted(v->model) > 0) {
-        text_add(text, "%lld more ranges are not listed. ",
-                 (long long)damage_count_unlisted(v->model));
+        text_add(text, "%s more ranges are not listed. ",
+                 TEXT_COUNT(damage_count_unlisted(v->model)));
     }
     if (unknown[0] != '\0') {
         text_add(text, "No report from broker %s. Only a running barnabasd reports damage.",

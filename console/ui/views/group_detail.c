@@ -178,7 +178,7 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     /* Start at the record that the group reads next. A group that has caught up has none. */
     bool has_next = model_known(l->offset->committed) && l->offset->lag != 0;
     to->from = has_next ? (struct position){POSITION_OFFSET, l->offset->committed}
-                        : (struct position){POSITION_BEFORE_END, QUERY_TAIL_OFFSETS};
+                        : (struct position){POSITION_BEFORE_END, QUERY_TAIL_RECORDS};
     return true;
 }
 
@@ -231,7 +231,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     }
     text_add(line->text, "state %.40s, members %s",
              g->state == NULL ? glyph(GLYPH_MISSING) : g->state,
-             text_number(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN, number));
+             text_count(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN, number));
     text_add(line->text, ", lag %s%s",
              model_group_lag(g) > 0 && !model_group_lag_is_complete(g) ? ">=" : "",
              text_count(model_group_lag(g), number));

@@ -42,7 +42,7 @@ static void add_field(struct message_lines *lines, const char *name,
     if (data.size < 0) {
         text_add(title, "%s: null", name);
     } else {
-        text_add(title, "%s, %d byte%s%s", name, (int)field->raw.size,
+        text_add(title, "%s, %s byte%s%s", name, TEXT_COUNT(field->raw.size),
                  field->raw.size == 1 ? "" : "s", data.size > max_bytes ? " (truncated)" : "");
     }
     if (field->schema_id > 0) {

@@ -1,6 +1,4 @@
 /* The list of a topic's or a partition's records, below a statement of what has been read. */
-#include <inttypes.h>
-
 #include "console/model/meter.h"
 #include "console/model/time_format.h"
 #include "console/ui/views/view.h"
@@ -115,7 +113,7 @@ static void add_state(const struct record_list *list, struct cell *line)
                                           : "Reading");
     scan_report_summary(r, &list->query, line->text);
     if (list->added > (int64_t)list->count) {
-        text_add(line->text, "; last %zu shown", list->count);
+        text_add(line->text, "; last %s shown", TEXT_COUNT(list->count));
     }
     line->style = r->incomplete || list->cancelled ? STYLE_WARNING
                   : ended                          ? STYLE_GOOD
@@ -135,8 +133,8 @@ static void add_progress(const struct record_list *list, struct cell *line)
         if (full) {
             text_add(line->text, "New records are not being read. End: continue");
         } else if (unread > RECORD_LIST_MAX_RECORDS) {
-            text_add(line->text,
-                     "The list is at least %" PRId64 " offsets behind. r: skip to the end", unread);
+            text_add(line->text, "The list is at least %s offsets behind. r: skip to the end",
+                     TEXT_COUNT(unread));
             line->style = STYLE_WARNING;
         }
         return;
@@ -163,7 +161,7 @@ static bool head(const struct view *v, int index, struct cell *line)
     add_progress(v->records, &lines[2]);
     text_add(lines[3].text, "%s", r->problem);
     if (r->problem_count > 1) {
-        text_add(lines[3].text, " (first of %d problems)", r->problem_count);
+        text_add(lines[3].text, " (first of %s problems)", TEXT_COUNT(r->problem_count));
     }
     text_add(lines[4].text, "%s", r->decode_problem);
     for (int i = 0; i < LINES; i++) {

@@ -93,7 +93,7 @@ static void add_totals(struct view *v, struct overview_line *lines)
         if (totals[i].opens == VIEW_QUORUM) {
             describe_quorum(v->model, lines[i].cause.what);
         } else {
-            text_add(lines[i].cause.what, "%s %s%s", text_number(totals[i].count, number),
+            text_add(lines[i].cause.what, "%s %s%s", text_count(totals[i].count, number),
                      totals[i].noun, totals[i].count == 1 ? "" : "s");
         }
         table_add(&v->table, (struct row){{totals[i].noun, 0}, &lines[i], v->model});

@@ -52,7 +52,7 @@ void overview_load_busiest(struct view *v, struct overview_busiest *b)
         b->partition_line.opens = VIEW_PARTITION;
         text_add(b->partition_line.cause.what, "hot partition %s-%d: %s records/s",
                  b->partition->topic->name, (int)b->partition->partition,
-                 text_rate(b->partition->rate_milli, text));
+                 text_group_digits(text_rate(b->partition->rate_milli, text)));
         table_add(&v->table, (struct row){{"hot partition", 0}, &b->partition_line, v->model});
     }
     if (b->client != NULL) {

@@ -30,7 +30,7 @@ static void draw_list(const struct view *v, const struct list *list, struct scre
     if (!complete) {
         text_add(note, "%s", v->table.stale ? "stale" : "incomplete");
     } else if (shown < list->total) {
-        text_add(note, "%d of %d", shown, list->total);
+        text_add(note, "%d of %s", shown, TEXT_COUNT(list->total));
     }
     panel_draw(
         s, area,

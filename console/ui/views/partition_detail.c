@@ -240,7 +240,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
         return index == 0;
     }
     if (index == 0) {
-        text_add(line->text, "%s records/s", text_rate(p->rate_milli, text));
+        text_add(line->text, "%s records/s", text_group_digits(text_rate(p->rate_milli, text)));
         if (model_known(p->bytes_in_per_s)) {
             text_add(line->text, ", %s/s in", text_size(p->bytes_in_per_s, text));
             text_add(line->text, ", %s/s out", text_size(p->bytes_out_per_s, text));

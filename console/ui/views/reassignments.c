@@ -188,7 +188,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     }
     /* Put the warning about throttled topics on its own line, so that it fits a narrow terminal. */
     if (index == 1 && topics > 0) {
-        text_add(line->text, "throttled topics: %d%s", topics,
+        text_add(line->text, "throttled topics: %s%s", TEXT_COUNT(topics),
                  v->table.row_count > 0 ? "; change the rate with :cluster throttle RATE"
                                         : "; remove with :cluster throttle off");
         return true;

@@ -48,7 +48,7 @@ static void draw_entries(const struct model *m, enum security_kind kind, const c
     table_end(&table);
     int visible = panel_inside(area, boxed).rows - 1;
     if ((int)table.row_count > visible) {
-        text_add(text, "first %d of %zu", visible, table.row_count);
+        text_add(text, "first %d of %s", visible, TEXT_COUNT(table.row_count));
     }
     const char *title =
         arena_printf(&arena, "%ss for %s", security_kinds[kind].noun,

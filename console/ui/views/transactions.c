@@ -177,17 +177,18 @@ static bool list_header(const struct view *v, int index, struct cell *line)
     for (enum transaction_status status = TRANSACTION_HANGING; status > TRANSACTION_IDLE;
          status--) {
         if (counts[status] > 0 || status == TRANSACTION_OWNED) {
-            text_add(line->text, "%d %s, ", counts[status], transaction_status_name(status));
+            text_add(line->text, "%s %s, ", TEXT_COUNT(counts[status]),
+                     transaction_status_name(status));
         }
     }
     if (all->idle_omitted) {
         text_add(line->text, "too many idle ids to show");
     } else {
-        text_add(line->text, "%d idle", counts[TRANSACTION_IDLE]);
+        text_add(line->text, "%s idle", TEXT_COUNT(counts[TRANSACTION_IDLE]));
     }
     if (all->unchecked > 0) {
-        text_add(line->text, "; partitions not checked (unavailable or no Read ACL): %d",
-                 (int)all->unchecked);
+        text_add(line->text, "; partitions not checked (unavailable or no Read ACL): %s",
+                 TEXT_COUNT(all->unchecked));
     }
     line->style = counts[TRANSACTION_HANGING] + all->unchecked > 0 ? STYLE_WARNING : STYLE_NORMAL;
     return true;

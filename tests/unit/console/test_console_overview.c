@@ -119,6 +119,22 @@ static void test_hot_partition_and_top_client_open_their_views(void **state)
     assert_true(shows("crawler"));
 }
 
+static void test_counts_in_sentences_have_separators(void **state)
+{
+    (void)state;
+    struct model *m = with_stalled_groups();
+    struct model_cause cause;
+    m->groups[0].in_outage = false;
+    m->groups[0].offsets[0].lag = 152769;
+    m->groups[0].offsets[0].committed = 1000;
+    assert_true(model_group_cause(&m->groups[0], &cause));
+    assert_string_equal(cause.symptoms, "orders-0 at offset 1000, lag 152,769");
+    model_find_partition(m, "orders", 0)->rate_milli = 1234000;
+    show(m);
+    keys("4/^orders\ng\n");
+    assert_true(shows("1,234 records/s"));
+}
+
 static void test_a_title_loses_the_shared_prefix_of_its_name(void **state)
 {
     (void)state;
@@ -185,6 +201,7 @@ static int run(const char *name)
                                         stop),
         cmocka_unit_test_setup_teardown(test_a_title_loses_the_shared_prefix_of_its_name, start,
                                         stop),
+        cmocka_unit_test_setup_teardown(test_counts_in_sentences_have_separators, start, stop),
         cmocka_unit_test_setup_teardown(test_the_time_axis_follows_the_samples, start, stop),
     };
     return screen_columns(screen) < 80 ? 0 : cmocka_run_group_tests_name(name, tests, NULL, NULL);
