@@ -74,7 +74,7 @@ void key_session_update(struct record_session *s)
     }
     *k = (struct key_session){.started_ms = now_ms, .high_watermark = p->high_watermark};
     query_init(&k->query, v->scope.topic, v->scope.partition);
-    k->query.from = (struct position){POSITION_BEFORE_END, KEY_SAMPLE_OFFSETS};
+    k->query.from = (struct position){POSITION_OFFSETS_BEFORE_END, KEY_SAMPLE_OFFSETS};
     k->scanner =
         scanner_new(s->redraw.loop, &s->target, &k->query, s->timeout_ms, &events, s, NULL);
     ASSERT(k->scanner != NULL); /* The poller accepted the same addresses. */

@@ -146,7 +146,7 @@ static void on_progress(void *ctx, const struct scan_report *report)
             snprintf(c->warned, sizeof c->warned, "%s", problem);
             c->next_notice_ms = uv_now(&c->loop) + WARNING_MS;
         }
-    } else if (report->offsets_total + report->counts.bytes > 0 && isatty(STDERR_FILENO)) {
+    } else if (report->partitions > 0 && isatty(STDERR_FILENO)) {
         meter_with_percent(report->offsets_read, MAX(report->offsets_total, 1), 20, meter);
         text_add(meter, "  %s read, %s found%s", text_size(report->counts.bytes, size),
                  TEXT_COUNT(report->counts.matches),

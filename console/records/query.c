@@ -39,7 +39,7 @@ bool position_parse(const char *word, int64_t now_ms, struct position *out)
 
 bool position_parse_browsing(const char *word, int64_t now_ms, struct position *out)
 {
-    *out = (struct position){POSITION_BEFORE_END, QUERY_TAIL_OFFSETS};
+    *out = (struct position){POSITION_BEFORE_END, QUERY_TAIL_RECORDS};
     return word[0] == '\0' || strcmp(word, "latest") == 0 || position_parse(word, now_ms, out);
 }
 
@@ -179,6 +179,11 @@ bool query_covers_time(const struct query *q, int64_t timestamp_ms)
            (q->to.kind != POSITION_TIME || timestamp_ms <= q->to.value);
 }
 
+bool query_omits(const struct query *q, const struct message *m)
+{
+    return q->committed_only && message_is_dirty(m);
+}
+
 static bool equals(struct wire_bytes a, struct wire_bytes b)
 {
     return a.size == b.size && a.size >= 0 &&
@@ -253,7 +258,8 @@ static void describe_position(struct position position, char out[TEXT_MAX])
     } else if (position.kind == POSITION_OFFSET) {
         text_add(out, "offset %" PRId64, position.value);
     } else if (position.value > 0) {
-        text_add(out, "%" PRId64 " offset%s before the end", position.value,
+        text_add(out, "%s %s%s before the end", TEXT_COUNT(position.value),
+                 position.kind == POSITION_BEFORE_END ? "record" : "offset",
                  position.value == 1 ? "" : "s");
     } else {
         text_add(out, "%s", position.kind == POSITION_EARLIEST ? "earliest" : "latest");

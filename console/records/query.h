@@ -5,16 +5,25 @@
 #include "console/model/text_format.h"
 #include "console/records/message.h"
 
-#define POSITION_USAGE "earliest, latest, an offset, -N for the last N, or a time: 2h (ago), 14:30"
+#define POSITION_USAGE                                                                             \
+    "earliest, latest, an offset, -N (last N records), or a time: 2h (ago), 14:30"
 
-enum { QUERY_MAX_TERMS = 16, QUERY_TAIL_OFFSETS = 100 };
+enum { QUERY_MAX_TERMS = 16, QUERY_TAIL_RECORDS = 100 };
 
-enum position_kind { POSITION_EARLIEST, POSITION_BEFORE_END, POSITION_OFFSET, POSITION_TIME };
+enum position_kind {
+    POSITION_EARLIEST,
+    /* A number of records before the end. Markers and records that the query omits as aborted or
+     * uncommitted do not count; the query's terms play no part. */
+    POSITION_BEFORE_END,
+    POSITION_OFFSETS_BEFORE_END, /* Needs no search, but may leave fewer records. */
+    POSITION_OFFSET,
+    POSITION_TIME
+};
 
 /* A position that applies to each partition separately. */
 struct position {
     enum position_kind kind;
-    int64_t value; /* Offsets before the high watermark, an offset, or Unix time in ms. */
+    int64_t value; /* A count, an offset, or Unix time in ms. */
 };
 
 enum term_kind {
@@ -47,7 +56,7 @@ struct query {
 
 /* Parses POSITION_USAGE. Returns false if `word` is invalid. */
 bool position_parse(const char *word, int64_t now_ms, struct position *out);
-/* Like position_parse, but "latest" and "" include the last QUERY_TAIL_OFFSETS offsets. */
+/* Like position_parse, but "latest" and "" include the last QUERY_TAIL_RECORDS records. */
 bool position_parse_browsing(const char *word, int64_t now_ms, struct position *out);
 
 /* Selects every record that the partition or topic now has. Release `q` with query_free(). */
@@ -68,6 +77,8 @@ bool query_parse(struct query *q, const char *line, int64_t now_ms, struct err_t
 
 bool query_has_term(const struct query *q, enum term_kind kind);
 bool query_covers_time(const struct query *q, int64_t timestamp_ms);
+/* Returns true for an aborted or uncommitted record of a query that has `committed_only`. */
+bool query_omits(const struct query *q, const struct message *m);
 /* Evaluates the terms, case-sensitively, on both the bytes and the decoded form of each field. */
 bool query_matches(const struct query *q, const struct message *m);
 /* Appends the terms and the range, such as `key is "7", from earliest to latest`. */

@@ -57,11 +57,42 @@ static void evaluate_message(struct scanner *s)
     if (in_range && query_matches(s->query, m)) {
         s->counts.aborted += m->status == MESSAGE_ABORTED;
         s->counts.uncommitted += m->status == MESSAGE_UNCOMMITTED;
-        if (!s->query->committed_only || !message_is_dirty(m)) {
+        if (!query_omits(s->query, m)) {
             s->counts.matches++;
             s->events->record(s->ctx, m);
         }
     }
+}
+
+/* Like process_partition(), while the search for the partition's last records goes on. Unreadable
+ * offsets are reported later, if they turn out to be in the range. */
+static bool count_records(struct scanner *s, struct scan_partition *p, struct batch_reader *reader,
+                          uint64_t deadline_ns)
+{
+    struct message m;
+    struct err_text error;
+    for (unsigned i = 1; i % RECORDS_PER_CLOCK_READ != 0 || uv_hrtime() <= deadline_ns; i++) {
+        enum batch_read read = batch_reader_next(reader, &m, &error);
+        p->next = reader->next_offset;
+        if (read == BATCH_READ_FAILED) {
+            scan_partition_fail(s, p, false, error.text);
+            return true;
+        }
+        if (read == BATCH_READ_END) {
+            if (p->next >= p->end) {
+                tail_search_end_window(&p->tail);
+                scan_partition_continue_search(s->query, p);
+            }
+            return true;
+        }
+        if (read == BATCH_READ_RECORD && !m.is_marker && !query_omits(s->query, &m) &&
+            !tail_search_add(&p->tail, m.offset)) {
+            scan_partition_continue_search(s->query, p);
+            return true;
+        }
+        i = read == BATCH_READ_RECORD ? i : RECORDS_PER_CLOCK_READ - 1;
+    }
+    return false;
 }
 
 /* Processes one partition's part of a response. Returns false if it stopped before the end. */
@@ -69,6 +100,9 @@ static bool process_partition(struct scanner *s, struct batch_reader *reader, ui
 {
     struct scan_partition *p = scanner_partition(s, reader->partition);
     struct err_text error;
+    if (!p->has_range) {
+        return count_records(s, p, reader, deadline_ns);
+    }
     for (unsigned i = 1; !s->paused; i++) {
         enum batch_read read =
             s->awaits_schema ? BATCH_READ_RECORD : batch_reader_next(reader, &s->message, &error);
@@ -175,11 +209,13 @@ static void build_report(const struct scanner *s, struct scan_report *r)
         r->finished = r->finished && p->phase == SCAN_ENDED;
         r->caught_up = r->caught_up && (has_reached_end(p) || p->error != NULL);
         r->partitions_read += has_reached_end(p) && !has_problem;
-        r->first_offset = p->first;
-        r->offsets_read += p->next - p->first;
-        int64_t end = s->query->follow && p->has_range ? p->high_watermark : p->end;
-        r->offsets_total += (p->next > end ? p->next : end) - p->first;
-        ranged += p->has_range;
+        if (p->has_range) {
+            int64_t end = s->query->follow ? p->high_watermark : p->end;
+            r->first_offset = p->first;
+            r->offsets_read += p->next - p->first;
+            r->offsets_total += (p->next > end ? p->next : end) - p->first;
+            ranged++;
+        }
     }
     if (ranged > 0 && !s->query->follow) {
         /* A partition whose range is unknown counts as an average one, not as finished. */

@@ -8,6 +8,7 @@
 #include "common/base/list.h"
 #include "console/records/batch_reader.h"
 #include "console/records/scanner.h"
+#include "console/records/tail_search.h"
 #include "console/records/topic_client.h"
 
 enum { SCAN_POLL_MS = 250, SCAN_MIN_FETCH_BYTES = 256 << 10 };
@@ -27,7 +28,13 @@ struct scan_partition {
     int32_t id;
     enum scan_phase phase;
     bool added_later; /* The partition was created during the scan, so all its records are new. */
-    bool has_range;   /* `first`, `next` and `end` are known. */
+    /* `first`, `next` and `end` are known. Until then, records are fetched only to be counted, and
+     * `next` and `end` are the rest of the window of `tail`. */
+    bool has_range;
+    struct tail_search tail;
+    bool has_end;       /* `range_end` is known, so `tail` searches for the start. */
+    int64_t range_end;  /* The value that `end` will have. */
+    int64_t listed_end; /* The high watermark to which the query's positions refer. */
     int64_t first;
     int64_t next;
     int64_t end; /* Exclusive. A scan that follows the log continues past it. */
@@ -97,6 +104,8 @@ struct scan_partition *scanner_partition(struct scanner *s, int32_t id);
 void scan_request_free(struct scan_request *request);
 void scan_partition_fail(struct scanner *s, struct scan_partition *p, bool retriable,
                          const char *why);
+/* Goes on to the next window of p->tail, or uses its result. */
+void scan_partition_continue_search(const struct query *q, struct scan_partition *p);
 void scan_partition_add_gap(struct scan_partition *p, const char *description);
 
 #endif

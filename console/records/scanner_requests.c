@@ -147,29 +147,30 @@ static void end_response(struct scan_request *request, const struct client_resul
     scanner_wake(s);
 }
 
+/* p->tail must hold the result of a search for `position`. */
 static int64_t resolve(const struct scan_partition *p, struct position position)
 {
     switch (position.kind) {
     case POSITION_EARLIEST:
         return p->log_start;
     case POSITION_BEFORE_END:
-        return MAX(p->log_start, p->high_watermark - position.value);
+        return p->tail.from;
+    case POSITION_OFFSETS_BEFORE_END:
+        return MAX(p->log_start, p->listed_end - position.value);
     case POSITION_OFFSET:
         return position.value;
     case POSITION_TIME:
         break;
     }
     /* Timestamps need not increase, so a range that ends at a time is read to the end. */
-    return p->high_watermark;
+    return p->listed_end;
 }
 
-static void set_range(const struct query *q, struct scan_partition *p, int64_t first)
+static void fetch_from_next(struct scan_partition *p)
 {
-    /* An offset beyond the end is a mistake only if it was meant for this partition. */
-    p->first = p->next = q->partition == ANY_PARTITION ? MIN(first, p->high_watermark) : first;
-    p->end = MIN(resolve(p, q->to) + (q->to.kind == POSITION_OFFSET), p->high_watermark);
-    p->has_range = true;
-    clear_error(p);
+    marker_index_free(&p->markers);
+    p->markers_end = p->high_watermark;
+    p->phase = SCAN_FETCH_STABLE;
 }
 
 /* Moves the next offset into the log, at the start and after OFFSET_OUT_OF_RANGE. */
@@ -192,9 +193,44 @@ static void start_fetching(const struct query *q, struct scan_partition *p)
         scan_partition_add_gap(p, gap);
         clear_error(p);
     }
-    marker_index_free(&p->markers);
-    p->markers_end = p->high_watermark;
-    p->phase = p->next >= p->end && !q->follow ? SCAN_ENDED : SCAN_FETCH_STABLE;
+    fetch_from_next(p);
+    p->phase = p->next >= p->end && !q->follow ? SCAN_ENDED : p->phase;
+}
+
+static void set_range(const struct query *q, struct scan_partition *p, int64_t first)
+{
+    /* An offset beyond the end is a mistake only if it was meant for this partition. */
+    p->first = p->next = q->partition == ANY_PARTITION ? MIN(first, p->high_watermark) : first;
+    p->end = p->range_end;
+    p->has_range = true;
+    clear_error(p);
+    start_fetching(q, p);
+}
+
+static void start_search(struct scan_partition *p, struct position position)
+{
+    tail_search_init(&p->tail, p->log_start, p->listed_end,
+                     position.kind == POSITION_BEFORE_END ? position.value : 0);
+}
+
+void scan_partition_continue_search(const struct query *q, struct scan_partition *p)
+{
+    if (p->tail.is_done && !p->has_end) {
+        p->range_end = MIN(resolve(p, q->to) + (q->to.kind == POSITION_OFFSET), p->listed_end);
+        p->has_end = true;
+        start_search(p, q->from);
+    }
+    if (p->added_later) {
+        set_range(q, p, p->log_start);
+    } else if (!p->tail.is_done) {
+        p->next = p->tail.from;
+        p->end = p->tail.to;
+        fetch_from_next(p);
+    } else if (q->from.kind == POSITION_TIME) {
+        p->phase = SCAN_LIST_TIME;
+    } else {
+        set_range(q, p, resolve(p, q->from));
+    }
 }
 
 static void apply_offset(struct scanner *s, struct scan_partition *p, int64_t offset)
@@ -204,20 +240,18 @@ static void apply_offset(struct scanner *s, struct scan_partition *p, int64_t of
         set_range(q, p,
                   offset < 0 ? p->high_watermark
                              : MAX(p->log_start, MIN(offset, p->high_watermark)));
-        start_fetching(q, p);
     } else if (offset < 0) {
         scan_partition_fail(s, p, true, "the leader returned no offset");
     } else if (p->phase == SCAN_LIST_START) {
         p->log_start = offset;
         p->phase = SCAN_LIST_END;
-    } else if (!p->has_range && q->from.kind == POSITION_TIME) {
-        p->high_watermark = offset;
-        p->phase = SCAN_LIST_TIME;
+    } else if (!p->has_range) {
+        p->high_watermark = p->listed_end = offset;
+        p->has_end = false;
+        start_search(p, q->to);
+        scan_partition_continue_search(q, p);
     } else {
         p->high_watermark = offset;
-        if (!p->has_range) {
-            set_range(q, p, p->added_later ? p->log_start : resolve(p, q->from));
-        }
         start_fetching(q, p);
     }
 }
@@ -244,7 +278,7 @@ static void handle_open_transaction(struct scanner *s, struct scan_partition *p)
 {
     p->blocked_since_ms = p->blocked_since_ms == 0 ? now_ms(s) : p->blocked_since_ms;
     bool waited = p->next < p->end || now_ms(s) - p->blocked_since_ms >= TRANSACTION_WAIT_MS;
-    if (waited && !(s->query->follow && s->query->committed_only)) {
+    if (waited && !(s->query->follow && s->query->committed_only && p->has_range)) {
         p->phase = SCAN_FETCH_UNSTABLE;
     } else {
         p->ready_at_ms = now_ms(s) + SCAN_POLL_MS;
@@ -288,10 +322,11 @@ static void apply_records(struct scan_request *request, struct scan_partition *p
     } else if (has_batch) {
         if (p->phase == SCAN_FETCH_STABLE || resolve_transactions(s, p, entry->records)) {
             struct batch_reader *reader = &request->readers[request->reader_count++];
-            batch_reader_init(reader, entry, p->next, s->query->follow ? INT64_MAX : p->end);
+            batch_reader_init(reader, entry, p->next,
+                              s->query->follow && p->has_range ? INT64_MAX : p->end);
             batch_reader_add_markers(reader, &p->markers);
         }
-        s->counts.bytes += entry->records.size;
+        s->counts.bytes += p->has_range ? entry->records.size : 0;
         p->blocked_since_ms = 0;
     } else if (p->phase == SCAN_FETCH_STABLE && !is_stable && p->next < p->high_watermark) {
         handle_open_transaction(s, p);

@@ -310,7 +310,7 @@ bool record_commands_handle_key(struct ui *ui, int key)
         struct view_target to = {.id = VIEW_MESSAGES,
                                  .topic = v->scope.topic,
                                  .partition = v->scope.partition,
-                                 .from = {POSITION_BEFORE_END, QUERY_TAIL_OFFSETS},
+                                 .from = {POSITION_BEFORE_END, QUERY_TAIL_RECORDS},
                                  .broker = MODEL_NO_BROKER};
         view_stack_open_target(ui, &to);
     } else if (input == INPUT_TAIL) {

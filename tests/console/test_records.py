@@ -68,7 +68,7 @@ class Records(RecordsTest):
         self.produce('-p', '0', '--key-separator', ':', data=b''.join(b'k%d:v%d\n' % (i, i) for i in range(11000)))
         self.produce('-p', '2', '-k', 'k7468', '-H', 'trace=9', 'elsewhere')
         self.assertCountEqual(self.values('--from', 'earliest', '--to', 'latest', '--key', 'k7468'), ['v7468', 'elsewhere'])
-        self.assertRegex(self.stderr, 'complete: 2 matches in 11001 records .*, all 3 partitions')
+        self.assertRegex(self.stderr, 'complete: 2 matches in 11,001 records .*, all 3 partitions')
         for args, expected in (('-k k746', ['v746']), ('-k 0x6b37', ['v7']), ('--value sewh', ['elsewhere']), ('-H trace', ['elsewhere']),
                                ('-H trace=9 -k k7468', ['elsewhere']), ('-H trace=8', []), ('--from 5 --to 6', ['v5', 'v6']),
                                ('-p 0 --from -1', ['v10999']), ('-p 0 --limit 2', ['v0', 'v1'])):
@@ -79,7 +79,7 @@ class Records(RecordsTest):
         self.assertRegex(first, r'Paused: .*offsets 0 to 1999\n.* 18%.*n: next page')
         self.assertRegex(second, r'2000 .* k2000 +v2000')
         self.assertRegex(cancelled, 'Cancelled: .*offsets 0 to 3999')
-        self.assertRegex(found, '(?s)Complete: 2 matches in 11001 records.*v7468.*elsewhere')
+        self.assertRegex(found, '(?s)Complete: 2 matches in 11,001 records.*v7468.*elsewhere')
 
     def test_time_range_with_unordered_timestamps(self):
         self.create(configs=[('retention.ms', '-1')])
@@ -100,7 +100,7 @@ class Records(RecordsTest):
         for partition in '03':
             self.produce('-p', partition, data=b'x' * 5000000 + b'end')
         self.assertEqual([len(value) for value in self.values('--value', 'xend')], [5000003] * 2)
-        self.assertIn('5000003 bytes (truncated)', self.screens(':messages %s:3' % self.topic, 'Enter')[1])
+        self.assertIn('5,000,003 bytes (truncated)', self.screens(':messages %s:3' % self.topic, 'Enter')[1])
 
     def test_compacted_topic(self):
         self.create(configs=[('cleanup.policy', 'compact'), ('segment.bytes', '1048576'), ('min.cleanable.dirty.ratio', '0')])
@@ -109,6 +109,9 @@ class Records(RecordsTest):
             self.produce('-k', key, data=b'x' * 600000)
         cluster_fixture.wait_for('compaction', lambda: [r['offset'] for r in self.consume()] == [0, 3, 4])
         self.assertEqual(self.consume('--from', '1', '--to', '2'), [])
+        for args, offsets in ('--from -3', [0, 3, 4]), ('--from -2', [3, 4]), ('--from -3 --to -1', [0, 3]), ('--to -2', [0]):
+            self.assertEqual([r['offset'] for r in self.consume(*args.split())], offsets, args)
+        self.assertIn('Following: 3 records', self.screens(':messages %s-0 -3' % self.topic)[0])
 
     def start_blocked_scan(self):
         """Starts a scan of offsets 0 to 2999, which blocks on its output while it processes the first response."""

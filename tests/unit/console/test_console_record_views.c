@@ -69,7 +69,7 @@ static void test_messages(void **state)
     read_messages();
     check("messages");
     ui_view(&ui)->records->report.offsets_total = 5003;
-    assert_true(shows("at least 5000 offsets behind"));
+    assert_true(shows("at least 5,000 offsets behind"));
     ui_view(&ui)->records->report.offsets_total = 3;
     keys("g\n");
     check("message");

@@ -12,6 +12,7 @@
 #include "console/records/batch_reader.h"
 #include "console/records/format.h"
 #include "console/records/record_list.h"
+#include "console/records/tail_search.h"
 #include "console/model/time_format.h"
 
 /* Appends a batch of three records at offset `base`, with keys "a", null and "c". */
@@ -125,6 +126,53 @@ static void test_transaction_outcomes(void **state)
     assert_read(response, &data, 2, 5, "2a 3m 4c next 5");
     assert_read((struct fetch_response_partition){0}, &data, 2, 5, "2a 3m 4u next 5");
     bytes_free(&data);
+}
+
+/* Searches a log of `count` records that ends at `log_end`. Returns the number of records read. */
+static int assert_tail(const int64_t *offsets, int count, int64_t log_end, int wanted)
+{
+    struct tail_search t;
+    int read = 0;
+    int windows = 0;
+    for (tail_search_init(&t, 0, log_end, wanted); !t.is_done; windows++) {
+        bool is_open = true;
+        for (int i = 0; is_open && i < count && offsets[i] < t.to; i++) {
+            read += offsets[i] >= t.from;
+            is_open = offsets[i] < t.from || tail_search_add(&t, offsets[i]);
+        }
+        if (is_open) {
+            tail_search_end_window(&t);
+        }
+    }
+    int found = 0;
+    for (int i = 0; i < count; i++) {
+        found += offsets[i] >= t.from;
+    }
+    assert_int_equal(found, wanted < count ? wanted : count);
+    assert_in_range(windows, 0, 90);
+    return read;
+}
+
+static void test_last_records_of_a_log_with_gaps(void **state)
+{
+    (void)state;
+    enum { SMALL_LOG = 12, LARGE_LOG = 10000 };
+    static int64_t offsets[LARGE_LOG];
+    for (unsigned present = 0; present < 1u << SMALL_LOG; present++) {
+        int count = 0;
+        for (int i = 0; i < SMALL_LOG; i++) {
+            offsets[count] = i;
+            count += (present >> i & 1) != 0;
+        }
+        for (int wanted = 0; wanted <= SMALL_LOG + 1; wanted++) {
+            assert_tail(offsets, count, SMALL_LOG, wanted);
+        }
+    }
+    for (int i = 0; i < LARGE_LOG; i++) {
+        offsets[i] = i;
+    }
+    assert_int_equal(assert_tail(offsets, LARGE_LOG, LARGE_LOG, 5), 5);
+    assert_in_range(assert_tail(offsets, LARGE_LOG, INT64_MAX, 5), 5, 100);
 }
 
 static void test_search_syntax(void **state)
@@ -292,6 +340,7 @@ int main(void)
         cmocka_unit_test(test_corrupt_batch_is_reported_and_skipped),
         cmocka_unit_test(test_compacted_log),
         cmocka_unit_test(test_transaction_outcomes),
+        cmocka_unit_test(test_last_records_of_a_log_with_gaps),
         cmocka_unit_test(test_search_syntax),
         cmocka_unit_test(test_format_detection),
         cmocka_unit_test(test_only_json_is_pretty_printed),
