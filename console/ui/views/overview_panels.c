@@ -174,6 +174,7 @@ void overview_draw_brokers(const struct view *v, struct screen *s, struct area a
 static void draw_rate(const struct view *v, struct screen *s, struct area area, bool boxed,
                       bool bytes)
 {
+    enum { LONG_TITLE_COLUMNS = 54 };
     const struct overview *o = v->extra;
     const struct model *m = v->model;
     struct cell now = {0};
@@ -187,9 +188,17 @@ static void draw_rate(const struct view *v, struct screen *s, struct area area, 
     (bytes ? view_byte_rate : view_record_rate)(&now, o->throughput);
     cell_group_digits(&now);
     bool current = m->unreachable_ms == 0 && model_known(now.number);
-    struct panel_frame frame = {bytes ? "Bytes/s" : "Records/s", current ? now.text : "unknown",
+    char title[TEXT_MAX] = "";
+    /* The list of the busiest topics omits the internal ones, so it does not add up to this rate.
+     */
+    text_add(title, "%s, %s", bytes ? "Bytes/s" : "Records/s",
+             area.columns >= LONG_TITLE_COLUMNS ? "including internal topics" : "all topics");
+    struct panel_frame frame = {title, current ? now.text : "unknown",
                                 current && o->throughput.complete ? STYLE_EMPHASIS : STYLE_WARNING,
                                 boxed};
+    if (text_cells(title) > panel_title_cells(area, frame)) {
+        title[strcspn(title, ",")] = '\0';
+    }
     graph.style = current ? graph.style : STYLE_BORDER;
     struct area inside = panel_draw(s, area, frame);
     inside.rows += boxed; /* The bottom border serves as the time axis. */
