@@ -186,7 +186,7 @@ static const struct command commands[] = {
      .example = "orders 0 1200 --dry-run"},
 
     {"group list", "", "list the groups with their lag", .view = &view_groups,
-     .options = "details"},
+     .prepare = once_prepare_group_list, .options = "details"},
     {"group describe", "GROUP", "show a group's members, offsets and lag", .view = &view_group,
      .example = "billing"},
     {"group check", "GROUP",

@@ -16,6 +16,7 @@
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"
 #include "console/model/freshness.h"
+#include "console/model/group_progress.h"
 #include "console/ui/views/command_target.h"
 #include "console/ui/views/security.h"
 #include "console/model/transactions.h"
@@ -161,6 +162,37 @@ static bool needs_samples(const struct model *m, const struct model_group *g, bo
         }
     }
     return false;
+}
+
+static int count_undecided_groups(const struct model *m)
+{
+    int count = 0;
+    for (int i = 0; i < m->group_count; i++) {
+        count += !m->groups[i].muted && needs_samples(m, &m->groups[i], false);
+    }
+    return count;
+}
+
+enum err once_prepare_group_list(struct options *o, struct err_text *text)
+{
+    (void)text;
+    if (o->sample_ms < 0 && o->format == FORMAT_TABLE && !o->details) {
+        o->sample_ms = 0;
+    }
+    return ERR_NONE;
+}
+
+static void explain_undecided_groups(const struct options *o, const struct model *m)
+{
+    int count = count_undecided_groups(m);
+    if (count > 0 && o->replay == NULL && o->format == FORMAT_TABLE &&
+        o->sample_ms < GROUP_MIN_OBSERVED_MS) {
+        fprintf(
+            stderr,
+            "barnabas: the status of %s group%s with lag takes %d s to observe; add --sample %d\n",
+            TEXT_COUNT(count), count == 1 ? "" : "s", GROUP_MIN_OBSERVED_MS / 1000,
+            GROUP_MIN_OBSERVED_MS * 3 / 2 / 1000);
+    }
 }
 
 int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group)
@@ -355,6 +387,9 @@ static int print_snapshot(const struct options *o, const struct model *m,
         return 3;
     }
     print_model(m, target, o, stdout);
+    if (target->id == VIEW_GROUPS && fflush(stdout) == 0) {
+        explain_undecided_groups(o, m);
+    }
     if (target->id == VIEW_TRANSACTIONS && m->parts[MODEL_TRANSACTIONS].state != MODEL_READ) {
         return 3;
     }

@@ -16,6 +16,9 @@ int print_contexts_run(const struct options *o);
 /* Makes a view of one topic include its config overrides. Never fails. */
 enum err print_view_prepare_details(struct options *o, struct err_text *text);
 
+/* Lets the table of `group list` appear after one poll, unless --sample asks for the status too. */
+enum err once_prepare_group_list(struct options *o, struct err_text *text);
+
 /* Returns how long polling should last in total, given the latest result. 0 ends it at once. */
 typedef int64_t once_duration(const struct options *o, const struct model *m);
 

@@ -40,6 +40,16 @@ class CommandLine(unittest.TestCase):
                                ('help topic', '  delete TOPIC')):
             self.assertIn(expected, self.barnabas(line))
 
+    def test_group_list_does_not_wait_for_a_status(self):
+        self.cluster.kcat('-P', '-t', 'backlog', '-p', '0', data=b'read\n')
+        self.cluster.kcat('-G', 'idle', '-X', 'auto.offset.reset=earliest', '-e', 'backlog')
+        self.cluster.kcat('-P', '-t', 'backlog', '-p', '0', data=b'unread\n' * 5)
+        member = self.enterContext(subprocess.Popen(['kcat', '-b', self.cluster.bootstrap, '-G', 'idle', '-u', '-q', '-X', 'enable.auto.commit=false',
+                                                     '-X', 'enable.auto.offset.store=false', 'backlog'], stdout=subprocess.PIPE))
+        self.addCleanup(member.kill)
+        self.assertEqual(member.stdout.readline(), b'unread\n')
+        self.assertRegex(self.barnabas('group list'), '(?s)idle +Stable.*the status of 1 group with lag takes 10 s to observe; add --sample 15')
+
     def test_create_with_settings_and_units(self):
         self.barnabas('topic create compacted 3 1 cleanup.policy=compact retention.ms=14d --config retention.bytes=10GiB')
         configs = self.barnabas('topic describe-config compacted --format csv')
