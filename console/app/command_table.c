@@ -143,7 +143,7 @@ static const struct command commands[] = {
      .example = "orders retention.ms=14d segment.bytes=256MiB"},
     {"topic tail", "TOPIC[-PARTITION] [FROM]",
      "show the latest records and transaction markers. FROM is earliest, latest, an offset, -N for "
-     "the last N, or a time such as 14:30 or 2h (ago)",
+     "the last N records alone, or a time such as 14:30 or 2h (ago)",
      .run = topic_consume_run, .prompt = record_commands_tail, .prepare = topic_tail_prepare,
      .options = PROTO_OPTIONS, .formats = "csv", .example = "orders-0 -5"},
     {"topic consume", "TOPIC[-PARTITION]",

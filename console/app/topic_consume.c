@@ -113,10 +113,16 @@ static void stop(struct consume *c)
     uv_stop(&c->loop);
 }
 
+/* "topic tail TOPIC -5" promises five rows. */
+static bool shows_markers(const struct options *o)
+{
+    return o->records.tail && o->words[1][0] != '-';
+}
+
 static void on_record(void *ctx, const struct message *m)
 {
     struct consume *c = ctx;
-    if (m->is_marker && !c->options->records.tail) {
+    if (m->is_marker && !shows_markers(c->options)) {
         return;
     }
     erase_progress(c);

@@ -32,7 +32,7 @@ class Transactions(RecordsTest):
 
     def wait_for_end(self, offset):
         cluster_fixture.wait_for('the marker', lambda: json.loads(
-            self.barnabas('topic', 'tail', self.topic, '-1', '--format', 'json'))[0]['offset'] == offset)
+            self.barnabas('topic', 'tail', self.topic, str(offset), '--format', 'json')))
 
     def test_outcomes(self):
         self.create()
@@ -49,6 +49,11 @@ class Transactions(RecordsTest):
         self.assertEqual({r['value']: r['transaction'] for r in self.consume()}, expected)
         self.assertEqual(self.barnabas('topic', 'consume', self.topic, '--format', 'raw').split(), list('acfg'))
         self.assertIn('2 aborted and 1 uncommitted records were omitted', self.stderr)
+        for count in range(1, 9):
+            self.assertEqual(self.values('--from', '-%d' % count), list('abcdefg')[-count:])
+            self.assertEqual(self.values('--from', '-%d' % count, '--committed'), list('acfg')[-count:])
+        self.assertEqual([r['value'] for r in json.loads(self.barnabas('topic', 'tail', self.topic, '-5', '--format', 'json'))], list('cdefg'))
+        self.assertEqual(self.values('--from', '-3', '--committed', '--follow', '--limit', '1'), ['c'])
         for text in self.screens(':topic tail ' + self.topic)[0], self.barnabas('topic', 'tail', self.topic):
             self.assertRegex(text, r'(?s)  a\n.*\[aborted\] b\n.*abort marker.*  c\n.*\[uncommitted\] d\n')
         tail = self.start('consume', '--follow', '--from', 'earliest', '--format', 'raw', '--limit', '5')
@@ -66,6 +71,7 @@ class Transactions(RecordsTest):
         outcomes = ['committed'] * 16 + ['aborted'] * 8 + ['committed'] * 8
         self.assertEqual([r['transaction'] for r in self.consume()], ['uncommitted'] + outcomes)
         self.assertEqual([r['transaction'] for r in self.consume('--from', '1', '--to', '19')], outcomes[:17])
+        self.assertEqual([r['offset'] for r in self.consume('--from', '-9', '--committed')], [17, *range(28, 36)])
         still_open.abort_transaction()
 
     def test_aborted_transaction_spans_fetches(self):
