@@ -3,6 +3,7 @@ pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET GLOBAL libprotobuf-c)
+find_library(JQ_LIBRARY jq REQUIRED) # Debian 12 has no pkg-config file for it.
 find_program(PROTOC protoc REQUIRED)
 
 set(protobuf ${CMAKE_CURRENT_SOURCE_DIR}/records/protobuf)
@@ -27,7 +28,7 @@ module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig:
 module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire
   LINKS PkgConfig::PROTOBUF_C)
 module(console_records FOLDERS records USES console_cluster console_protobuf
-  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::CURL)
+  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::CURL ${JQ_LIBRARY} m)
 module(console_engine FOLDERS actions/engine USES console_cluster)
 module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)
 module(console_kinds FOLDERS actions/kinds USES console_journal LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)

@@ -145,11 +145,11 @@ static const struct command commands[] = {
      "show the latest records and transaction markers. FROM is earliest, latest, an offset, -N for "
      "the last N records alone, or a time such as 14:30 or 2h (ago)",
      .run = topic_consume_run, .prompt = record_commands_tail, .prepare = topic_tail_prepare,
-     .options = PROTO_OPTIONS, .formats = "csv", .example = "orders-0 -5"},
+     .options = "jq " PROTO_OPTIONS, .formats = "csv", .example = "orders-0 -5"},
     {"topic consume", "TOPIC[-PARTITION]",
      "print or search a topic's records; exits with 1 if part of the range was not read",
      .run = topic_consume_run, .prompt = prompt_options_consume,
-     .options = "from to partition key value header follow limit committed " PROTO_OPTIONS,
+     .options = "from to partition key value header jq follow limit committed " PROTO_OPTIONS,
      .formats = "csv raw", .example = "orders --from 2h --key 1042"},
     {"topic describe-schema", "TOPIC[-PARTITION] [OFFSET]",
      "show the schemas of a record's key and value; by default, of the newest record",
@@ -274,7 +274,7 @@ static const struct command commands[] = {
      "print a Tab completion script; load it with: source <(barnabas completion bash)",
      .run = shell_completion_run, .access = COMMAND_STANDALONE},
 
-    {"search", "TEXT|key=|value=|header=|from=|to=|partition=...",
+    {"search", "TEXT|key=|value=|header=|from=|to=|partition=|jq=...",
      "search the whole topic for records that meet every condition",
      .prompt = record_commands_search},
     {"produce", "TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE",

@@ -199,6 +199,10 @@ static const struct option_row rows[] = {
      .at_prompt = true},
     {"value", 0, "TEXT", "text to search for in the value, or the value to produce",
      FIELD(records.value), .at_prompt = true},
+    {"jq", 0, "EXPRESSION",
+     "filter or reshape records, such as 'select(.value.total > 100) | .key'. The input has topic, "
+     "partition, offset, timestamp, transaction, key, value, headers and decoded",
+     FIELD(records.jq)},
     {"header", 'H', "NAME[=VALUE]", "a header to search for or to produce; may be repeated",
      .parse = parse_header, .at_prompt = true},
     {"follow", 'f', NULL, "keep printing new records; --from defaults to -10",

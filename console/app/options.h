@@ -27,6 +27,7 @@ struct record_options {
     const char *key;
     const char *key_separator;
     const char *value;
+    const char *jq;
     const char *headers[QUERY_MAX_TERMS];
     int header_count;
     int64_t limit; /* 0 for no limit. */

@@ -28,7 +28,14 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
     struct options o;
     struct query q;
     struct err_text why;
-    if (options_parse_prompt(call, &o, &why) != ERR_NONE) {
+    /* An expression has spaces, so it is the rest of the line. */
+    const char *jq = query_find_jq(call->text);
+    struct command_call before_jq = *call;
+    while (before_jq.count > 0 &&
+           call->words[before_jq.count - 1] - call->words[0] >= jq - call->text) {
+        before_jq.count--;
+    }
+    if (options_parse_prompt(&before_jq, &o, &why) != ERR_NONE) {
         show_error(ui, &why);
         return;
     }
@@ -40,7 +47,8 @@ void prompt_options_consume(struct ui *ui, const struct command_call *call)
     if ((o.records.partition == NULL ||
          (partition == ANY_PARTITION &&
           query_set(&q, "partition", o.records.partition, 0, &why))) &&
-        topic_consume_add_conditions(&o.records, &q, &why)) {
+        topic_consume_add_conditions(&o.records, &q, &why) &&
+        query_parse(&q, jq, ui->now_ms, &why)) {
         record_commands_open_query(ui, &q);
     } else {
         show_error(ui, &why);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include <jansson.h>
+#include "common/base/utf8.h"
 #include "console/model/time_format.h"
 
 enum { MIN_KEY_CELLS = 8, MAX_KEY_CELLS = 40 };
@@ -21,6 +22,12 @@ static const char *field_text(struct record_output *out, const struct message_fi
 {
     return field->raw.size < 0 ? "null"
                                : line_of(out, message_field_content(field), RECORD_FORMAT_AUTO);
+}
+
+static const char *value_text(struct record_output *out, const struct message *m)
+{
+    return m->projection.size > 0 ? line_of(out, m->projection, RECORD_FORMAT_TEXT)
+                                  : field_text(out, &m->value);
 }
 
 static const char *headers_text(struct record_output *out, const struct message *m)
@@ -59,6 +66,11 @@ static json_t *unless_negative(int64_t number)
     return number < 0 ? json_null() : json_integer(number);
 }
 
+static void begin_json_item(const struct record_output *out, bool starts_record)
+{
+    fputs(!out->json_array ? "" : out->count == 0 && starts_record ? "[\n" : ",\n", out->to);
+}
+
 static void print_json(struct record_output *out, const struct message *m)
 {
     json_t *headers = json_array();
@@ -77,7 +89,7 @@ static void print_json(struct record_output *out, const struct message *m)
         json_array_append_new(headers, header);
     }
     json_object_set_new(object, "headers", headers);
-    fputs(!out->json_array ? "" : out->count == 0 ? "[\n" : ",\n", out->to);
+    begin_json_item(out, true);
     json_dumpf(object, out->to, JSON_COMPACT | JSON_ENSURE_ASCII);
     fputs(out->json_array ? "" : "\n", out->to);
     json_decref(object);
@@ -97,7 +109,7 @@ static void print_csv(struct record_output *out, const struct message *m)
     fprintf(out->to, "%" PRId64 ",%" PRId64 ",", m->offset, m->timestamp_ms);
     table_print_csv_field(out->to, m->is_marker ? "" : field_text(out, &m->key));
     fputc(',', out->to);
-    table_print_csv_field(out->to, m->is_marker ? "" : field_text(out, &m->value));
+    table_print_csv_field(out->to, m->is_marker ? "" : value_text(out, m));
     fputc(',', out->to);
     table_print_csv_field(out->to, headers_text(out, m));
     fputc(',', out->to);
@@ -127,20 +139,72 @@ static void print_row(struct record_output *out, const struct message *m)
     if (m->is_marker) {
         fprintf(out->to, "(%s)", message_marker_name(m));
     } else {
-        fputs(field_text(out, &m->value), out->to);
+        fputs(value_text(out, m), out->to);
     }
     fprintf(out->to, "%s%s\n", m->header_count > 0 ? "  headers: " : "", headers_text(out, m));
 }
 
-static void print_raw(struct record_output *out, const struct message *m)
+static void print_raw_line(struct record_output *out, struct wire_bytes data)
 {
-    struct wire_bytes data = message_field_content(&m->value);
     if (out->is_terminal) {
         fputs(line_of(out, data, RECORD_FORMAT_TEXT), out->to);
     } else if (data.size > 0) {
         fwrite(data.data, 1, (size_t)data.size, out->to);
     }
     fputc('\n', out->to);
+}
+
+static void print_raw(struct record_output *out, const struct message *m)
+{
+    print_raw_line(out, message_field_content(&m->value));
+}
+
+/* Like jq --raw-output, this prints a string without its quotes. */
+static void print_raw_result(struct record_output *out, struct wire_bytes text)
+{
+    json_t *string = text.data[0] != '"' ? NULL
+                                         : json_loadb((const char *)text.data, (size_t)text.size,
+                                                      JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    if (string != NULL) {
+        text.data = (const uint8_t *)json_string_value(string);
+        text.size = (int32_t)json_string_length(string);
+    }
+    print_raw_line(out, text);
+    json_decref(string);
+}
+
+/* Escapes all but ASCII, as JSON_ENSURE_ASCII does. Jansson would round or refuse wide numbers. */
+static void print_json_result(struct record_output *out, struct wire_bytes json)
+{
+    for (size_t at = 0; at < (size_t)json.size;) {
+        uint32_t code;
+        at += utf8_next(UTF8_STANDARD, (const char *)json.data + at, (size_t)json.size - at, &code);
+        code = code == UTF8_MALFORMED ? 0xfffd : code;
+        if (code < 0x7f) {
+            fputc((int)code, out->to);
+        } else if (code <= 0xffff) {
+            fprintf(out->to, "\\u%04X", code);
+        } else {
+            fprintf(out->to, "\\u%04X\\u%04X", 0xd7c0 + (code >> 10), 0xdc00 + (code & 0x3ff));
+        }
+    }
+    fputs(out->json_array ? "" : "\n", out->to);
+}
+
+/* Prints each result of a jq expression instead of the record. */
+static void print_results(struct record_output *out, struct wire_bytes results)
+{
+    for (int32_t at = 0, size; at < results.size; at += size + 1) {
+        const uint8_t *start = results.data + at;
+        const uint8_t *end = memchr(start, '\n', (size_t)(results.size - at));
+        size = end == NULL ? results.size - at : (int32_t)(end - start);
+        if (out->format == FORMAT_RAW) {
+            print_raw_result(out, (struct wire_bytes){start, size});
+        } else {
+            begin_json_item(out, at == 0);
+            print_json_result(out, (struct wire_bytes){start, size});
+        }
+    }
 }
 
 void record_output_print(struct record_output *out, const struct message *m)
@@ -150,7 +214,11 @@ void record_output_print(struct record_output *out, const struct message *m)
                                                                [FORMAT_JSON] = print_json,
                                                                [FORMAT_CSV] = print_csv,
                                                                [FORMAT_RAW] = print_raw};
-    printers[out->format](out, m);
+    if (m->projection.size > 0 && (out->format == FORMAT_JSON || out->format == FORMAT_RAW)) {
+        print_results(out, m->projection);
+    } else {
+        printers[out->format](out, m);
+    }
     out->count++;
 }
 

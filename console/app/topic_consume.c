@@ -69,6 +69,9 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
 {
     const struct record_options *r = &o->records;
     bool valid = topic_parse_operand(o, q, error);
+    if (!valid || (r->jq != NULL && !query_set(q, "jq", r->jq, 0, error))) {
+        return false;
+    }
     if (r->tail) {
         err_set(error, "%.100s: expected " POSITION_USAGE, o->words[1]);
         return position_parse_browsing(o->words[1], clock_ms(), &q->from);
@@ -116,7 +119,7 @@ static void stop(struct consume *c)
 /* "topic tail TOPIC -5" promises five rows. */
 static bool shows_markers(const struct options *o)
 {
-    return o->records.tail && o->words[1][0] != '-';
+    return o->records.tail && o->records.jq == NULL && o->words[1][0] != '-';
 }
 
 static void on_record(void *ctx, const struct message *m)
@@ -134,6 +137,15 @@ static void on_record(void *ctx, const struct message *m)
     }
 }
 
+static const char *first_problem(const struct scan_report *report)
+{
+    const char *problem = report->problem;
+    for (int kind = 0; problem[0] == '\0' && kind < SCAN_WARNING_COUNT; kind++) {
+        problem = report->warnings[kind];
+    }
+    return problem;
+}
+
 static void on_progress(void *ctx, const struct scan_report *report)
 {
     struct consume *c = ctx;
@@ -146,7 +158,7 @@ static void on_progress(void *ctx, const struct scan_report *report)
     } else if (uv_now(&c->loop) < c->next_notice_ms) {
         return;
     } else if (c->query.follow) {
-        const char *problem = report->problem_count > 0 ? report->problem : report->decode_problem;
+        const char *problem = first_problem(report);
         if (strcmp(problem, c->warned) != 0) {
             print_notice(problem[0] == '\0' ? "all partitions are being read again" : problem);
             snprintf(c->warned, sizeof c->warned, "%s", problem);
@@ -198,7 +210,7 @@ static int print_statement(const struct consume *c)
         return 1;
     }
     bool incomplete = r->incomplete || (!r->caught_up && !c->limit_reached);
-    if (c->options->records.tail && !incomplete && r->counts.undecoded == 0) {
+    if (c->options->records.tail && !incomplete && first_problem(r)[0] == '\0') {
         return 0;
     }
     text_add(text, "%s: ",
@@ -218,7 +230,9 @@ static int print_statement(const struct consume *c)
                 TEXT_COUNT(r->counts.aborted), TEXT_COUNT(r->counts.uncommitted),
                 c->query.committed_only ? "omitted" : "included");
     }
-    print_notice(r->decode_problem);
+    for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
+        print_notice(r->warnings[kind]);
+    }
     if (incomplete) {
         print_gaps(c);
     }

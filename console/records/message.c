@@ -13,7 +13,7 @@ static size_t size_of(struct wire_bytes bytes)
 size_t message_bytes(const struct message *m)
 {
     size_t size = sizeof *m + size_of(m->key.raw) + size_of(m->key.decoded) +
-                  size_of(m->value.raw) + size_of(m->value.decoded);
+                  size_of(m->value.raw) + size_of(m->value.decoded) + size_of(m->projection);
     for (int32_t i = 0; i < m->header_count; i++) {
         size += sizeof *m->headers + (size_t)m->headers[i].key.size + size_of(m->headers[i].value);
     }
@@ -40,6 +40,7 @@ struct message *message_copy(const struct message *m)
     copy->key.decoded = copy_to(&at, m->key.decoded);
     copy->value.raw = copy_to(&at, m->value.raw);
     copy->value.decoded = copy_to(&at, m->value.decoded);
+    copy->projection = copy_to(&at, m->projection);
     for (int32_t i = 0; i < m->header_count; i++) {
         struct wire_bytes name = copy_to(&at, message_header_name(&m->headers[i]));
         copy->headers[i].key = (struct wire_str){(const char *)name.data, name.size};
@@ -91,6 +92,11 @@ const char *message_codec_name(const struct message *m)
 bool message_is_dirty(const struct message *m)
 {
     return !m->is_marker && (m->status == MESSAGE_ABORTED || m->status == MESSAGE_UNCOMMITTED);
+}
+
+struct wire_bytes message_shown_value(const struct message *m)
+{
+    return m->projection.size > 0 ? m->projection : message_field_content(&m->value);
 }
 
 struct wire_bytes message_text_bytes(const char *text)

@@ -37,6 +37,8 @@ struct message {
     struct message_field value;
     struct record_header *headers;
     int32_t header_count;
+    /* What a jq expression made of the record: JSON texts separated by newlines, or size 0. */
+    struct wire_bytes projection;
 };
 
 /* Returns a deep copy in one allocation of message_bytes(m). Release it with mem_free(). */
@@ -53,6 +55,8 @@ const char *message_marker_name(const struct message *m);
 const char *message_codec_name(const struct message *m);
 /* Returns true for an aborted or uncommitted record, which read_committed consumers do not see. */
 bool message_is_dirty(const struct message *m);
+/* Returns the projection if there is one, and otherwise the content of the value. */
+struct wire_bytes message_shown_value(const struct message *m);
 
 /* The results of these functions borrow from their arguments. NULL text gives null bytes. */
 struct wire_bytes message_text_bytes(const char *text);

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/time_format.h"
+#include "console/records/jq_filter.h"
 
 /* The first four names are in the order of enum term_kind. */
 static const char *const query_names[] = {"key",  "value", "header",    "text",
@@ -114,6 +115,10 @@ bool query_set(struct query *q, const char *name, const char *value, int64_t now
         err_set(error, "partition expects a partition number, not \"%s\"", value);
         return valid;
     }
+    if (strcmp(name, "jq") == 0) {
+        q->jq = arena_strdup(&q->arena, value);
+        return jq_filter_check(value, error);
+    }
     if (q->term_count == QUERY_MAX_TERMS) {
         err_set(error, "%s: a search can have at most %d conditions", name, QUERY_MAX_TERMS);
         return false;
@@ -147,9 +152,36 @@ const char *query_next_assignment(const char **line, const char *const names[], 
     return *names;
 }
 
+static size_t jq_prefix_size(const char *word)
+{
+    bool is_option = strncmp(word, "--jq", 4) == 0 && strchr(" =", word[4]) != NULL;
+    return is_option ? strnlen(word, 5) : strncmp(word, "jq=", 3) == 0 ? 3 : 0;
+}
+
+const char *query_find_jq(const char *line)
+{
+    while (*line != '\0' && jq_prefix_size(line) == 0) {
+        line += strcspn(line, " ");
+        line += strspn(line, " ");
+    }
+    return line;
+}
+
+/* A single quote cannot start an expression, so it is the quoting of a shell. */
+static const char *unquote_expression(const char *text, struct arena *arena)
+{
+    size_t size = strlen(text);
+    bool quoted = size >= 2 && text[0] == '\'' && text[size - 1] == '\'';
+    return quoted ? arena_printf(arena, "%.*s", (int)size - 2, text + 1) : text;
+}
+
 bool query_parse(struct query *q, const char *line, int64_t now_ms, struct err_text *error)
 {
     while (*line != '\0') {
+        if (jq_prefix_size(line) > 0) {
+            return query_set(q, "jq", unquote_expression(line + jq_prefix_size(line), &q->arena),
+                             now_ms, error);
+        }
         const char *value = "";
         const char *name = query_next_assignment(&line, query_names, &q->arena, &value);
         if (name == NULL) {
@@ -161,6 +193,11 @@ bool query_parse(struct query *q, const char *line, int64_t now_ms, struct err_t
         }
     }
     return true;
+}
+
+bool query_is_search(const struct query *q)
+{
+    return q->term_count > 0 || q->jq != NULL;
 }
 
 bool query_has_term(const struct query *q, enum term_kind kind)
@@ -271,6 +308,9 @@ void query_describe(const struct query *q, char out[TEXT_MAX])
     static const char *const verbs[] = {"key is", "value contains", "has header", "contains"};
     for (int i = 0; i < q->term_count; i++) {
         text_add(out, "%s \"%.100s\", ", verbs[q->terms[i].kind], q->terms[i].source);
+    }
+    if (q->jq != NULL) {
+        text_add(out, "jq '%.200s', ", q->jq);
     }
     text_add(out, "from ");
     describe_position(q->from, out);

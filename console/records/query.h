@@ -52,6 +52,7 @@ struct query {
     bool skips_decoding; /* Deliver keys and values without asking for their schemas. */
     struct query_term terms[QUERY_MAX_TERMS];
     int term_count;
+    const char *jq; /* An expression for the records that meet the terms (jq_filter.h), or NULL. */
 };
 
 /* Parses POSITION_USAGE. Returns false if `word` is invalid. */
@@ -64,17 +65,22 @@ void query_init(struct query *q, const char *topic, int32_t partition);
 void query_free(struct query *q);
 /* Selects the range from `from` to the end. A position relative to the end also follows the log. */
 void query_seek(struct query *q, struct position from);
-/* Sets "from", "to" or "partition", or adds a "key", "value", "header" or "text" term. Returns
- * false with a message if the value is invalid. */
+/* Sets "from", "to", "partition" or "jq", or adds a "key", "value", "header" or "text" term.
+ * Returns false with a message if the value is invalid. */
 bool query_set(struct query *q, const char *name, const char *value, int64_t now_ms,
                struct err_text *error);
 /* If *line starts with NAME=VALUE or NAME="VALUE" for one of the NULL-terminated `names`, advances
  * *line, copies VALUE into `arena` and returns NAME. Otherwise returns NULL. */
 const char *query_next_assignment(const char **line, const char *const names[], struct arena *arena,
                                   const char **value);
-/* Applies a line such as `timeout key=K from=2h`. Each other word or "phrase" is a text term. */
+/* Returns where the first word `jq=...` or `--jq` of `line` starts, or the end of the line. */
+const char *query_find_jq(const char *line);
+/* Applies a line such as `timeout key=K from=2h jq=.value.id`. The expression is the rest of the
+ * line. Each other word or "phrase" is a text term. */
 bool query_parse(struct query *q, const char *line, int64_t now_ms, struct err_text *error);
 
+/* Returns true if the query has a term or an expression. */
+bool query_is_search(const struct query *q);
 bool query_has_term(const struct query *q, enum term_kind kind);
 bool query_covers_time(const struct query *q, int64_t timestamp_ms);
 /* Returns true for an aborted or uncommitted record of a query that has `committed_only`. */

@@ -36,7 +36,7 @@ void record_list_add(struct record_list *list, const struct message *m)
 {
     if (m->is_marker) {
         end_transaction(list, m);
-        if (list->query.term_count > 0 || !query_covers_time(&list->query, m->timestamp_ms)) {
+        if (query_is_search(&list->query) || !query_covers_time(&list->query, m->timestamp_ms)) {
             return;
         }
     }

@@ -31,7 +31,7 @@ struct record_list {
 struct record_list *record_list_new(struct query *query);
 void record_list_unref(struct record_list *list); /* Accepts NULL. */
 /* Adds a copy of `m`. A marker also sets the outcome of its transaction's earlier records, and is
- * listed only if the query has no terms. */
+ * listed only if the query is not a search. */
 void record_list_add(struct record_list *list, const struct message *m);
 bool record_list_is_full(const struct record_list *list);
 void record_list_drop_oldest(struct record_list *list, size_t count);

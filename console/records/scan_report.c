@@ -6,7 +6,7 @@ void scan_report_summary(const struct scan_report *r, const struct query *q, cha
 {
     const struct scan_counts *n = &r->counts;
     char size[TEXT_MAX];
-    if (q->term_count > 0 || n->matches != n->records) {
+    if (query_is_search(q) || n->matches != n->records) {
         text_add(out, "%s match%s in ", TEXT_COUNT(n->matches), n->matches == 1 ? "" : "es");
     }
     text_add(out, "%s record%s (%s)", TEXT_COUNT(n->records), n->records == 1 ? "" : "s",

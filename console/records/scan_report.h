@@ -4,13 +4,20 @@
 
 #include "console/records/query.h"
 
+/* The ways in which a record can fail to be evaluated properly. */
+enum scan_warning {
+    SCAN_UNDECODED, /* It names a schema but could not be decoded. */
+    SCAN_JQ_FAILED,
+    SCAN_JQ_INEXACT, /* The expression's result may depend on a rounded number. */
+    SCAN_WARNING_COUNT
+};
+
 struct scan_counts {
     int64_t bytes;   /* Bytes fetched. */
     int64_t records; /* Records examined, without transaction markers. */
     int64_t matches;
     int64_t aborted; /* Aborted and uncommitted matches, including omitted ones. */
     int64_t uncommitted;
-    int64_t undecoded; /* Records that name a schema but could not be decoded. */
 };
 
 struct scan_report {
@@ -18,15 +25,16 @@ struct scan_report {
     bool finished; /* No more records will be delivered. */
     bool
         caught_up; /* Each partition has reached the end that it had at the start, or has failed. */
-    bool incomplete;     /* Records may have been missed; `problem` or `decode_problem` says why. */
-    int partitions;      /* The partitions selected; 0 until metadata has arrived. */
-    int partitions_read; /* The partitions that were read to the end without a problem. */
+    bool incomplete;       /* Records may have been missed; `problem` or `warnings` say why. */
+    int partitions;        /* The partitions selected; 0 until metadata has arrived. */
+    int partitions_read;   /* The partitions that were read to the end without a problem. */
     int64_t offsets_total; /* An estimate while some partition's range is unknown. */
     int64_t offsets_read;
     int64_t first_offset; /* Where reading started, if one partition is selected. */
     int problem_count;
     char problem[TEXT_MAX]; /* The first problem, or "". */
-    char decode_problem[TEXT_MAX];
+    /* For each kind, the number of records and the first reason, or "". */
+    char warnings[SCAN_WARNING_COUNT][TEXT_MAX];
 };
 
 /* Appends a summary such as "2 matches in 11000 records (1.2 MiB), all 6 partitions". */

@@ -7,6 +7,20 @@
 
 enum { STEP_NS = 10 * 1000 * 1000, RECORDS_PER_CLOCK_READ = 64 };
 
+/* An expression that exceeds its limits on every record would take a second for each. */
+enum { MAX_JQ_ABORTS = 3 };
+
+static void note_reason(struct scanner *s, enum scan_warning kind, const struct err_text *reason,
+                        bool hides_matches)
+{
+    struct scan_tally *t = &s->tallies[kind];
+    if (t->reason.text[0] == '\0' || (hides_matches && !t->hides_matches)) {
+        err_set(&t->reason, "%s (first at partition %d, offset %" PRId64 ")", reason->text,
+                (int)s->message.partition, s->message.offset);
+        t->hides_matches = hides_matches;
+    }
+}
+
 /* Returns false while the field's schema is being fetched. */
 static bool decode_field(struct scanner *s, struct message *m, enum message_part part,
                          bool is_searched, bool *failed)
@@ -15,12 +29,10 @@ static bool decode_field(struct scanner *s, struct message *m, enum message_part
     enum err e = record_decoder_decode(s->decoder, m, part, (int64_t)uv_now(s->idle.loop), &error);
     if (e != ERR_NONE && e != ERR_BUSY) {
         *failed = true;
-        if (!s->decode_error_hides_matches) {
-            s->decode_error = error;
-            /* Data that names no registered schema is ordinary binary data. */
-            s->decode_error_hides_matches =
-                e == ERR_UNREACHABLE || (is_searched && e != ERR_NOT_FOUND);
-        }
+        /* A key that names no registered schema is often just a binary number. */
+        bool is_ordinary = e == ERR_NOT_FOUND && part == MESSAGE_KEY;
+        note_reason(s, SCAN_UNDECODED, &error,
+                    e == ERR_UNREACHABLE || ((is_searched || s->jq != NULL) && !is_ordinary));
     }
     return e != ERR_BUSY;
 }
@@ -37,8 +49,57 @@ static bool decode_message(struct scanner *s, struct message *m)
          !decode_field(s, m, MESSAGE_VALUE, searches_value, &failed))) {
         return false;
     }
-    s->counts.undecoded += failed;
+    s->tallies[SCAN_UNDECODED].records += failed;
     return true;
+}
+
+/* Returns true if the expression has output for the record. */
+static bool apply_jq(struct scanner *s, struct message *m)
+{
+    struct jq_result result;
+    jq_filter_apply(s->jq, m, &result);
+    s->awaits_jq = result.outcome == JQ_PENDING;
+    if (s->awaits_jq) {
+        return false;
+    }
+    bool failed = result.outcome == JQ_ERROR || result.outcome == JQ_ABORTED;
+    if (failed || result.is_inexact) {
+        enum scan_warning kind = failed ? SCAN_JQ_FAILED : SCAN_JQ_INEXACT;
+        s->tallies[kind].records++;
+        note_reason(s, kind, &result.reason, true);
+    }
+    s->jq_aborts = result.outcome == JQ_ABORTED ? s->jq_aborts + 1 : 0;
+    if (s->jq_aborts == MAX_JQ_ABORTS) {
+        err_set(&s->error, "stopped after %d records in a row: %s", MAX_JQ_ABORTS,
+                result.reason.text);
+        s->failed = true;
+    }
+    if (result.outcome == JQ_PROJECTION) {
+        m->projection = result.projection;
+    }
+    return result.outcome == JQ_MATCH || result.outcome == JQ_PROJECTION;
+}
+
+/* Continues with a record that is in the range and meets the terms. */
+static void filter_message(struct scanner *s)
+{
+    struct message *m = &s->message;
+    bool is_omitted = query_omits(s->query, m);
+    if (s->jq != NULL && !is_omitted && !apply_jq(s, m)) {
+        return;
+    }
+    s->counts.aborted += m->status == MESSAGE_ABORTED;
+    s->counts.uncommitted += m->status == MESSAGE_UNCOMMITTED;
+    if (!is_omitted) {
+        s->counts.matches++;
+        s->events->record(s->ctx, m);
+    }
+}
+
+/* Returns true if s->message has been read, but its evaluation has not ended. */
+static bool is_waiting(const struct scanner *s)
+{
+    return s->awaits_schema || s->awaits_jq;
 }
 
 static void evaluate_message(struct scanner *s)
@@ -55,12 +116,7 @@ static void evaluate_message(struct scanner *s)
     }
     s->counts.records++;
     if (in_range && query_matches(s->query, m)) {
-        s->counts.aborted += m->status == MESSAGE_ABORTED;
-        s->counts.uncommitted += m->status == MESSAGE_UNCOMMITTED;
-        if (!query_omits(s->query, m)) {
-            s->counts.matches++;
-            s->events->record(s->ctx, m);
-        }
+        filter_message(s);
     }
 }
 
@@ -103,10 +159,12 @@ static bool process_partition(struct scanner *s, struct batch_reader *reader, ui
     if (!p->has_range) {
         return count_records(s, p, reader, deadline_ns);
     }
-    for (unsigned i = 1; !s->paused; i++) {
+    for (unsigned i = 1; !s->paused && !s->failed; i++) {
         enum batch_read read =
-            s->awaits_schema ? BATCH_READ_RECORD : batch_reader_next(reader, &s->message, &error);
-        if (read == BATCH_READ_RECORD) {
+            is_waiting(s) ? BATCH_READ_RECORD : batch_reader_next(reader, &s->message, &error);
+        if (s->awaits_jq) {
+            filter_message(s);
+        } else if (read == BATCH_READ_RECORD) {
             evaluate_message(s);
         } else if (read == BATCH_READ_SKIPPED) {
             scan_partition_add_gap(p, error.text);
@@ -116,14 +174,14 @@ static bool process_partition(struct scanner *s, struct batch_reader *reader, ui
         } else if (read == BATCH_READ_END) {
             return true;
         }
-        if (s->awaits_schema) {
+        if (is_waiting(s)) {
             break;
         }
         p->next = reader->next_offset;
         if (p->next >= p->end && !s->query->follow) {
             p->phase = SCAN_ENDED;
         }
-        if ((read != BATCH_READ_RECORD || i % RECORDS_PER_CLOCK_READ == 0) &&
+        if ((read != BATCH_READ_RECORD || s->jq != NULL || i % RECORDS_PER_CLOCK_READ == 0) &&
             uv_hrtime() > deadline_ns) {
             break;
         }
@@ -188,6 +246,21 @@ bool scanner_describe_gap(const struct scanner *s, int index, char out[TEXT_MAX]
     return has_unread || p->gap != NULL;
 }
 
+static void add_warnings(const struct scanner *s, struct scan_report *r)
+{
+    static const char *const labels[SCAN_WARNING_COUNT] = {[SCAN_UNDECODED] = "not decoded",
+                                                           [SCAN_JQ_FAILED] = "failed in jq",
+                                                           [SCAN_JQ_INEXACT] = "may be inexact"};
+    for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
+        const struct scan_tally *t = &s->tallies[kind];
+        if (t->records > 0) {
+            text_add(r->warnings[kind], "%s %s: %s", TEXT_COUNT(t->records), labels[kind],
+                     t->reason.text);
+            r->incomplete = r->incomplete || t->hides_matches;
+        }
+    }
+}
+
 static void build_report(const struct scanner *s, struct scan_report *r)
 {
     bool started = s->partition_count > 0;
@@ -221,12 +294,9 @@ static void build_report(const struct scanner *s, struct scan_report *r)
         /* A partition whose range is unknown counts as an average one, not as finished. */
         r->offsets_total += (r->offsets_total / ranged + 1) * (s->partition_count - ranged);
     }
-    if (s->counts.undecoded > 0) {
-        text_add(r->decode_problem, "%" PRId64 " not decoded: %s", s->counts.undecoded,
-                 s->decode_error.text);
-    }
     r->finished = r->finished || s->failed;
-    r->incomplete = r->problem_count > 0 || s->decode_error_hides_matches;
+    r->incomplete = r->problem_count > 0;
+    add_warnings(s, r);
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -284,6 +354,7 @@ struct scanner *scanner_new(struct uv_loop_s *loop, const struct target *target,
     admin_client_set_max_response(s->client.admin, BATCH_READER_MAX_BYTES);
     s->decoder = record_decoder_new(target->settings, query->topic, timeout_ms);
     list_init(&s->requests);
+    s->jq = query->jq == NULL ? NULL : jq_filter_new(query->jq, query->topic);
     uv_idle_init(loop, &s->idle);
     uv_timer_init(loop, &s->timer);
     s->idle.data = s->timer.data = s;
@@ -304,6 +375,7 @@ void scanner_free(struct scanner *s)
     if (s == NULL) {
         return;
     }
+    jq_filter_free(s->jq);
     topic_client_free(&s->client);
     LIST_FOREACH(node, &s->requests) {
         scan_request_free(CONTAINER_OF(node, struct scan_request, link));

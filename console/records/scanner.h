@@ -7,7 +7,8 @@
  *
  * Failure modes: after a retriable error the scanner refreshes the leaders and continues at the
  * same offset. It gives up on a partition that fails for three times `timeout_ms`, unless the query
- * follows the log. Offsets that were deleted, unreadable or given up on make the report incomplete.
+ * follows the log. Offsets that were deleted, unreadable or given up on make the report incomplete,
+ * and so does a record that a search could not decode or that its expression failed on.
  */
 #ifndef CONSOLE_RECORDS_SCANNER_H
 #define CONSOLE_RECORDS_SCANNER_H

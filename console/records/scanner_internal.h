@@ -7,6 +7,7 @@
 
 #include "common/base/list.h"
 #include "console/records/batch_reader.h"
+#include "console/records/jq_filter.h"
 #include "console/records/scanner.h"
 #include "console/records/tail_search.h"
 #include "console/records/topic_client.h"
@@ -91,8 +92,15 @@ struct scanner {
     struct message message;
     bool awaits_schema; /* `message` has been read but not yet evaluated. */
     struct record_decoder *decoder;
-    struct err_text decode_error;
-    bool decode_error_hides_matches;
+    struct jq_filter *jq; /* NULL if the query has no expression. */
+    bool awaits_jq;       /* `message` has met the terms, and the expression is running on it. */
+    int jq_aborts;        /* The consecutive records on which the expression was aborted. */
+    struct scan_tally {
+        int64_t records;
+        /* The first reason, but one that may hide a match replaces one that cannot. */
+        struct err_text reason;
+        bool hides_matches;
+    } tallies[SCAN_WARNING_COUNT];
     struct scan_counts counts;
 };
 

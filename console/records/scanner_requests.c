@@ -84,6 +84,9 @@ void scan_request_free(struct scan_request *request)
 static void on_metadata(void *ctx, const struct client_result *result)
 {
     struct scanner *s = ctx;
+    if (s->failed) {
+        return;
+    }
     bool started = s->partition_count > 0;
     enum err e = topic_client_update(&s->client, result, &s->error);
     s->metadata_in_flight = false;

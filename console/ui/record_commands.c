@@ -40,19 +40,33 @@ bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[AC
     return true;
 }
 
+/* `arguments` is TOPIC[-PARTITION] [FROM] [--jq EXPRESSION]. */
 static void open_messages(struct ui *ui, const char *arguments)
 {
     char topic[ACTION_TOPIC_BYTES];
     char name[TEXT_MAX] = "";
-    struct view_target to = {.id = VIEW_MESSAGES, .topic = topic, .broker = MODEL_NO_BROKER};
+    char from_text[TEXT_MAX] = "";
+    int32_t partition;
+    struct position from;
     size_t size = strcspn(arguments, " ");
+    const char *rest = arguments + size + strspn(arguments + size, " ");
+    const char *jq = query_find_jq(rest);
     text_add(name, "%.*s", (int)size, arguments);
-    if (size == 0 || !position_parse_browsing(arguments + size + strspn(arguments + size, " "),
-                                              ui->now_ms, &to.from)) {
+    text_add(from_text, "%.*s", (int)(jq - rest) - (jq > rest && *jq != '\0'), rest);
+    if (size == 0 || !position_parse_browsing(from_text, ui->now_ms, &from)) {
         ui_set_message(ui, STYLE_WARNING, "usage: topic tail TOPIC[-PARTITION] [FROM]; FROM is %s",
                        POSITION_USAGE);
-    } else if (record_commands_resolve_name(ui, name, topic, &to.partition)) {
-        view_stack_open_target(ui, &to);
+    } else if (record_commands_resolve_name(ui, name, topic, &partition)) {
+        struct query query;
+        struct err_text error;
+        query_init(&query, topic, partition);
+        query_seek(&query, from);
+        if (query_parse(&query, jq, ui->now_ms, &error)) {
+            record_commands_open_query(ui, &query);
+        } else {
+            ui_set_message(ui, STYLE_WARNING, "%s", error.text);
+            query_free(&query);
+        }
     }
 }
 
@@ -111,7 +125,7 @@ void record_commands_search(struct ui *ui, const struct command_call *call)
         query_free(&query);
         return;
     }
-    if (ui_view(ui)->records != NULL && ui_view(ui)->records->query.term_count > 0) {
+    if (ui_view(ui)->records != NULL && query_is_search(&ui_view(ui)->records->query)) {
         view_stack_pop(ui);
     }
     record_commands_open_query(ui, &query);
@@ -191,6 +205,7 @@ void record_commands_republish(struct ui *ui, const struct command_call *call)
         return;
     }
     struct message copy = *original;
+    copy.projection.size = 0;
     if (destination[0] == '\0') {
         preview(ui, ui_view(ui)->scope.topic, &copy);
     } else if (record_commands_resolve_name(ui, destination, topic, &copy.partition)) {
@@ -263,8 +278,7 @@ static void open_schema(struct ui *ui)
 static void copy_value(struct ui *ui, const struct message *m)
 {
     struct bytes text = {0};
-    record_format_line(message_field_content(&m->value), UI_MAX_COPY_BYTES + 1, RECORD_FORMAT_AUTO,
-                       &text);
+    record_format_line(message_shown_value(m), UI_MAX_COPY_BYTES + 1, RECORD_FORMAT_AUTO, &text);
     if (text.size > UI_MAX_COPY_BYTES) {
         ui_set_message(ui, STYLE_WARNING,
                        "too large for the clipboard; press w to export to a .json file");

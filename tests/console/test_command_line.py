@@ -44,7 +44,7 @@ class CommandLine(unittest.TestCase):
         self.cluster.kcat('-P', '-t', 'backlog', '-p', '0', data=b'read\n')
         self.cluster.kcat('-G', 'idle', '-X', 'auto.offset.reset=earliest', '-e', 'backlog')
         self.cluster.kcat('-P', '-t', 'backlog', '-p', '0', data=b'unread\n' * 5)
-        member = self.enterContext(subprocess.Popen(['kcat', '-b', self.cluster.bootstrap, '-G', 'idle', '-u', '-q', '-X', 'enable.auto.commit=false',
+        member = self.enterContext(subprocess.Popen(['kcat', '-b', self.cluster.bootstrap, '-G', 'idle', '-u', '-q',
                                                      '-X', 'enable.auto.offset.store=false', 'backlog'], stdout=subprocess.PIPE))
         self.addCleanup(member.kill)
         self.assertEqual(member.stdout.readline(), b'unread\n')

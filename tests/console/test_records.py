@@ -231,6 +231,30 @@ class Records(RecordsTest):
         self.assertEqual([json.loads(line)['result'] for line in text.splitlines()], [None, 'done'] * 2)
         self.assertNotIn('private', text)
 
+    def test_jq(self):
+        self.create()
+        orders = ['{"id": %d, "by": "Zo\u00eb\U0001f600", "items": [1, 2]}' % (2 ** 53 + i) for i in range(3)]
+        self.produce('-k', 'k', *orders)
+        select = 'select(.value.id? == 9007199254740993)'
+        self.assertEqual(self.values('--jq', select), [orders[1]])
+        self.assertEqual(self.consume('--jq', select + ' | .value | .id, .by'), [2 ** 53 + 1, 'Zo\u00eb\U0001f600'])
+        self.assertEqual(self.barnabas('topic', 'consume', self.topic, '--format', 'raw', '--jq', select + ' | .key, .value.items'), 'k\n[1,2]\n')
+        self.assertEqual(json.loads(self.barnabas('topic', 'tail', self.topic, '-2', '--format', 'json', '--jq', '.value.items[]')), [1, 2] * 2)
+        self.consume('--jq', '.value.id + 1', status=1)
+        self.assertIn('3 may be inexact: jq rounds 9007199254740992', self.stderr)
+        self.consume('--jq', 'selct(.)', status=2)
+        self.assertIn('invalid jq expression: selct/1 is not defined', self.stderr)
+        self.produce('text')
+        self.assertEqual(self.values('--jq', select.replace('?', ''), status=1), [orders[1]])
+        self.assertRegex(self.stderr, '(?s)INCOMPLETE: 1 match in 4 records.*1 failed in jq: Cannot index string .*offset 3')
+        self.consume('--jq', '("x" * 1000000) as $text | [range(1e9) | $text + tostring]', status=1)
+        self.assertRegex(self.stderr, '(?s)offsets 3 to 3 not read.*stopped after 3 records in a row: the expression exceeded')
+        live, searched, detail = self.screens(":topic tail %s --jq '.value.id?'" % self.topic, '/key=k jq=%s | {n: .offset}' % select, 'Enter')
+        self.assertIn('Complete: 1 match in 2 records', self.screens(':topic consume %s --to 1 --jq %s' % (self.topic, select))[0])
+        self.assertRegex(live, '(?s)Following: 3 matches in 4 records.*k +9007199254740993')
+        self.assertRegex(searched, '(?s)Complete: 1 match in 4 records.*k +{"n":1}')
+        self.assertRegex(detail, '(?s)jq result.*"n": 1.*"id": 9007199254740993')
+
     def test_control_characters_are_escaped(self):
         self.create()
         controls = '\x1b\x07\x08\x7f\x9b\x85\u202e\u2066\u200f\u061c\u2028'
@@ -280,10 +304,12 @@ class Records(RecordsTest):
         for credentials in 'basic.auth.user.info = alice:secret', 'bearer.auth.token = token':
             self.configure(trusted + credentials)
             server.paths.clear()
-            self.assertEqual([json.loads(value) for value in self.values('--value', '"state":"SHIPPED"')], [ORDER] * 2)
+            self.assertEqual([json.loads(value) for value in self.values('--value', '"state":"SHIPPED"', status=1)], [ORDER] * 2)
             self.assertIn('1 not decoded: schema 3: it is not in the registry', self.stderr)
+            self.assertIn('(first at partition 0, offset 3)', self.stderr)
             self.assertEqual(len(server.paths), 4)
         self.assertEqual(self.values('--key', 'id'), ['plain'])
+        self.assertEqual(self.consume('--from', '1', '--to', '1', '--jq', '[.value.id, .decoded.value]'), [[ORDER['id'], 'schema']])
         self.assertIn('  "price": 19.99,', self.screens(':messages ' + self.topic, '/SHIPPED', 'Enter', 'R Enter', 'y')[2])
         self.assertEqual(self.servers.kcat('-C', '-t', self.topic, '-o', '4', '-e', '-f', '%s'), framed(1, ORDER_BYTES))
         self.append(batch_of([framed(1, ORDER_BYTES[:size]) for size in range(len(ORDER_BYTES))]))

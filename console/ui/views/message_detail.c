@@ -60,6 +60,9 @@ static void add_field(struct message_lines *lines, const char *name,
 void message_lines_add(struct message_lines *lines, const struct message *m,
                        enum record_format format)
 {
+    if (m->projection.size > 0) {
+        add_field(lines, "jq result", &(struct message_field){.raw = m->projection}, format);
+    }
     add_field(lines, "key", &m->key, format);
     for (int32_t i = 0; i < m->header_count && lines->count < lines->limit; i++) {
         struct bytes name = {0};

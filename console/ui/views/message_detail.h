@@ -18,7 +18,7 @@ struct message_lines {
     } * items; /* The caller releases this with mem_free(). */
 };
 
-/* Appends the key, the headers and the value. The lines say so if anything is left out. */
+/* Appends the projection, key, headers and value. The lines say so if anything is left out. */
 void message_lines_add(struct message_lines *lines, const struct message *m,
                        enum record_format format);
 /* Appends the offset, time, compression and transaction status. */

@@ -48,15 +48,17 @@ static void key_value(const struct row *row, struct cell *c)
 static void value_value(const struct row *row, struct cell *c)
 {
     const struct message *m = row->item;
+    const struct message_field projection = {.raw = m->projection};
+    const struct message_field *value = m->projection.size > 0 ? &projection : &m->value;
     if (m->is_marker) {
         text_add(c->text, "(%s)", message_marker_name(m));
         c->style = STYLE_DIM;
     } else if (message_is_dirty(m)) {
         text_add(c->text, "[%s] ", message_status_name(m));
-        add_field(row->owner, &m->value, c);
+        add_field(row->owner, value, c);
         c->style = m->status == MESSAGE_ABORTED ? STYLE_CRITICAL : STYLE_WARNING;
     } else {
-        add_field(row->owner, &m->value, c);
+        add_field(row->owner, value, c);
     }
 }
 
@@ -105,12 +107,12 @@ static void add_state(const struct record_list *list, struct cell *line)
     const struct scan_report *r = &list->report;
     bool ended = r->finished || list->cancelled;
     text_add(line->text, "%s: ",
-             list->cancelled              ? "Cancelled"
-             : r->finished                ? (r->incomplete ? "INCOMPLETE" : "Complete")
-             : list->paused               ? "Paused"
-             : list->query.follow         ? "Following"
-             : list->query.term_count > 0 ? "Searching"
-                                          : "Reading");
+             list->cancelled                 ? "Cancelled"
+             : r->finished                   ? (r->incomplete ? "INCOMPLETE" : "Complete")
+             : list->paused                  ? "Paused"
+             : list->query.follow            ? "Following"
+             : query_is_search(&list->query) ? "Searching"
+                                             : "Reading");
     scan_report_summary(r, &list->query, line->text);
     if (list->added > (int64_t)list->count) {
         text_add(line->text, "; last %s shown", TEXT_COUNT(list->count));
@@ -150,9 +152,9 @@ static void add_progress(const struct record_list *list, struct cell *line)
 
 static bool head(const struct view *v, int index, struct cell *line)
 {
-    enum { LINES = 5 };
+    enum { FIRST_WARNING = 4, LINES = FIRST_WARNING + SCAN_WARNING_COUNT };
     const struct scan_report *r = &v->records->report;
-    struct cell lines[LINES] = {[3].style = STYLE_CRITICAL, [4].style = STYLE_WARNING};
+    struct cell lines[LINES] = {[3].style = STYLE_CRITICAL};
     query_describe(&v->records->query, lines[0].text);
     if (v->format != RECORD_FORMAT_AUTO) {
         text_add(lines[0].text, "; format %s", record_format_name(v->format));
@@ -163,7 +165,10 @@ static bool head(const struct view *v, int index, struct cell *line)
     if (r->problem_count > 1) {
         text_add(lines[3].text, " (first of %s problems)", TEXT_COUNT(r->problem_count));
     }
-    text_add(lines[4].text, "%s", r->decode_problem);
+    for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
+        cell_text(&lines[FIRST_WARNING + kind], r->warnings[kind]);
+        lines[FIRST_WARNING + kind].style = STYLE_WARNING;
+    }
     for (int i = 0; i < LINES; i++) {
         if (lines[i].text[0] != '\0' && index-- == 0) {
             *line = lines[i];

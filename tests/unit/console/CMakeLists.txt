@@ -36,7 +36,7 @@ foreach(test test_console_column_layout test_console_table)
     USES console_term console_model base)
 endforeach()
 
-foreach(test test_console_records test_console_avro)
+foreach(test test_console_records test_console_avro test_console_jq)
   unit_test(${test}
     SOURCES ${test}.c
     USES console_records console_model wire base)

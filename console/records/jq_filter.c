@@ -1,0 +1,243 @@
+#include "console/records/jq_filter.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/base/mem.h"
+#include "console/records/format.h"
+#include "console/records/jq_worker.h"
+#include "console/records/json_text.h"
+
+enum { WAIT_MS = 10, READ_BYTES = 64 << 10 };
+
+struct jq_filter {
+    const char *expression;
+    const char *topic;
+    pid_t worker; /* 0 if there is none. */
+    int socket_fd;
+    bool has_answered;    /* The worker has answered a request. */
+    struct bytes request; /* Empty between records. */
+    size_t sent_bytes;
+    struct bytes response;
+};
+
+struct jq_filter *jq_filter_new(const char *expression, const char *topic)
+{
+    struct jq_filter *f = mem_alloc(sizeof *f);
+    *f = (struct jq_filter){.expression = expression, .topic = topic};
+    return f;
+}
+
+/* Returns false with errno set. */
+static bool start_worker(struct jq_filter *f)
+{
+    int fds[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0) {
+        return false;
+    }
+    /* The console's signal handlers must not run in the child. */
+    sigset_t all;
+    sigset_t before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t pid = fork();
+    if (pid == 0) {
+        jq_worker_run(fds[1], f->expression);
+    }
+    int fork_errno = errno;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    close(fds[1]);
+    if (pid < 0) {
+        close(fds[0]);
+        errno = fork_errno;
+        return false;
+    }
+    f->worker = pid;
+    f->socket_fd = fds[0];
+    f->has_answered = false;
+    f->sent_bytes = f->response.size = 0;
+    return true;
+}
+
+/* Returns the worker's wait status. */
+static int stop_worker(struct jq_filter *f)
+{
+    int status = 0;
+    kill(f->worker, SIGKILL);
+    while (waitpid(f->worker, &status, 0) < 0 && errno == EINTR) {
+    }
+    close(f->socket_fd);
+    f->worker = 0;
+    return status;
+}
+
+void jq_filter_free(struct jq_filter *f)
+{
+    if (f != NULL) {
+        if (f->worker != 0) {
+            stop_worker(f);
+        }
+        bytes_free(&f->request);
+        bytes_free(&f->response);
+        mem_free(f);
+    }
+}
+
+static void add_text(struct bytes *out, struct wire_bytes data)
+{
+    if (data.size < 0) {
+        bytes_printf(out, "null");
+    } else if (record_is_text(data)) {
+        json_text_add_string(out, data);
+    } else {
+        json_text_add_hex(out, data);
+    }
+}
+
+static void add_metadata(struct bytes *out, const char *topic, const struct message *m)
+{
+    bytes_printf(out, "{\"topic\":");
+    add_text(out, message_text_bytes(topic));
+    bytes_printf(out, ",\"partition\":%d,\"offset\":%" PRId64 ",\"timestamp\":", (int)m->partition,
+                 m->offset);
+    if (m->timestamp_ms < 0) {
+        bytes_printf(out, "null");
+    } else {
+        bytes_printf(out, "%" PRId64, m->timestamp_ms);
+    }
+    bytes_printf(out, ",\"transaction\":");
+    add_text(out, message_text_bytes(message_status_name(m)));
+    bytes_printf(out, ",\"headers\":[");
+    for (int32_t i = 0; i < m->header_count; i++) {
+        bytes_printf(out, "%s[", i == 0 ? "" : ",");
+        add_text(out, message_header_name(&m->headers[i]));
+        bytes_printf(out, ",");
+        add_text(out, m->headers[i].value);
+        bytes_printf(out, "]");
+    }
+    bytes_printf(out, "]}");
+}
+
+/* `m` is NULL for a request that only compiles the expression. */
+static void build_request(struct jq_filter *f, const struct message *m)
+{
+    struct jq_request header = {.sizes = {-1, -1, -1}, .is_json = {true}};
+    bytes_extend(&f->request, sizeof header);
+    if (m != NULL) {
+        add_metadata(&f->request, f->topic, m);
+        header.sizes[JQ_PART_METADATA] = (int32_t)(f->request.size - sizeof header);
+    }
+    for (int part = JQ_PART_KEY; m != NULL && part <= JQ_PART_VALUE; part++) {
+        const struct message_field *field = part == JQ_PART_KEY ? &m->key : &m->value;
+        struct wire_bytes content = message_field_content(field);
+        header.sizes[part] = content.size;
+        header.is_json[part] = field->decoded.size > 0;
+        if (content.size > 0) {
+            bytes_append(&f->request, content.data, (size_t)content.size);
+        }
+    }
+    memcpy(f->request.data, &header, sizeof header);
+    f->sent_bytes = f->response.size = 0;
+}
+
+/* Returns false if more of the response is needed. */
+static bool parse_response(const struct jq_filter *f, struct jq_result *result)
+{
+    struct jq_response header;
+    if (f->response.size < sizeof header) {
+        return false;
+    }
+    memcpy(&header, f->response.data, sizeof header);
+    const uint8_t *body = f->response.data + sizeof header;
+    if (f->response.size - sizeof header <
+        (size_t)header.projection_size + (size_t)header.reason_size) {
+        return false;
+    }
+    result->outcome = (enum jq_outcome)header.outcome;
+    result->is_inexact = header.is_inexact != 0;
+    result->projection = (struct wire_bytes){body, header.projection_size};
+    err_set(&result->reason, "%.*s", (int)header.reason_size,
+            (const char *)body + header.projection_size);
+    return true;
+}
+
+/* Sends or receives what it can without waiting. Returns the result of that system call. */
+static ssize_t transfer(struct jq_filter *f)
+{
+    if (f->sent_bytes < f->request.size) {
+        ssize_t size = send(f->socket_fd, f->request.data + f->sent_bytes,
+                            f->request.size - f->sent_bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
+        f->sent_bytes += size > 0 ? (size_t)size : 0;
+        return size;
+    }
+    ssize_t size =
+        recv(f->socket_fd, bytes_extend(&f->response, READ_BYTES), READ_BYTES, MSG_DONTWAIT);
+    f->response.size -= READ_BYTES - (size > 0 ? (size_t)size : 0);
+    return size;
+}
+
+static void handle_exit(struct jq_filter *f, struct jq_result *result)
+{
+    int status = stop_worker(f);
+    int code = WIFEXITED(status) ? WEXITSTATUS(status) : 0;
+    if (code == JQ_EXIT_MEMORY && f->has_answered) {
+        return; /* libjq 1.6 leaks in some functions, so a new worker gets a second try. */
+    }
+    result->outcome = JQ_ABORTED;
+    if (code == JQ_EXIT_CPU) {
+        err_set(&result->reason, "the expression exceeded its %d s of CPU time",
+                JQ_MAX_CPU_MS / 1000);
+    } else if (code == JQ_EXIT_MEMORY || code == JQ_EXIT_OUTPUT) {
+        err_set(&result->reason, "the expression exceeded its %d MiB of %s",
+                code == JQ_EXIT_MEMORY ? JQ_MAX_MEMORY_MIB : JQ_MAX_OUTPUT_MIB,
+                code == JQ_EXIT_MEMORY ? "memory" : "output");
+    } else {
+        err_set(&result->reason, "the process that runs the expression ended: %s",
+                WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "internal error");
+    }
+}
+
+void jq_filter_apply(struct jq_filter *f, const struct message *m, struct jq_result *result)
+{
+    result->outcome = JQ_PENDING;
+    result->is_inexact = false;
+    if (f->request.size == 0) {
+        build_request(f, m);
+    }
+    if (f->worker == 0 && !start_worker(f)) {
+        result->outcome = JQ_ABORTED;
+        err_set(&result->reason, "cannot start a process for the expression: %s", strerror(errno));
+    }
+    while (f->worker != 0 && !parse_response(f, result)) {
+        struct pollfd ready = {f->socket_fd, f->sent_bytes < f->request.size ? POLLOUT : POLLIN, 0};
+        if (f->sent_bytes > 0 && poll(&ready, 1, WAIT_MS) <= 0) {
+            return;
+        }
+        ssize_t size = transfer(f);
+        if (size == 0 || (size < 0 && errno != EAGAIN && errno != EINTR)) {
+            handle_exit(f, result);
+        }
+    }
+    if (result->outcome != JQ_PENDING) {
+        f->has_answered = true;
+        f->request.size = 0;
+    }
+}
+
+bool jq_filter_check(const char *expression, struct err_text *error)
+{
+    struct jq_filter *f = jq_filter_new(expression, NULL);
+    struct jq_result result;
+    do {
+        jq_filter_apply(f, NULL, &result);
+    } while (result.outcome == JQ_PENDING);
+    jq_filter_free(f);
+    err_set(error, "invalid jq expression: %s", result.reason.text);
+    return result.outcome == JQ_NO_MATCH;
+}

@@ -1,0 +1,134 @@
+#include "console/records/jq_worker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "console/records/jq_program.h"
+
+enum { SOCKET_FD = 3, TICK_MS = 10 };
+
+static volatile sig_atomic_t ticks_left;
+static long max_resident_kib;
+
+static long peak_resident_kib(void)
+{
+    struct rusage usage;
+    return getrusage(RUSAGE_SELF, &usage) == 0 ? usage.ru_maxrss : 0;
+}
+
+/* Runs after each TICK_MS of CPU time. RLIMIT_CPU cannot be renewed for each record, and RLIMIT_AS
+ * would count the address space that was inherited from the console. */
+static void on_tick(int signal_number)
+{
+    (void)signal_number;
+    if (peak_resident_kib() > max_resident_kib) {
+        _exit(JQ_EXIT_MEMORY);
+    }
+    if (--ticks_left <= 0) {
+        _exit(JQ_EXIT_CPU);
+    }
+}
+
+static void allow_cpu_time(size_t record_bytes)
+{
+    ticks_left = (sig_atomic_t)(JQ_MAX_CPU_MS / TICK_MS * (1 + (record_bytes >> 20)));
+}
+
+/* Leaves the console's terminal, connections and environment, which can hold passwords. libjq would
+ * also load $HOME/.jq. */
+static void isolate(int socket_fd)
+{
+    const char *zone = getenv("TZ");
+    zone = zone == NULL ? NULL : strdup(zone);
+    if (setsid() < 0 || dup2(socket_fd, SOCKET_FD) < 0 || clearenv() != 0 ||
+        (zone != NULL && setenv("TZ", zone, 1) != 0)) {
+        _exit(EXIT_FAILURE);
+    }
+    closefrom(SOCKET_FD + 1);
+    for (int fd = 0; fd < SOCKET_FD; fd++) {
+        close(fd);
+        if (open("/dev/null", O_RDWR) != fd) {
+            _exit(EXIT_FAILURE);
+        }
+    }
+}
+
+static void set_limits(void)
+{
+    const struct timeval tick = {0, (suseconds_t)TICK_MS * 1000};
+    sigset_t none;
+    for (int number = 1; number < NSIG; number++) {
+        signal(number, SIG_DFL);
+    }
+    max_resident_kib = peak_resident_kib() + (JQ_MAX_MEMORY_MIB << 10);
+    allow_cpu_time(0);
+    sigemptyset(&none);
+    if (setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) != 0 ||
+        sigaction(SIGPROF, &(struct sigaction){.sa_handler = on_tick, .sa_flags = SA_RESTART},
+                  NULL) != 0 ||
+        setitimer(ITIMER_PROF, &(struct itimerval){tick, tick}, NULL) != 0 ||
+        sigprocmask(SIG_SETMASK, &none, NULL) != 0) {
+        _exit(EXIT_FAILURE);
+    }
+}
+
+/* Reads or writes all bytes, or ends the process because the console has gone. */
+static void transfer(uint8_t *data, size_t size, bool writes)
+{
+    while (size > 0) {
+        ssize_t done = writes ? write(SOCKET_FD, data, size) : read(SOCKET_FD, data, size);
+        if (done > 0) {
+            data += done;
+            size -= (size_t)done;
+        } else if (done == 0 || errno != EINTR) {
+            _exit(EXIT_SUCCESS);
+        }
+    }
+}
+
+static void respond(const struct jq_result *result, struct bytes *buffer)
+{
+    struct jq_response header = {(int32_t)result->outcome, result->is_inexact,
+                                 result->projection.size, (int32_t)strlen(result->reason.text)};
+    buffer->size = 0;
+    bytes_append(buffer, &header, sizeof header);
+    if (header.projection_size > 0) {
+        bytes_append(buffer, result->projection.data, (size_t)header.projection_size);
+    }
+    bytes_append(buffer, result->reason.text, (size_t)header.reason_size);
+    transfer(buffer->data, buffer->size, true);
+}
+
+_Noreturn void jq_worker_run(int socket_fd, const char *expression)
+{
+    struct bytes buffer = {0};
+    struct jq_result result = {0};
+    isolate(socket_fd);
+    set_limits();
+    struct jq_program *program = jq_program_compile(expression, &result.reason);
+    for (;;) {
+        struct jq_request request;
+        size_t size = 0;
+        transfer((uint8_t *)&request, sizeof request, false);
+        for (int part = 0; part < JQ_PART_COUNT; part++) {
+            size += request.sizes[part] > 0 ? (size_t)request.sizes[part] : 0;
+        }
+        allow_cpu_time(size);
+        buffer.size = 0;
+        transfer(bytes_extend(&buffer, size + 1), size, false);
+        result.outcome = program == NULL ? JQ_ERROR : JQ_NO_MATCH;
+        if (program != NULL && request.sizes[JQ_PART_METADATA] >= 0) {
+            jq_program_run(program, &request, buffer.data, &result);
+        }
+        if (result.outcome == JQ_ABORTED) {
+            _exit(JQ_EXIT_OUTPUT);
+        }
+        respond(&result, &buffer);
+    }
+}

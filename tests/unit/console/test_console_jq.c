@@ -1,0 +1,160 @@
+/* Tests the evaluation of jq expressions on records, through the worker process. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+#include <cmocka.h>
+
+#include "console/model/text_format.h"
+#include "console/records/jq_filter.h"
+
+static struct message with_value(const char *value)
+{
+    return (struct message){.key.raw = message_text_bytes(NULL),
+                            .value.raw = message_text_bytes(value)};
+}
+
+/* `expected` is "match", "no match", the projection or the error, followed by any warning. */
+static void assert_applied(struct jq_filter *f, struct message m, const char *expected)
+{
+    struct jq_result result;
+    char text[TEXT_MAX] = "";
+    do {
+        jq_filter_apply(f, &m, &result);
+    } while (result.outcome == JQ_PENDING);
+    if (result.outcome == JQ_PROJECTION) {
+        text_add(text, "%.*s", (int)result.projection.size, (const char *)result.projection.data);
+    } else {
+        text_add(text, "%s",
+                 result.outcome == JQ_MATCH      ? "match"
+                 : result.outcome == JQ_NO_MATCH ? "no match"
+                                                 : result.reason.text);
+    }
+    if (result.is_inexact) {
+        text_add(text, " (%s)", result.reason.text);
+    }
+    assert_string_equal(text, expected);
+}
+
+/* `cases` is an expression, then pairs of a value and its result, then NULL. */
+static void assert_results(const char *const cases[])
+{
+    struct jq_filter *f = jq_filter_new(cases[0], "orders");
+    for (int i = 1; cases[i] != NULL; i += 2) {
+        assert_applied(f, with_value(cases[i]), cases[i + 1]);
+    }
+    jq_filter_free(f);
+}
+
+#define EXPECT(...) assert_results((const char *const[]){__VA_ARGS__, NULL})
+
+static void test_input_object(void **state)
+{
+    (void)state;
+    struct record_header headers[] = {message_parse_header("a=1"), message_parse_header("b=\x01"),
+                                      message_parse_header("a"), message_parse_header("a=3")};
+    struct message m = {.partition = 2,
+                        .offset = INT64_MAX,
+                        .timestamp_ms = -1,
+                        .status = MESSAGE_ABORTED,
+                        .key.raw = message_text_bytes("007"),
+                        .value = {.raw = message_text_bytes("\x02"),
+                                  .decoded = message_text_bytes("1"),
+                                  .schema_id = 1},
+                        .headers = headers,
+                        .header_count = 4};
+    struct jq_filter *f = jq_filter_new("[.]", "orders");
+    assert_applied(f, m,
+                   "[{\"topic\":\"orders\",\"partition\":2,\"offset\":9223372036854775807,"
+                   "\"timestamp\":null,\"transaction\":\"aborted\","
+                   "\"headers\":{\"a\":[\"1\",null,\"3\"],\"b\":\"0x01\"},\"key\":\"007\","
+                   "\"value\":1,\"decoded\":{\"key\":\"text\",\"value\":\"schema\"}}]");
+    jq_filter_free(f);
+    EXPECT("[.value, .decoded.value, .key]", "[1]", "[[1],\"json\",null]", "[WARN] 1",
+           "[\"[WARN] 1\",\"text\",null]", "", "[\"\",\"text\",null]", "\xff",
+           "[\"0xff\",\"hex\",null]");
+}
+
+static void test_filters_projections_and_errors(void **state)
+{
+    (void)state;
+    EXPECT("select(.value[] > 1)", "[1]", "no match", "[2,3]", "match", "text",
+           "Cannot iterate over string (\"text\")", "[2]", "match");
+    EXPECT(".value[]", "[1,\"a\\nb\",null]", "1\n\"a\\nb\"\nnull", "[]", "no match");
+    EXPECT("1, error({a: 1})", "", "{\"a\":1}");
+}
+
+static void test_wide_numbers_are_compared_and_copied_exactly(void **state)
+{
+    (void)state;
+    EXPECT("select(.value[0] == 9007199254740993)", "[9007199254740992]", "no match",
+           "[9007199254740993]", "match", "[9007199254740993.0]", "match", "[9007199254740994]",
+           "no match");
+    EXPECT(".value | map(. < -1234567890123456789)",
+           "[-1234567890123456788,-1234567890123456789,-1234567890123456790,5]",
+           "[false,false,true,false]");
+    EXPECT(".value | sort", "[9223372036854775807,9223372036854775805,9223372036854775806,1e400]",
+           "[9223372036854775805,9223372036854775806,9223372036854775807,1e400]",
+           "[0.10000000000000000001,0.1,0.09999999999999999999,0,1e-400,100000000000000000000]",
+           "[0,1e-400,0.09999999999999999999,0.1,0.10000000000000000001,100000000000000000000]");
+    EXPECT(".value | {id, total: (.n * 2), s}",
+           "{\"s\":\"\\\"12345678901234567890\",\"id\":1234567890123456789,\"n\":1.5}",
+           "{\"id\":1234567890123456789,\"total\":3,\"s\":\"\\\"12345678901234567890\"}");
+}
+
+static void test_rounding_is_reported(void **state)
+{
+    (void)state;
+    EXPECT("select(.value[0] % 10 == 3)", "[13]", "match", "[9007199254740993]",
+           "no match (jq rounds 9007199254740993)", "[14]", "no match");
+    EXPECT("\"id \\(.value[0])\"", "[-9007199254740993]",
+           "\"id -9007199254740992\" (jq rounds -9007199254740993)");
+    EXPECT(".value | tonumber", "12", "12", "9007199254740993",
+           "9007199254740992 (jq rounds 9007199254740993)");
+    EXPECT("select(.value[0] == (9007199254740992, 9007199254740993))", "[1]", "no match",
+           "[9007199254740993]", "match (jq rounds 9007199254740993)");
+}
+
+static void test_the_environment_is_out_of_reach(void **state)
+{
+    (void)state;
+    static const char *const invalid[][2] = {
+        {"$ENV.PATH", "$ENV is not available"},
+        {"", "it is empty"},
+        {"nothing", "nothing/0 is not defined"},
+        {"import \"a\" as a; .", "syntax error, unexpected import"}};
+    struct err_text error;
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+        assert_false(jq_filter_check(invalid[i][0], &error));
+        assert_non_null(strstr(error.text, invalid[i][1]));
+    }
+    assert_true(jq_filter_check(". # comment", &error));
+    EXPECT("[(try input catch .), (try halt catch .), (try env catch .)] | debug | stderr", "",
+           "[\"input is not available\",\"halt is not available\",\"env is not available\"]");
+}
+
+static void test_a_limit_fails_only_its_record(void **state)
+{
+    (void)state;
+    /* A large record gets more CPU time, so that it reaches the other limits first. */
+    static char large[16 << 20];
+    memset(large, 'x', sizeof large - 1);
+    EXPECT("if .value == \"time\" then until(false; .) elif .value == \"ok\" then 1 "
+           "else .value as $v | [range(64) | $v + tostring] | length end",
+           "time", "the expression exceeded its 1 s of CPU time", large,
+           "the expression exceeded its 512 MiB of memory", "ok", "1");
+    EXPECT(".value", large, "the expression exceeded its 16 MiB of output");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_input_object),
+        cmocka_unit_test(test_filters_projections_and_errors),
+        cmocka_unit_test(test_wide_numbers_are_compared_and_copied_exactly),
+        cmocka_unit_test(test_rounding_is_reported),
+        cmocka_unit_test(test_the_environment_is_out_of_reach),
+        cmocka_unit_test(test_a_limit_fails_only_its_record),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
