@@ -10,8 +10,8 @@
 #include "console/records/scanner.h"
 #include "console/records/schema_text.h"
 
-/* The end of a partition can hold transaction markers and tombstones, which have no schema. */
-enum { LAST_OFFSETS = 20 };
+/* The end of a partition can hold tombstones, which have no schema. */
+enum { LAST_RECORDS = 20 };
 
 struct search {
     uv_loop_t loop;
@@ -50,7 +50,7 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
     if (!topic_parse_operand(o, q, error)) {
         return false;
     }
-    q->from = (struct position){POSITION_BEFORE_END, LAST_OFFSETS};
+    q->from = (struct position){POSITION_BEFORE_END, LAST_RECORDS};
     q->skips_decoding = true;
     if (o->word_count == 1) {
         return true;
