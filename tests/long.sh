@@ -10,6 +10,7 @@
 #   namespaces   network and process faults, with brokers in network namespaces
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
+#   maintenance  the console's rolling restart under traffic, and its what-if against killed nodes
 #   upgrade      a rolling upgrade from an older commit, under traffic
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   full         full disks
@@ -112,6 +113,13 @@ run_restarts() {
     integration test_failover ALL_VARIANTS=1
 }
 
+run_maintenance() {
+    build release
+    echo "Restarting five brokers from the console, and killing the nodes of a what-if"
+    integration ../console/test_cluster_restart ALL_VARIANTS=1
+    integration ../console/test_what_if ALL_VARIANTS=1
+}
+
 run_soak() {
     build release
     echo "Mixed load for ${SOAK_SECONDS:-7200} s under faults in random order, seed $SIM_FIRST"
@@ -162,7 +170,7 @@ run_full() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
-[ $# -gt 0 ] || set -- fuzz sim power damage namespaces kills restarts upgrade interop full soak
+[ $# -gt 0 ] || set -- fuzz sim power damage namespaces kills restarts maintenance upgrade interop full soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
@@ -172,12 +180,13 @@ for suite in "$@"; do
     damage) run_damage ;;
     kills) run_kills ;;
     restarts) run_restarts ;;
+    maintenance) run_maintenance ;;
     upgrade) run_upgrade ;;
     interop) run_interop ;;
     full) run_full ;;
     namespaces) run_namespaces ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, power, damage, namespaces, kills, restarts, upgrade, interop, full, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, power, damage, namespaces, kills, restarts, maintenance, upgrade, interop, full, soak" >&2
         exit 2
         ;;
     esac

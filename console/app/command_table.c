@@ -1,6 +1,7 @@
 #include "console/app/command_table.h"
 
 #include "console/app/change_commands.h"
+#include "console/app/cluster_restart.h"
 #include "console/app/command_aliases.h"
 #include "console/app/health_check.h"
 #include "console/app/help_text.h"
@@ -28,6 +29,7 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_undo, action_unregister, action_user_create, action_user_delete,
     action_user_set_password;
 
+#define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
 #define PROTO_OPTIONS   "proto-file proto-path key-message value-message"
 
@@ -63,6 +65,11 @@ static const struct command commands[] = {
      "prevent it; exits with 0 (nothing), 2 (something) or 3 (unknown)",
      .run = what_if_run, .prompt = prompt_commands_what_if, .prepare = what_if_prepare,
      .is_check = true, .options = "rack broker commands", .example = "--rack eu-west-1a"},
+    {"cluster restart", "",
+     "restart the nodes one at a time, each when it is safe, with its leaders moved away and back",
+     .run = cluster_restart_run, .prepare = cluster_restart_prepare, .access = COMMAND_WRITES,
+     .options = "rack broker " RESTART_OPTIONS,
+     .example = "--exec 'ssh {host} sudo systemctl restart barnabasd'"},
     {"cluster list", "", "list the clusters in console.ini with their health",
      .view = &view_contexts, .run = print_contexts_run, .formats = "csv"},
     {"cluster list-events", "", "list changes of leaders, brokers and health", .view = &view_events,
@@ -263,6 +270,7 @@ static const struct command commands[] = {
      .run = change_commands_list, .access = COMMAND_LOCAL},
     {"change undo", "ID|last", "undo a change", .action = &action_undo, .example = "last"},
     {"change resume", "ID|last", "resume an interrupted change", .action = &action_resume,
+     .run = cluster_restart_resume, .prepare = cluster_restart_prepare, .options = RESTART_OPTIONS,
      .example = "last"},
     {"change forget", "ID|last", "dismiss an interrupted change without undoing it",
      .run = change_commands_forget, .prompt = action_dialog_forget, .access = COMMAND_LOCAL,

@@ -57,6 +57,13 @@ static const char *parse_timeout(struct options *o, const char *value)
                                                            : "a number of seconds from 0.1 to 3600";
 }
 
+static const char *parse_node_timeout(struct options *o, const char *value)
+{
+    return parse_seconds(value, 1, 86400, &o->restart.timeout_ms)
+               ? NULL
+               : "a number of seconds from 1 to 86400";
+}
+
 static const char *parse_sample(struct options *o, const char *value)
 {
     return value[0] != '\0' && parse_seconds(value, 0, 3600, &o->sample_ms)
@@ -152,6 +159,18 @@ static const struct option_row rows[] = {
     {"broker", 0, "BROKER[,...]", "the brokers, or dedicated controllers, to include",
      FIELD(brokers)},
     {"rack", 0, "RACK", "include the brokers with this broker.rack", FIELD(rack)},
+    {"exec", 0, "COMMAND",
+     "the shell command that restarts a node, with {host} or {id} for the node; without it, the "
+     "console asks you to restart each one",
+     FIELD(restart.command)},
+    {"node-timeout", 0, "SECONDS",
+     "how long a rolling restart waits for each step of a node that makes no progress (default: "
+     "600)",
+     .parse = parse_node_timeout},
+    {"allow-outage", 0, NULL,
+     "also restart nodes without which a partition or the quorum has too few replicas, as with a "
+     "replication factor of 1",
+     FIELD(restart.allows_outage)},
     {"commands", 0, NULL, "print all suggested moves as a shell script", FIELD(prints_commands)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "

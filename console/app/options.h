@@ -53,6 +53,11 @@ struct options {
     } new_topic;
     struct record_options records;
     const char *new_password_file; /* May be NULL. */
+    struct {
+        const char *command; /* --exec, or NULL. */
+        int64_t timeout_ms;  /* --node-timeout, or 0. */
+        bool allows_outage;
+    } restart;
     bool dry_run;
     struct target target;
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */

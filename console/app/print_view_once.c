@@ -195,12 +195,17 @@ static void explain_undecided_groups(const struct options *o, const struct model
     }
 }
 
+int64_t once_quorum_wait_ms(const struct options *o, const struct model *m)
+{
+    return m->quorum.unanswered_ms != 0 && !m->quorum.lost ? o->timeout_ms : 0;
+}
+
 int64_t once_sampling_ms(const struct options *o, const struct model *m, const char *group)
 {
     enum { GROWTH_SAMPLE_MS = 2000 };
     int64_t needed_ms = 0;
     if (m->quorum.unanswered_ms != 0) {
-        return m->quorum.lost ? 0 : o->timeout_ms;
+        return once_quorum_wait_ms(o, m);
     }
     bool shows_status = o->check || o->view == VIEW_OVERVIEW || o->view == VIEW_GROUPS ||
                         o->view == VIEW_GROUP || o->view == VIEW_EVENTS;

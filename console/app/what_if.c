@@ -209,12 +209,6 @@ json_t *what_if_json(const struct model *m, const struct view_target *target)
     return document != NULL ? document : json_object();
 }
 
-/* A controller that has not responded yet may be lost, which changes every conclusion. */
-static int64_t poll_duration_ms(const struct options *o, const struct model *m)
-{
-    return m->quorum.unanswered_ms != 0 && !m->quorum.lost ? o->timeout_ms : 0;
-}
-
 static int fail(const char *message)
 {
     char safe[TEXT_MAX];
@@ -266,7 +260,7 @@ int what_if_run(const struct options *o)
     char why[ONCE_ERROR_BYTES];
     struct poll_scope scope = {
         .parts = OUTAGE_REPORT_PARTS, .everything = true, .restart_safety = true};
-    if (poll_snapshot_once(o, &scope, poll_duration_ms, &m, why) != 0) {
+    if (poll_snapshot_once(o, &scope, once_quorum_wait_ms, &m, why) != 0) {
         return CHECK_UNKNOWN;
     }
     if (m == NULL) {

@@ -30,6 +30,7 @@ struct admin_client {
     struct connection_options *connection;
     uint32_t max_response_bytes;
     bool read_only;
+    bool has_lost_connection;
     uv_timer_t rejection_timer;
     /* Requests rejected by read-only mode whose error callbacks have not run yet. */
     struct list rejections;
@@ -104,6 +105,7 @@ static void on_closed(void *ctx, struct net_conn *conn, enum err reason, const c
     struct cluster_link *link = ctx;
     struct admin_client *a = cluster_link_ctx(link);
     (void)conn;
+    a->has_lost_connection = true;
     cluster_link_closed(link, reason, why, now_ms(a));
     arm_timer(a);
 }
@@ -181,19 +183,34 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     return ERR_NONE;
 }
 
-struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,
-                                         int32_t port)
+struct admin_client *admin_client_new_for_address(struct uv_loop_s *loop,
+                                                  struct connection_options *connection,
+                                                  const char *host, int32_t port)
 {
     struct arena scratch = {0};
-    struct err_text text;
     struct admin_client *created = NULL;
     const char *address =
         arena_printf(&scratch, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, (int)port);
-    if (admin_client_new(a->loop, address, a->connection, &created, &text) == ERR_NONE) {
-        created->read_only = a->read_only;
+    if (admin_client_new(loop, address, connection, &created, NULL) != ERR_NONE) {
+        created = NULL;
     }
     arena_free(&scratch);
     return created;
+}
+
+struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,
+                                         int32_t port)
+{
+    struct admin_client *created = admin_client_new_for_address(a->loop, a->connection, host, port);
+    if (created != NULL) {
+        created->read_only = a->read_only;
+    }
+    return created;
+}
+
+bool admin_client_has_lost_connection(const struct admin_client *a)
+{
+    return a->has_lost_connection;
 }
 
 static void on_closed_handle(uv_handle_t *handle)

@@ -16,8 +16,11 @@ struct connection_options;
 enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
                           struct connection_options *connection, struct admin_client **out,
                           struct err_text *text);
-/* Creates a client with the settings of `a` that starts at one address. Returns NULL if the address
- * is invalid. */
+/* Creates a client that starts at one address. Returns NULL if the address is invalid. */
+struct admin_client *admin_client_new_for_address(struct uv_loop_s *loop,
+                                                  struct connection_options *connection,
+                                                  const char *host, int32_t port);
+/* Does the same with the settings of `a`. */
 struct admin_client *admin_client_new_at(const struct admin_client *a, const char *host,
                                          int32_t port);
 /* Frees the client without calling the callbacks of pending requests. Do not call this from such a
@@ -45,6 +48,8 @@ bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active
 const char *admin_client_cluster_id(const struct admin_client *a);
 /* Returns true if a connection to `broker` is ready. */
 bool admin_client_is_connected(const struct admin_client *a, int32_t broker);
+/* Returns true if a peer or the network has ever closed or refused one of its connections. */
+bool admin_client_has_lost_connection(const struct admin_client *a);
 /* Returns true if no address is reachable. `text` then lists each address with its error. */
 bool admin_client_is_unreachable(const struct admin_client *a, struct err_text *text);
 /* Returns true if SASL or TLS authentication failed at every address. */

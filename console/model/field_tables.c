@@ -335,6 +335,8 @@ static struct field_table voter_fields = TABLE(
     {4, AT(last_fetch_ms), FIELD_TIME_OR_SENTINEL},
     {5, AT(last_caught_ms), FIELD_TIME_OR_SENTINEL},
     {0, AT(lag), FIELD_NUMBER},
+    {0, AT(host), FIELD_TEXT},
+    {0, AT(port), FIELD_NUMBER},
 );
 #undef OWNER
 

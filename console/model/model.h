@@ -398,6 +398,8 @@ struct model_voter {
     /* When this node last fetched from the current or a previous quorum leader. */
     int64_t last_fetch_ms;
     int64_t last_caught_ms; /* When the node was last caught up, or MODEL_UNKNOWN. */
+    const char *host;       /* Of a voter's first listener; NULL before DescribeQuorum v2. */
+    int32_t port;
 };
 
 struct model_quorum {

@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import subprocess
+import threading
 import unittest
 from pathlib import Path
 
@@ -93,6 +94,20 @@ class Guide(unittest.TestCase):
     def brokers_of(self, topic):
         return {replica['broker'] for row in self.cluster.partitions(topic).values() for replica in row['replicas']}
 
+    def restart_all(self):
+        """In place of ssh, the console's command writes the node's id to a pipe."""
+        pipe, restarted = Path(self.cluster.root, 'restart'), []
+        os.mkfifo(pipe)
+
+        def serve():
+            for _ in range(3):
+                node = self.cluster.broker(int(pipe.read_text()))
+                restarted.append((node.node_id, node.stop()))
+                node.start(wait=False)
+        threading.Thread(target=serve, daemon=True).start()
+        self.step('Restarts and upgrades', 3, self.nodes[0], {'ssh {host} systemctl restart barnabasd': 'echo {id} >%s' % pipe})
+        self.assertEqual(sorted(restarted), [(1, 0), (2, 0), (3, 0)])
+
     def test_routine_procedures(self):
         first, second, _, added = self.nodes
         self.create_cluster()
@@ -111,10 +126,9 @@ class Guide(unittest.TestCase):
         self.step(CREATE, 3, second)
         self.step('Replacing a disk', 4, second)
         self.wait_for_voters()
-        for node in self.nodes[:3]:
-            self.step('Restarts and upgrades', 2, node)
-            load.wait_more()
-        self.step('Restarts and upgrades', 3, first)
+        self.step('Restarts and upgrades', 2, first)
+        self.restart_all()
+        load.wait_more()
         load.verify()
         self.assertIn('ready to migrate', self.cluster.command('cluster', 'check-migration'))
 

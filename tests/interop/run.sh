@@ -214,6 +214,9 @@ long_tests() {
     try migration-check python3 -B $HERE/migration_check.py
     console_transaction_tests console-kafka "$JARS"
     TIME_LIMIT=600 try console-realistic env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_realistic_cluster.py
+    TIME_LIMIT=900 try console-what-if env APACHE_KAFKA_JARS="$JARS" ALL_VARIANTS=1 python3 -B tests/console/test_what_if.py
+    TIME_LIMIT=900 try console-restart env APACHE_KAFKA_JARS="$JARS" ALL_VARIANTS=1 python3 -B tests/console/test_cluster_restart.py \
+        Restart.test_killed_and_resumed Restart.test_five_brokers Restart.test_dedicated_controllers
     try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }
 

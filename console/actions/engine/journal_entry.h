@@ -19,6 +19,8 @@ struct journal_entry {
     const char *topic;  /* The target topic, or empty. */
     const char *status; /* The final status; empty if the action was interrupted or is running. */
     const char *undone_by; /* The id of the entry that undid this one, or empty. */
+    const char *parent;    /* The id of the procedure of which this is a step, or empty. */
+    bool is_procedure;     /* See journal_begin_procedure(). */
     int64_t started_ms;
     int32_t broker; /* The target broker, or MODEL_NO_BROKER. */
     bool reversible;

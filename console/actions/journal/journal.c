@@ -35,12 +35,15 @@ struct journal {
      * journal. This is the id of the last such action, kept to avoid marking it twice. */
     char last_closed_id[ACTION_ENTRY_ID_BYTES];
     char root[JOURNAL_PATH_BYTES];
+    int procedure_fd; /* -1 unless a procedure is open. */
+    char procedure_id[ACTION_ENTRY_ID_BYTES];
+    json_t *procedure; /* The fields that its audit lines share, or NULL. */
 };
 
 struct journal *journal_new(void)
 {
     struct journal *l = mem_zalloc(sizeof *l);
-    l->plan_fd = -1;
+    l->plan_fd = l->procedure_fd = -1;
     openlog("barnabas", LOG_PID, LOG_USER);
     return l;
 }
@@ -57,6 +60,10 @@ void journal_free(struct journal *l)
 {
     if (l != NULL) {
         close_plan_file(l);
+        if (l->procedure_fd >= 0) {
+            close(l->procedure_fd);
+        }
+        json_decref(l->procedure);
         mem_free(l);
     }
 }
@@ -123,6 +130,7 @@ static json_t *head_of(const struct journal *l, const struct action *a)
     journal_set(o, "reversible", json_boolean(action_reversible(a)));
     journal_set(o, "irreversible_reason", json_text_encode(action_irreversible_reason(a)));
     journal_set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
+    journal_set(o, "parent", json_text_encode(journal_procedure_id(l)));
     journal_set(o, "undoes", json_text_encode(undone_id(a)));
     journal_set(o, "broker", json_integer(from != NULL ? from->broker : a->spec.broker));
     journal_set(o, "group", json_text_encode(a->spec.group));
@@ -340,29 +348,105 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
     return e;
 }
 
+static json_t *describe_change(const char *kind, const char *cluster_id, const char *bootstrap)
+{
+    return json_pack("{so so so}", "cluster_id", json_text_encode(cluster_id), "bootstrap_servers",
+                     json_text_encode(bootstrap), "action", json_text_encode(kind));
+}
+
+static enum err audit_without_plan(const struct journal *l, json_t *change, const char *title,
+                                   const char *result, struct err_text *text)
+{
+    char name[NAME_BYTES];
+    char safe[2][TEXT_MAX];
+    const char *cluster_id = json_string_value(json_object_get(change, "cluster_id"));
+    json_t *o = new_event_line("event", result == NULL ? "request" : "response");
+    json_object_update(o, change);
+    journal_set(o, "title", json_text_encode(title));
+    journal_set(o, "result", json_text_encode(result));
+    enum err e = append_audit(l, o, text);
+    if (e == ERR_NONE) {
+        syslog(LOG_NOTICE, "%s on cluster %s by %s: %s", text_sanitize(title, safe[0]),
+               text_sanitize(cluster_id == NULL ? "" : cluster_id, safe[1]), user_name(name),
+               result == NULL ? "sending" : result);
+    }
+    return e;
+}
+
 enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
                                const char *result, struct err_text *text)
 {
     struct journal *l = journal_new();
+    json_t *change = describe_change("produce", cluster_id, bootstrap);
     enum err e = journal_root(l->root, text);
     e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
-    if (e == ERR_NONE) {
-        json_t *o = new_event_line("event", result == NULL ? "request" : "response");
-        journal_set(o, "cluster_id", json_text_encode(cluster_id));
-        journal_set(o, "bootstrap_servers", json_text_encode(bootstrap));
-        journal_set(o, "action", json_string("produce"));
-        journal_set(o, "title", json_text_encode(what));
-        journal_set(o, "result", json_text_encode(result));
-        e = append_audit(l, o, text);
-    }
-    if (e == ERR_NONE) {
-        char name[NAME_BYTES];
-        char safe[TEXT_MAX];
-        syslog(LOG_NOTICE, "%s on cluster %s by %s: %s", what, text_sanitize(cluster_id, safe),
-               user_name(name), result == NULL ? "sending" : result);
-    }
+    e = e == ERR_NONE ? audit_without_plan(l, change, what, result, text) : e;
+    json_decref(change);
     journal_free(l);
     return e;
+}
+
+const char *journal_procedure_id(const struct journal *l)
+{
+    return l->procedure == NULL ? NULL : l->procedure_id;
+}
+
+enum err journal_begin_procedure(struct journal *l, const char *kind, const char *title,
+                                 const char *cluster_id, const char *bootstrap,
+                                 struct err_text *text)
+{
+    ASSERT(l->procedure_fd < 0);
+    enum err e = journal_root(l->root, text);
+    e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
+    e = e == ERR_NONE ? journal_create(l->root, l->procedure_id, &l->procedure_fd, text) : e;
+    if (e != ERR_NONE) {
+        return e;
+    }
+    l->procedure = describe_change(kind, cluster_id, bootstrap);
+    json_t *head = new_event_line("plan", l->procedure_id);
+    json_object_update(head, l->procedure);
+    journal_set(head, "title", json_text_encode(title));
+    journal_set(head, "procedure", json_true());
+    journal_set(head, "irreversible_reason", json_string("its steps cannot be reversed"));
+    journal_set(head, "rows", json_integer(0));
+    journal_set(l->procedure, "id", json_string(l->procedure_id));
+    return journal_append_unsynced(l->procedure_fd, head, l->procedure_id, text);
+}
+
+enum err journal_resume_procedure(struct journal *l, const struct journal_entry *entry,
+                                  const char *bootstrap, struct err_text *text)
+{
+    ASSERT(l->procedure_fd < 0 && entry->is_procedure);
+    enum err e = journal_root(l->root, text);
+    e = e == ERR_NONE ? journal_reopen(l->root, entry->id, &l->procedure_fd, text) : e;
+    if (e == ERR_NONE) {
+        snprintf(l->procedure_id, sizeof l->procedure_id, "%s", entry->id);
+        l->procedure = describe_change(entry->kind, entry->cluster_id, bootstrap);
+        journal_set(l->procedure, "id", json_string(l->procedure_id));
+    }
+    return e;
+}
+
+enum err journal_write_note(struct journal *l, json_t *note, struct err_text *text)
+{
+    json_t *o = new_event_line("noted", l->procedure_id);
+    journal_set(o, "note", note);
+    /* Like a plan without its rows, a procedure without its first note is incomplete. */
+    journal_set(o, "planned", json_integer(0));
+    return journal_append(l->procedure_fd, o, l->procedure_id, text);
+}
+
+enum err journal_audit_step(struct journal *l, const char *title, const char *result,
+                            struct err_text *text)
+{
+    return audit_without_plan(l, l->procedure, title, result, text);
+}
+
+enum err journal_end_procedure(struct journal *l, struct err_text *text)
+{
+    json_t *o = new_event_line("ended", l->procedure_id);
+    journal_set(o, "end", json_string("done"));
+    return journal_append(l->procedure_fd, o, l->procedure_id, text);
 }
 
 static const char *result_of(const struct action_response *response)
@@ -499,10 +583,11 @@ static struct journal_entry *find_newest(struct journal *l, const struct journal
     char **ids = NULL;
     struct err_text text;
     int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
-    for (int i = 0; i < count; i++) {
+    for (int i = 0, scanned = 0; i < count; i++) {
         struct journal_entry *r = NULL;
-        if (found == NULL && i < MAX_SCANNED_ENTRIES &&
+        if (found == NULL && scanned < MAX_SCANNED_ENTRIES &&
             journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+            scanned += r->parent[0] == '\0';
             if (strcmp(r->cluster_id, wanted->cluster_id) == 0 && matches(r, wanted) &&
                 !journal_is_locked(l->root, r->id)) {
                 found = r;
@@ -519,7 +604,14 @@ static struct journal_entry *find_newest(struct journal *l, const struct journal
 static bool is_unfinished(const struct journal_entry *r, const struct journal_entry *wanted)
 {
     (void)wanted;
-    return r->status[0] == '\0';
+    return r->status[0] == '\0' && r->parent[0] == '\0';
+}
+
+static bool is_unfinished_procedure(const struct journal_entry *r,
+                                    const struct journal_entry *wanted)
+{
+    (void)wanted;
+    return r->is_procedure && r->status[0] == '\0';
 }
 
 static bool is_in_effect(const struct journal_entry *r, const struct journal_entry *wanted)
@@ -531,6 +623,34 @@ static bool is_in_effect(const struct journal_entry *r, const struct journal_ent
 struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id)
 {
     return find_newest(l, &(struct journal_entry){.cluster_id = cluster_id}, is_unfinished);
+}
+
+struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const char *cluster_id)
+{
+    return find_newest(l, &(struct journal_entry){.cluster_id = cluster_id},
+                       is_unfinished_procedure);
+}
+
+bool journal_previous_step(struct journal *l, const char *kind, int32_t broker,
+                           char id[ACTION_ENTRY_ID_BYTES])
+{
+    char **ids = NULL;
+    bool found = false;
+    int count = journal_list(l->root, &ids);
+    for (int i = 0; i < count; i++) {
+        struct journal_entry *r = NULL;
+        if (!found && strcmp(ids[i], l->procedure_id) > 0 &&
+            (id[0] == '\0' || strcmp(ids[i], id) < 0) &&
+            journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
+            found = strcmp(r->parent, l->procedure_id) == 0 &&
+                    is_in_effect(r, &(struct journal_entry){.kind = kind, .broker = broker});
+            snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", r->id);
+            journal_entry_free(r);
+        }
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+    return found;
 }
 
 struct journal_entry *journal_find_in_effect(struct journal *l, const char *cluster_id,
@@ -550,7 +670,7 @@ static void find_last(const struct journal *l, char id[ACTION_ENTRY_ID_BYTES])
     for (int i = 0; i < count; i++) {
         struct journal_entry *r = NULL;
         if (!found && journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
-            found = strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0;
+            found = strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0 && r->parent[0] == '\0';
             snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", found ? r->id : "last");
             journal_entry_free(r);
         }
@@ -631,12 +751,14 @@ void journal_print(struct journal *l, bool as_json, FILE *to)
     char **ids = NULL;
     struct err_text text;
     int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
-    for (int i = 0; i < count; i++) {
+    for (int i = 0, listed = 0; i < count; i++) {
         struct journal_entry *r = NULL;
-        if (i < MAX_SCANNED_ENTRIES && journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
-            if (as_json) {
+        if (listed < MAX_SCANNED_ENTRIES && journal_read(l->root, ids[i], &r, &text) == ERR_NONE) {
+            bool is_step = r->parent[0] != '\0';
+            listed += !is_step;
+            if (!is_step && as_json) {
                 json_array_append_new(list, summary_of(l, r));
-            } else {
+            } else if (!is_step) {
                 print_one(l, r, to);
             }
             journal_entry_free(r);

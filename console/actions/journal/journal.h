@@ -18,6 +18,7 @@
 #include "console/actions/engine/journal_entry.h"
 
 struct journal;
+struct json_t;
 
 /* Creates the journal handle without accessing any file. */
 struct journal *journal_new(void);
@@ -40,6 +41,30 @@ void journal_write_outcome(struct journal *l, const struct action *a);
  * request, and the outcome after the last. `what` must not contain record contents. */
 enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
                                const char *result, struct err_text *text);
+
+/* A procedure, such as a rolling restart, is an entry without planned changes. Its owner keeps its
+ * state in notes. Until `l` is freed, each action written through `l` is one of its steps, and is
+ * neither listed nor offered for resuming by itself. These functions set `text` on failure. */
+enum err journal_begin_procedure(struct journal *l, const char *kind, const char *title,
+                                 const char *cluster_id, const char *bootstrap,
+                                 struct err_text *text);
+/* Returns ERR_BUSY if another process is running it. */
+enum err journal_resume_procedure(struct journal *l, const struct journal_entry *entry,
+                                  const char *bootstrap, struct err_text *text);
+/* Returns NULL if no procedure has been begun or resumed. */
+const char *journal_procedure_id(const struct journal *l);
+/* Appends and syncs `note`, and takes ownership of it. */
+enum err journal_write_note(struct journal *l, struct json_t *note, struct err_text *text);
+/* Writes an audit line for a step that is not an action, like journal_audit_produce(). */
+enum err journal_audit_step(struct journal *l, const char *title, const char *result,
+                            struct err_text *text);
+enum err journal_end_procedure(struct journal *l, struct err_text *text);
+/* Replaces `id` with that of the procedure's next older step of `kind` for `broker` that has not
+ * been undone. An empty `id` starts at the newest. Returns false if there is none. */
+bool journal_previous_step(struct journal *l, const char *kind, int32_t broker,
+                           char id[ACTION_ENTRY_ID_BYTES]);
+/* Returns the cluster's newest interrupted procedure, or NULL. */
+struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const char *cluster_id);
 
 /* Loads the past action `id` from the journal. The id "last" selects the newest action that may
  * have changed the cluster. On failure, sets `text` and returns ERR_NOT_FOUND, ERR_IO or

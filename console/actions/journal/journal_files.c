@@ -352,6 +352,8 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->title = string_of(&r->arena, o, "title");
     r->cluster_id = string_of(&r->arena, o, "cluster_id");
     r->user = string_of(&r->arena, o, "user");
+    r->parent = string_of(&r->arena, o, "parent");
+    r->is_procedure = json_is_true(json_object_get(o, "procedure"));
     r->group = string_of(&r->arena, o, "group");
     r->topic = string_of(&r->arena, o, "topic");
     r->broker = id_of(number_of(o, "broker"));
@@ -473,4 +475,27 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
     }
     *out = r;
     return ERR_NONE;
+}
+
+json_t *journal_read_notes(const char *id)
+{
+    char root[JOURNAL_PATH_BYTES];
+    char path[JOURNAL_PATH_BYTES];
+    size_t size = 0;
+    json_t *notes = json_array();
+    if (journal_root(root, NULL) != ERR_NONE) {
+        return notes;
+    }
+    plan_path(root, id, path);
+    char *data = read_file(path, &size, NULL);
+    for (char *line = data, *next; line != NULL && (next = strchr(line, '\n')) != NULL;
+         line = next + 1) {
+        json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
+        if (json_object_get(o, "note") != NULL) {
+            json_array_append(notes, json_object_get(o, "note"));
+        }
+        json_decref(o);
+    }
+    mem_free(data);
+    return notes;
 }

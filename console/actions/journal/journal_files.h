@@ -32,6 +32,10 @@ int journal_list(const char *root, char ***ids);
 enum err journal_read(const char *root, const char *id, struct journal_entry **out,
                       struct err_text *text);
 
+/* Returns the notes of the procedure `id`, which journal_read() has accepted, oldest first. The
+ * caller releases the array. */
+json_t *journal_read_notes(const char *id);
+
 /* Returns the name that journal files use for a request type, such as "replicas" or "leader". */
 const char *journal_phase_name(enum action_phase phase);
 json_t *journal_number(int64_t n);

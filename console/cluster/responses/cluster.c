@@ -644,6 +644,19 @@ static void read_quorum(struct model *draft, const struct describe_quorum_respon
     model_sort(draft);
 }
 
+static void read_voter_addresses(struct model *draft, const struct describe_quorum_response *r)
+{
+    for (int i = 0; i < draft->quorum.node_count && draft->quorum.nodes[i].voter; i++) {
+        struct model_voter *v = &draft->quorum.nodes[i];
+        for (int32_t j = 0; j < r->nodes.count && v->host == NULL; j++) {
+            if (r->nodes.items[j].node_id == v->node && r->nodes.items[j].listeners.count > 0) {
+                v->host = wire_str_dup(&draft->arena, r->nodes.items[j].listeners.items[0].host);
+                v->port = r->nodes.items[j].listeners.items[0].port;
+            }
+        }
+    }
+}
+
 void apply_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms)
 {
     int16_t error = r->error_code;
@@ -654,6 +667,7 @@ void apply_quorum(struct model *draft, const struct describe_quorum_response *r,
     }
     if (error == KAFKA_NONE) {
         read_quorum(draft, &r->topics.items[0].partitions.items[0]);
+        read_voter_addresses(draft, r);
     }
     if (error != KAFKA_REQUEST_TIMED_OUT && error != KAFKA_NOT_LEADER_OR_FOLLOWER &&
         error != KAFKA_NOT_CONTROLLER) {

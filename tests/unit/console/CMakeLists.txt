@@ -14,6 +14,10 @@ unit_test(test_console_health
   SOURCES test_console_health.c cluster_snapshot_fixture.c
   USES console_model base)
 
+unit_test(test_console_outage
+  SOURCES test_console_outage.c
+  USES console_restart console_model base)
+
 unit_test(test_console_migration_rules
   SOURCES test_console_migration_rules.c
   USES console_migration controller config wire base)

@@ -95,13 +95,14 @@ static void add_quorum(struct model *m)
     m->quorum.high_watermark = 500;
     m->quorum.nodes = arena_array(&m->arena, 4, sizeof *m->quorum.nodes);
     m->quorum.node_count = 4;
-    m->quorum.nodes[0] =
-        (struct model_voter){4, false, 490, 0, FIXTURE_NOW_MS - 3000, MODEL_UNKNOWN};
-    m->quorum.nodes[1] =
-        (struct model_voter){2, true, 500, 0, FIXTURE_NOW_MS - 500, FIXTURE_NOW_MS - 500};
-    m->quorum.nodes[2] = (struct model_voter){1, true, 501, 0, FIXTURE_NOW_MS, FIXTURE_NOW_MS};
-    m->quorum.nodes[3] =
-        (struct model_voter){3, true, 501, 0, FIXTURE_NOW_MS - 100, FIXTURE_NOW_MS - 100};
+    m->quorum.nodes[0] = (struct model_voter){
+        4, false, 490, 0, FIXTURE_NOW_MS - 3000, .last_caught_ms = MODEL_UNKNOWN};
+    m->quorum.nodes[1] = (struct model_voter){
+        2, true, 500, 0, FIXTURE_NOW_MS - 500, .last_caught_ms = FIXTURE_NOW_MS - 500};
+    m->quorum.nodes[2] =
+        (struct model_voter){1, true, 501, 0, FIXTURE_NOW_MS, .last_caught_ms = FIXTURE_NOW_MS};
+    m->quorum.nodes[3] = (struct model_voter){
+        3, true, 501, 0, FIXTURE_NOW_MS - 100, .last_caught_ms = FIXTURE_NOW_MS - 100};
 }
 
 static void add_dirs(struct model *m)

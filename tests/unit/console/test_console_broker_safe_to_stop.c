@@ -22,7 +22,7 @@ static void test_impact_of_stopping_a_broker(void **state)
     assert_int_equal(model_find_broker(draft, 2)->stop.unwritable, 1);
     assert_int_equal(model_find_broker(draft, 3)->stop.unwritable, 1);
     assert_int_equal(model_find_broker(draft, 2)->stop.offline, 0);
-    assert_true(model_find_broker(draft, 2)->stop.unknown == 0);
+    assert_int_equal(model_find_broker(draft, 2)->stop.unknown, 0);
 
     struct model *worse = model_copy(draft);
     model_unref(draft);
@@ -36,7 +36,7 @@ static void test_impact_of_stopping_a_broker(void **state)
     model_unref(worse);
     model_find_topic(unknown, "orders")->min_insync = MODEL_UNKNOWN;
     model_freeze(unknown);
-    assert_false(model_find_broker(unknown, 1)->stop.unknown == 0);
+    assert_true(model_find_broker(unknown, 1)->stop.unknown > 0);
     model_unref(unknown);
 }
 

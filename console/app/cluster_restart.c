@@ -1,0 +1,351 @@
+/* Happy path: plan and check every node, take the lock, journal the plan, and then for each node:
+ * wait until it is safe to stop, move its leaders away, replace its process, wait until it has
+ * caught up, and restore its leaders.
+ *
+ * Failure modes: any failure ends the run at the current node, and leaves the journal entry
+ * unfinished. The same holds if the console is killed, so no signal is handled here. */
+#include "console/app/cluster_restart.h"
+
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "console/app/print_action.h"
+#include "console/app/print_view_once.h"
+#include "console/app/restart_leaders.h"
+#include "console/app/run_action.h"
+#include "console/model/json_strings.h"
+#include "console/model/outage.h"
+#include "console/restart/restart_command.h"
+
+enum { DEFAULT_NODE_TIMEOUT_MS = 600000, MAX_OBSTACLES = 10 };
+
+enum err cluster_restart_prepare(struct options *o, struct err_text *text)
+{
+    return o->restart.command == NULL ? ERR_NONE : restart_command_check(o->restart.command, text);
+}
+
+static void print_restart_plan(const struct restart_run *run, const char *title)
+{
+    char safe[TEXT_MAX];
+    char fitted[TEXT_MAX];
+    const struct restart_plan *plan = &run->plan;
+    int rack_cells = 4;
+    for (int i = 0; i < plan->node_count; i++) {
+        rack_cells =
+            MAX(rack_cells, plan->nodes[i].rack == NULL ? 0 : text_cells(plan->nodes[i].rack));
+    }
+    puts(title);
+    printf("command  %s\n\n", plan->command == NULL
+                                  ? "none; you restart each node when asked (see --exec)"
+                                  : text_sanitize(plan->command, safe));
+    printf("%6s  %-10s  %s  %-10s  host\n", "node", "role",
+           text_fit("rack", rack_cells, TEXT_LEFT, fitted), "state");
+    for (int i = 0; i < plan->node_count; i++) {
+        const struct restart_node *node = &plan->nodes[i];
+        printf("%6d  %-10s  %s  %-10s  %s%s\n", (int)node->id, restart_node_role(node),
+               text_fit(node->rack == NULL ? glyph(GLYPH_NONE) : node->rack, rack_cells, TEXT_LEFT,
+                        fitted),
+               restart_step_name(node->step),
+               node->host == NULL ? glyph(GLYPH_MISSING) : text_sanitize(node->host, safe),
+               node->id == run->active_controller ? " (active controller)" : "");
+    }
+    putchar('\n');
+    fflush(stdout);
+}
+
+static json_t *json_nodes(const struct restart_plan *plan)
+{
+    json_t *list = json_array();
+    for (int i = 0; i < plan->node_count; i++) {
+        const struct restart_node *node = &plan->nodes[i];
+        json_array_append_new(
+            list, json_pack("{si ss so so ss so so so si}", "node", (int)node->id, "role",
+                            restart_node_role(node), "rack", json_text_encode(node->rack), "host",
+                            json_text_encode(node->host), "state", restart_step_name(node->step),
+                            "old_version", json_text_encode(node->old_version), "new_version",
+                            json_text_encode(node->new_version), "verified",
+                            node->step < RESTART_REJOINING ? json_null()
+                                                           : json_boolean(!node->is_unverified),
+                            "unrestored_partitions", node->unrestored));
+    }
+    return list;
+}
+
+/* Prints the result, and returns `status`. */
+static int finish(const struct restart_run *run, const struct options *o, int status,
+                  const char *message)
+{
+    static const char *const results[] = {"done", "refused", "invalid", "unknown"};
+    char safe[TEXT_MAX];
+    const char *id = journal_procedure_id(run->journal);
+    bool is_unfinished = id != NULL && restart_plan_count_done(&run->plan) < run->plan.node_count;
+    const char *result = is_unfinished                             ? "stopped"
+                         : id != NULL && status != RUN_ACTION_DONE ? "partial"
+                                                                   : results[status];
+    if (status != RUN_ACTION_DONE) {
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
+    }
+    if (is_unfinished) {
+        print_change_command("resume", id, &o->target, stderr);
+    }
+    if (o->format == FORMAT_JSON) {
+        json_t *document =
+            json_pack("{ss so so so}", "result", result, "message", json_text_encode(message), "id",
+                      json_text_encode(id), "nodes", json_nodes(&run->plan));
+        json_text_print(document, stdout);
+        json_decref(document);
+    } else if (status == RUN_ACTION_DONE) {
+        puts(text_sanitize(message, safe));
+    }
+    return fflush(stdout) == 0 ? status : RUN_ACTION_UNKNOWN;
+}
+
+static bool restart_node(struct restart_run *run, struct restart_node *node,
+                         const struct options *o)
+{
+    if ((node->step == RESTART_RESTARTING || node->step == RESTART_FAILED) &&
+        !restart_recover(run, node)) {
+        return false;
+    }
+    if (node->step <= RESTART_EVACUATING &&
+        !(restart_wait_until_safe(run, node) && restart_record(run, node, RESTART_EVACUATING) &&
+          (!node->is_broker || restart_leaders_evacuate(run, node, o)) &&
+          restart_replace_process(run, node))) {
+        return false;
+    }
+    if (!restart_wait_until_rejoined(run, node)) {
+        return false;
+    }
+    restart_report(run, node, "caught up");
+    return (!node->is_broker || restart_leaders_restore(run, node, o)) &&
+           restart_record(run, node, RESTART_DONE);
+}
+
+static int finish_complete_run(const struct restart_run *run, const struct options *o)
+{
+    char message[TEXT_MAX] = "";
+    int unverified = 0;
+    int unrestored = 0;
+    for (int i = 0; i < run->plan.node_count; i++) {
+        unverified += run->plan.nodes[i].is_unverified;
+        unrestored += run->plan.nodes[i].unrestored;
+    }
+    text_add(message, "Restarted %d node%s.", run->plan.node_count,
+             action_plural(run->plan.node_count));
+    if (unverified > 0) {
+        text_add(message, " The restart of %d controller%s could not be verified.", unverified,
+                 action_plural(unverified));
+    }
+    if (unrestored > 0) {
+        text_add(
+            message,
+            " The leadership of %d partition%s was not restored; see `cluster balance-leaders`.",
+            unrestored, action_plural(unrestored));
+    }
+    return finish(run, o, unrestored > 0 ? RUN_ACTION_FAILED : RUN_ACTION_DONE, message);
+}
+
+static int restart_nodes(struct restart_run *run, const struct options *o)
+{
+    struct err_text text;
+    char message[TEXT_MAX] = "";
+    struct restart_node *node;
+    print_change_command("resume", journal_procedure_id(run->journal), &o->target, stderr);
+    while ((node = restart_plan_next(&run->plan, run->active_controller)) != NULL) {
+        if (!restart_node(run, node, o)) {
+            text_add(message, "stopped at %s %d, with %d of %d nodes done: %s",
+                     restart_node_role(node), (int)node->id, restart_plan_count_done(&run->plan),
+                     run->plan.node_count, run->error);
+            return finish(run, o, RUN_ACTION_FAILED, message);
+        }
+    }
+    return journal_end_procedure(run->journal, &text) == ERR_NONE
+               ? finish_complete_run(run, o)
+               : finish(run, o, RUN_ACTION_FAILED, text.text);
+}
+
+/* Returns false, and sets `text`, if console.ini or --read-only forbids the restart. */
+static bool is_permitted(const struct options *o, const char *cluster_id, struct err_text *text)
+{
+    struct target target = target_for_cluster(&o->target, cluster_id);
+    if (target.read_only) {
+        err_set(text, "this console is read-only (--read-only, or read.only in console.ini); use "
+                      "--dry-run to preview the restart");
+        return false;
+    }
+    err_set(
+        text,
+        "nothing was changed: this cluster is protected, so a restart requires --confirm %.100s",
+        target.is_protected ? target.context : "");
+    return !target.is_protected ||
+           (o->confirm[0] != NULL && strcmp(o->confirm[0], target.context) == 0);
+}
+
+/* Takes the cluster's lock. A new restart must also wait for an interrupted one to be finished,
+ * which may have left a broker evacuated or stopped. */
+static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text *text)
+{
+    enum err e = restart_journal_lock(run->plan.cluster_id, RESTART_LOCK_RUN, &run->lock_fd, text);
+    if (e == ERR_BUSY) {
+        err_set(text,
+                "another barnabas process is restarting this cluster; see `barnabas change list`");
+    }
+    struct journal_entry *earlier =
+        e == ERR_NONE && is_new
+            ? journal_find_unfinished_procedure(run->journal, run->plan.cluster_id)
+            : NULL;
+    if (earlier != NULL) {
+        err_set(text,
+                "rolling restart %s of this cluster is unfinished; run `barnabas change resume "
+                "%s`, or dismiss it with `change forget`",
+                earlier->id, earlier->id);
+        journal_entry_free(earlier);
+        return false;
+    }
+    return e == ERR_NONE;
+}
+
+/* Prints why nodes cannot be restarted. Returns false, and sets `text`, if there are any. */
+static bool check_nodes(const struct restart_plan *plan, const struct model *m,
+                        struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    int count = 0;
+    for (int i = 0; i < plan->node_count; i++) {
+        const struct restart_node *node = &plan->nodes[i];
+        char why[TEXT_MAX] = "";
+        if ((restart_is_refused(plan, node, m, why) ||
+             restart_command_rejects(plan->command, node, why)) &&
+            ++count <= MAX_OBSTACLES) {
+            fprintf(stderr, "barnabas: %s %d: %s\n", restart_node_role(node), (int)node->id,
+                    text_sanitize(why, safe));
+        }
+    }
+    err_set(text, "nothing was changed: %d of %d nodes cannot be restarted", count,
+            plan->node_count);
+    return count == 0;
+}
+
+static void apply_options(struct restart_plan *plan, const struct options *o)
+{
+    plan->command = o->restart.command != NULL ? o->restart.command : plan->command;
+    plan->timeout_ms = o->restart.timeout_ms != 0 ? o->restart.timeout_ms : plan->timeout_ms;
+    plan->allows_outage = plan->allows_outage || o->restart.allows_outage;
+}
+
+/* Runs a new restart, which was planned from `m`, or else the one in `resumed`. */
+static int execute(struct restart_run *run, const struct options *o, const struct model *m,
+                   const struct journal_entry *resumed)
+{
+    struct restart_plan *plan = &run->plan;
+    struct err_text text;
+    char title[TEXT_MAX] = "";
+    apply_options(plan, o);
+    text_add(title, "Rolling restart of %d node%s", plan->node_count,
+             action_plural(plan->node_count));
+    if (o->format == FORMAT_TABLE) {
+        print_restart_plan(run, title);
+    }
+    if ((!o->dry_run &&
+         (!is_permitted(o, plan->cluster_id, &text) || !claim_cluster(run, m != NULL, &text))) ||
+        (m != NULL && !check_nodes(plan, m, &text))) {
+        return finish(run, o, RUN_ACTION_FAILED, text.text);
+    }
+    if (o->dry_run) {
+        return finish(run, o, RUN_ACTION_DONE, "Dry run: nothing was changed.");
+    }
+    const char *bootstrap = o->target.bootstrap;
+    enum err e = m != NULL ? journal_begin_procedure(run->journal, RESTART_JOURNAL_KIND, title,
+                                                     plan->cluster_id, bootstrap, &text)
+                           : journal_resume_procedure(run->journal, resumed, bootstrap, &text);
+    e = e == ERR_NONE ? restart_journal_write_plan(run->journal, plan, &text) : e;
+    return e == ERR_NONE ? restart_nodes(run, o) : finish(run, o, RUN_ACTION_FAILED, text.text);
+}
+
+static int plan_and_execute(struct restart_run *run, const struct options *o, const struct model *m)
+{
+    struct err_text text;
+    run->active_controller = m->quorum.leader;
+    run->plan.timeout_ms = DEFAULT_NODE_TIMEOUT_MS;
+    enum err e = restart_plan_select(&run->plan, m, o->rack, o->brokers, &text);
+    return e == ERR_NONE ? execute(run, o, m, NULL)
+                         : finish(run, o,
+                                  e == ERR_INVALID     ? RUN_ACTION_USAGE
+                                  : e == ERR_NOT_FOUND ? RUN_ACTION_FAILED
+                                                       : RUN_ACTION_UNKNOWN,
+                                  text.text);
+}
+
+static struct restart_run new_run(const struct options *o)
+{
+    return (struct restart_run){.target = &o->target,
+                                .request_ms = o->timeout_ms,
+                                .journal = journal_new(),
+                                .lock_fd = -1,
+                                .active_controller = MODEL_NO_BROKER};
+}
+
+static void free_run(struct restart_run *run)
+{
+    restart_plan_free(&run->plan);
+    journal_free(run->journal);
+    if (run->lock_fd >= 0) {
+        close(run->lock_fd);
+    }
+}
+
+int cluster_restart_run(const struct options *o)
+{
+    const struct model *m = NULL;
+    char why[ONCE_ERROR_BYTES];
+    struct poll_scope scope = {.parts = OUTAGE_PARTS | 1u << MODEL_LOG_DIRS,
+                               .restart_safety = true};
+    if (poll_snapshot_once(o, &scope, once_quorum_wait_ms, &m, why) != 0) {
+        return RUN_ACTION_USAGE;
+    }
+    struct restart_run run = new_run(o);
+    int status =
+        m == NULL ? finish(&run, o, RUN_ACTION_UNKNOWN, why) : plan_and_execute(&run, o, m);
+    model_unref(m);
+    free_run(&run);
+    return status;
+}
+
+static int resume(struct restart_run *run, const struct options *o,
+                  const struct journal_entry *entry)
+{
+    struct err_text text;
+    if (entry->status[0] != '\0') {
+        err_set(
+            &text,
+            "rolling restart %s has ended (%.40s); start another with `barnabas cluster restart`",
+            entry->id, entry->status);
+        return finish(run, o, RUN_ACTION_FAILED, text.text);
+    }
+    if (restart_journal_read(entry, &run->plan, &text) != ERR_NONE) {
+        return finish(run, o, RUN_ACTION_FAILED, text.text);
+    }
+    return execute(run, o, NULL, entry);
+}
+
+int cluster_restart_resume(const struct options *o)
+{
+    struct restart_run run = new_run(o);
+    struct journal_entry *entry = NULL;
+    int status;
+    if (journal_load(run.journal, o->words[0], &entry, NULL) == ERR_NONE &&
+        strcmp(entry->kind, RESTART_JOURNAL_KIND) == 0) {
+        status = resume(&run, o, entry);
+    } else if (entry != NULL && (o->restart.command != NULL || o->restart.timeout_ms != 0 ||
+                                 o->restart.allows_outage)) {
+        status = run_action_fail(
+            o, RUN_ACTION_USAGE,
+            "--exec, --node-timeout and --allow-outage apply only to a rolling restart");
+    } else {
+        status = run_action(o);
+    }
+    journal_entry_free(entry);
+    free_run(&run);
+    return status;
+}

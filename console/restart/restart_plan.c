@@ -1,0 +1,277 @@
+#include "console/restart/restart_plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "console/model/freshness.h"
+#include "console/model/outage_report.h"
+
+const char *restart_node_role(const struct restart_node *node)
+{
+    return node->is_broker ? "broker" : "controller";
+}
+
+const char *restart_step_name(enum restart_step step)
+{
+    static const char *const names[RESTART_STEP_COUNT] = {
+        [RESTART_PENDING] = "pending",       [RESTART_EVACUATING] = "evacuating",
+        [RESTART_RESTARTING] = "restarting", [RESTART_FAILED] = "failed",
+        [RESTART_REJOINING] = "rejoining",   [RESTART_DONE] = "done"};
+    return names[step];
+}
+
+static const char *copy_text(struct restart_plan *plan, const char *text)
+{
+    return text == NULL ? NULL : arena_strdup(&plan->arena, text);
+}
+
+static void add_node(struct restart_plan *plan, const struct model *m, int32_t id)
+{
+    const struct model_broker *b = model_find_broker(m, id);
+    const struct model_voter *v = model_find_voter(m, id);
+    struct restart_node *node = &plan->nodes[plan->node_count++];
+    *node = (struct restart_node){.id = id, .is_broker = b != NULL};
+    node->host = copy_text(plan, b != NULL ? b->host : v->host);
+    node->port = b != NULL ? b->port : v->port;
+    node->rack = copy_text(plan, b != NULL ? b->rack : NULL);
+}
+
+static int compare_racks(const struct restart_node *a, const struct restart_node *b)
+{
+    return a->is_broker != b->is_broker
+               ? b->is_broker - a->is_broker
+               : strcmp(a->rack == NULL ? "" : a->rack, b->rack == NULL ? "" : b->rack);
+}
+
+static int by_rack(const void *first, const void *second)
+{
+    const struct restart_node *a = first;
+    const struct restart_node *b = second;
+    int order = compare_racks(a, b);
+    return order != 0 ? order : (a->id > b->id) - (a->id < b->id);
+}
+
+static void move_to_end(struct restart_plan *plan, int index)
+{
+    struct restart_node node = plan->nodes[index];
+    memmove(&plan->nodes[index], &plan->nodes[index + 1],
+            (size_t)(plan->node_count - index - 1) * sizeof node);
+    plan->nodes[plan->node_count - 1] = node;
+}
+
+/* The active controller fails over only once, and to a node that has been restarted already. */
+static void sort_nodes(struct restart_plan *plan, int32_t active_controller)
+{
+    qsort(plan->nodes, (size_t)plan->node_count, sizeof *plan->nodes, by_rack);
+    int at = 0;
+    while (at < plan->node_count && plan->nodes[at].id != active_controller) {
+        at++;
+    }
+    if (at == plan->node_count) {
+        return;
+    }
+    const struct restart_node active = plan->nodes[at];
+    int first = 0;
+    int peers = 0;
+    for (int i = 0; i < plan->node_count; i++) {
+        first += compare_racks(&plan->nodes[i], &active) < 0;
+        peers += compare_racks(&plan->nodes[i], &active) == 0;
+    }
+    for (int i = 0; i < peers; i++) {
+        move_to_end(plan, first);
+    }
+    move_to_end(plan, plan->node_count - peers + at - first);
+}
+
+enum err restart_plan_select(struct restart_plan *plan, const struct model *m, const char *rack,
+                             const char *ids, struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    struct outage selected;
+    const char *unread = model_freshness_of(m, 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM).why;
+    if (unread != NULL) {
+        err_set(text, "cannot list the brokers and controllers: %.300s",
+                text_sanitize(unread, safe));
+        return ERR_UNREACHABLE;
+    }
+    enum err e = outage_select(m, rack, ids, &plan->arena, &selected, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    bool is_all = rack == NULL && ids == NULL;
+    plan->cluster_id = copy_text(plan, m->cluster_id == NULL ? "" : m->cluster_id);
+    plan->nodes = arena_array(&plan->arena, (size_t)(m->broker_count + m->quorum.node_count) + 1,
+                              sizeof *plan->nodes);
+    for (int i = 0; i < m->broker_count; i++) {
+        if (is_all || outage_includes(&selected, m->brokers[i].id)) {
+            add_node(plan, m, m->brokers[i].id);
+        }
+    }
+    for (int i = 0; i < m->quorum.node_count; i++) {
+        const struct model_voter *v = &m->quorum.nodes[i];
+        if (v->voter && model_find_broker(m, v->node) == NULL &&
+            (is_all || outage_includes(&selected, v->node))) {
+            add_node(plan, m, v->node);
+        }
+    }
+    sort_nodes(plan, m->quorum.leader);
+    return ERR_NONE;
+}
+
+void restart_plan_free(struct restart_plan *plan)
+{
+    arena_free(&plan->arena);
+}
+
+struct restart_node *restart_plan_next(const struct restart_plan *plan, int32_t active_controller)
+{
+    struct restart_node *next = NULL;
+    for (int i = 0; i < plan->node_count; i++) {
+        struct restart_node *node = &plan->nodes[i];
+        if (node->step == RESTART_PENDING) {
+            next = next == NULL || next->id == active_controller ? node : next;
+        } else if (node->step != RESTART_DONE) {
+            return node;
+        }
+    }
+    return next;
+}
+
+int restart_plan_count_done(const struct restart_plan *plan)
+{
+    int count = 0;
+    for (int i = 0; i < plan->node_count; i++) {
+        count += plan->nodes[i].step == RESTART_DONE;
+    }
+    return count;
+}
+
+static bool is_up(const struct restart_node *node, const struct model *m)
+{
+    const struct model_voter *v = model_find_voter(m, node->id);
+    return node->is_broker ? model_broker_responds(m, node->id)
+                           : v != NULL && model_voter_is_active(m, v);
+}
+
+/* Returns true if the partition has all its replicas, so that waiting cannot improve it. */
+static bool is_at_full_strength(const struct model *m, const struct model_partition *p)
+{
+    for (int i = 0; i < p->replica_count; i++) {
+        if (!p->replicas[i].in_sync || !model_broker_responds(m, p->replicas[i].broker)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The impact of restarting a node, by whether waiting can reduce it. */
+struct split_impact {
+    struct model_impact lasting;
+    struct model_impact temporary;
+};
+
+static struct split_impact split_impact(struct outage o)
+{
+    struct split_impact split = {0};
+    const struct model *m = o.model;
+    int voters = model_count_voters(m).all;
+    split.lasting.loses_quorum = o.loses_quorum && o.voters_left == voters - 1;
+    split.temporary.loses_quorum = o.loses_quorum && !split.lasting.loses_quorum;
+    o.loses_quorum = false; /* Otherwise it would hide the partitions' own lack of replicas. */
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            const struct model_partition *p = &m->topics[i].partitions[j];
+            struct outage_partition predicted = outage_predict(&o, p);
+            bool lasts = predicted.effect != OUTAGE_NONE && is_at_full_strength(m, p);
+            outage_count(lasts ? &split.lasting : &split.temporary, predicted);
+        }
+    }
+    return split;
+}
+
+bool restart_is_refused(const struct restart_plan *plan, const struct restart_node *node,
+                        const struct model *m, char why[TEXT_MAX])
+{
+    struct outage o = outage_of(m, &node->id, 1);
+    struct split_impact split = split_impact(o);
+    struct outage_verdict verdict = outage_judge(&o, &split.lasting);
+    const char *doubt = outage_find_doubt(&o, &split.temporary);
+    if (!is_up(node, m)) {
+        text_add(why, "it is down; start it, or choose the other nodes with --broker");
+        return true;
+    }
+    if (doubt != NULL) {
+        text_add(why, "cannot tell whether it is safe to stop: %s", doubt);
+        return true;
+    }
+    if (verdict.safety == OUTAGE_UNSAFE && !plan->allows_outage) {
+        text_add(why,
+                 "%s, although no replica is missing; see `cluster what-if --broker %d`, or accept "
+                 "that with --allow-outage",
+                 verdict.why, (int)node->id);
+        return true;
+    }
+    return false;
+}
+
+bool restart_must_wait(const struct restart_plan *plan, const struct restart_node *node,
+                       const struct model *m, char why[TEXT_MAX])
+{
+    struct outage o = outage_of(m, &node->id, 1);
+    struct model_impact impact =
+        plan->allows_outage ? split_impact(o).temporary : outage_impact(&o);
+    struct outage_verdict verdict = outage_judge(&o, &impact);
+    if (verdict.safety != OUTAGE_SAFE) {
+        text_add(why, "%s", verdict.why);
+        return true;
+    }
+    /* Someone else may be restarting that node. */
+    for (int i = 0; i < plan->node_count; i++) {
+        const struct restart_node *other = &plan->nodes[i];
+        if (!is_up(other, m)) {
+            text_add(why, "%s %d is down", restart_node_role(other), (int)other->id);
+            return true;
+        }
+    }
+    return false;
+}
+
+int restart_count_lagging(const struct model *m, int32_t broker)
+{
+    int count = 0;
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            const struct model_partition *p = &m->topics[i].partitions[j];
+            const struct model_replica *r = model_find_replica(p, broker);
+            count += r != NULL && p->leader != MODEL_NO_BROKER && model_replica_is_missing(r);
+        }
+    }
+    return count;
+}
+
+static bool has_caught_up(const struct model *m, const struct model_voter *v, int64_t fetch_ms)
+{
+    return v->node == m->quorum.leader ||
+           (model_voter_is_dependable(m, v) &&
+            (model_known(v->last_caught_ms) ? v->last_caught_ms > fetch_ms : v->lag == 0));
+}
+
+bool restart_is_rejoining(const struct restart_node *node, const struct model *m, int64_t fetch_ms,
+                          char why[TEXT_MAX])
+{
+    const char *unread = model_freshness_of(m, 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM).why;
+    const struct model_voter *v = model_find_voter(m, node->id);
+    int lagging = restart_count_lagging(m, node->id);
+    if (unread != NULL) {
+        text_add(why, "%s", unread);
+    } else if (!is_up(node, m)) {
+        text_add(why, "the cluster does not list it as up");
+    } else if (lagging > 0) {
+        text_add(why, "%d of its replicas %s out of sync", lagging, lagging == 1 ? "is" : "are");
+    } else if (v != NULL && !has_caught_up(m, v, fetch_ms)) {
+        text_add(why, "it has not caught up with the metadata quorum");
+    } else {
+        return false;
+    }
+    return true;
+}

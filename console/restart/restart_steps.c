@@ -1,0 +1,436 @@
+/* Happy path: the journal records the old process's identity, the command runs, a different process
+ * responds, and it catches up.
+ *
+ * Failure modes: a wait that exceeds the plan's timeout or a failed command ends the run, and no
+ * other node is touched. A command is never killed, because that could leave its node stopped. If
+ * the console dies, the next run restarts the node again unless it can prove that the process is a
+ * new one. */
+#include "console/restart/restart_steps.h"
+
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "console/restart/node_watch.h"
+#include "console/restart/restart_command.h"
+
+enum {
+    REPORT_DELAY_MS = 2000,  /* Shorter waits are not reported, nor are faster changes. */
+    REPORT_REPEAT_MS = 30000 /* An unchanged reason is repeated this often. */
+};
+
+struct wait {
+    struct restart_run *run;
+    struct restart_node *node;
+    struct node_watch *watch;
+    const struct node_observation *seen;
+    int64_t since_ms; /* The timeout counts from this monotonic time. */
+    int64_t reported_ms;
+    char reported[TEXT_MAX];
+};
+
+static int64_t now_ms(void)
+{
+    return (int64_t)(uv_hrtime() / 1000000);
+}
+
+void restart_report(const struct restart_run *run, const struct restart_node *node,
+                    const char *format, ...)
+{
+    char text[TEXT_MAX];
+    char safe[TEXT_MAX];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    fprintf(stderr, "[%d/%d] %s %d: %s\n",
+            restart_plan_count_done(&run->plan) + (node->step != RESTART_DONE),
+            run->plan.node_count, restart_node_role(node), (int)node->id,
+            text_sanitize(text, safe));
+}
+
+bool restart_record(struct restart_run *run, struct restart_node *node, enum restart_step step)
+{
+    struct err_text text;
+    node->step = step;
+    if (restart_journal_write_node(run->journal, node, &text) != ERR_NONE) {
+        text_add(run->error, "%s%s", run->error[0] == '\0' ? "" : "; ", text.text);
+        return false;
+    }
+    return true;
+}
+
+/* Takes the next observation. Returns false if the run cannot go on. */
+static bool observe(struct wait *w)
+{
+    struct restart_run *run = w->run;
+    w->seen = node_watch_next(w->watch);
+    const struct model *m = w->seen->model;
+    if (w->seen->is_denied) {
+        text_add(run->error, "%s", w->seen->poll_error);
+    } else if (m != NULL && m->cluster_id != NULL &&
+               strcmp(m->cluster_id, run->plan.cluster_id) != 0) {
+        text_add(run->error, "the bootstrap address now points to cluster %.60s, not %.60s",
+                 m->cluster_id, run->plan.cluster_id);
+    } else {
+        run->active_controller = m == NULL ? run->active_controller : m->quorum.leader;
+        return true;
+    }
+    return false;
+}
+
+/* Reports why the wait goes on. Returns false if it has timed out. */
+static bool keep_waiting(struct wait *w, const char *goal, const char *why)
+{
+    char age[TEXT_MAX];
+    int64_t quiet_ms = now_ms() - w->reported_ms;
+    if (now_ms() - w->since_ms > w->run->plan.timeout_ms) {
+        text_add(w->run->error, "gave up waiting %s after %s (--node-timeout): %s", goal,
+                 text_age(w->run->plan.timeout_ms, age), why);
+        return false;
+    }
+    if (quiet_ms >= (strcmp(why, w->reported) == 0 ? REPORT_REPEAT_MS : REPORT_DELAY_MS)) {
+        restart_report(w->run, w->node, "waiting %s: %s", goal, why);
+        snprintf(w->reported, sizeof w->reported, "%s", why);
+        w->reported_ms = now_ms();
+    }
+    return true;
+}
+
+static bool run_step(struct restart_run *run, struct restart_node *node,
+                     bool (*step)(struct wait *))
+{
+    struct err_text text;
+    struct wait w = {.run = run, .node = node, .since_ms = now_ms(), .reported_ms = now_ms()};
+    if (node_watch_new(run->target, node, run->request_ms, &w.watch, &text) != ERR_NONE) {
+        text_add(run->error, "%s", text.text);
+        return false;
+    }
+    bool is_complete = step(&w);
+    node_watch_free(w.watch);
+    return is_complete;
+}
+
+static bool await_safety(struct wait *w)
+{
+    while (observe(w)) {
+        char why[TEXT_MAX] = "";
+        const struct node_observation *seen = w->seen;
+        if (seen->model == NULL) {
+            text_add(why, "%s", seen->poll_error);
+        } else if (restart_must_wait(&w->run->plan, w->node, seen->model, why)) {
+            /* `why` is set. */
+        } else if (!seen->is_probed || (w->node->is_broker && !seen->responds)) {
+            text_add(why, "it does not respond. %s", seen->node_error);
+        } else {
+            return true;
+        }
+        if (!keep_waiting(w, "until it is safe to stop", why)) {
+            break;
+        }
+    }
+    return false;
+}
+
+bool restart_wait_until_safe(struct restart_run *run, struct restart_node *node)
+{
+    return run_step(run, node, await_safety);
+}
+
+static bool is_dependable_voter(const struct model *m, int32_t node)
+{
+    const struct model_voter *v = m == NULL ? NULL : model_find_voter(m, node);
+    return v != NULL && model_voter_is_dependable(m, v);
+}
+
+static bool is_listed_as_down(const struct restart_node *node, const struct model *m)
+{
+    const struct model_broker *b = model_find_broker(m, node->id);
+    return node->is_broker ? b == NULL || !b->alive : !is_dependable_voter(m, node->id);
+}
+
+/* A closed connection alone could be a network fault. It has to suffice for a controller, which can
+ * be back before anything else notices. */
+static bool shows_stop(const struct restart_node *node, const struct node_observation *seen)
+{
+    bool is_down = seen->model != NULL && is_listed_as_down(node, seen->model);
+    return node->is_unverified
+               ? is_down
+               : seen->was_closed && (!node->is_broker || seen->was_refused || is_down);
+}
+
+static bool shows_new_process(const struct restart_node *node, const struct node_observation *seen)
+{
+    if (node->is_unverified) {
+        return node->has_stopped && is_dependable_voter(seen->model, node->id);
+    }
+    return seen->responds &&
+           (node->has_incarnation && seen->has_incarnation ? seen->incarnation != node->incarnation
+                                                           : node->has_stopped);
+}
+
+/* Like observe(), and journals the end of the old process, which a later run could not see. */
+static bool observe_process(struct wait *w)
+{
+    if (!observe(w)) {
+        return false;
+    }
+    if (w->node->has_stopped || !shows_stop(w->node, w->seen)) {
+        return true;
+    }
+    w->node->has_stopped = true;
+    return restart_record(w->run, w->node, w->node->step);
+}
+
+static const char *copy_version(const struct wait *w)
+{
+    const char *version = w->seen->version;
+    return version[0] == '\0' ? NULL : arena_strdup(&w->run->plan.arena, version);
+}
+
+static bool accept_new_process(struct wait *w)
+{
+    struct restart_node *node = w->node;
+    char text[TEXT_MAX] = "";
+    node->new_version = copy_version(w);
+    node->is_unverified = node->is_unverified && !node->has_stopped;
+    text_add(text, node->is_unverified ? "the command succeeded, but the restart cannot be verified"
+                                       : "restarted");
+    if (node->new_version != NULL) {
+        text_add(text, "; version %s", node->new_version);
+    }
+    if (node->new_version != NULL && node->old_version != NULL) {
+        bool is_same = strcmp(node->old_version, node->new_version) == 0;
+        text_add(text, " (%s%s)", is_same ? "unchanged" : "was ", is_same ? "" : node->old_version);
+    }
+    restart_report(w->run, node, "%s", text);
+    return restart_record(w->run, node, RESTART_REJOINING);
+}
+
+static bool await_new_process(struct wait *w)
+{
+    const struct restart_node *node = w->node;
+    bool has_command = w->run->plan.command != NULL;
+    w->since_ms = now_ms();
+    while (!shows_new_process(node, w->seen)) {
+        char why[TEXT_MAX] = "";
+        if (node->has_stopped) {
+            text_add(why, "it has stopped, and has not returned. %s", w->seen->node_error);
+        } else if (!has_command) {
+            text_add(why, "the operator has not restarted it yet");
+            w->since_ms = now_ms();
+        } else if (w->seen->responds) {
+            text_add(why, "the command succeeded, but the old process is still running");
+        } else {
+            text_add(why, "it does not respond. %s", w->seen->node_error);
+        }
+        if (!keep_waiting(w, "for the new process", why) || !observe_process(w)) {
+            return false;
+        }
+    }
+    return accept_new_process(w);
+}
+
+/* Returns the command's lock, or -1. A command from a run that was killed may still hold it. */
+static int await_command_lock(struct wait *w)
+{
+    struct err_text text;
+    int fd = -1;
+    enum err e;
+    while ((e = restart_journal_lock(w->run->plan.cluster_id, RESTART_LOCK_COMMAND, &fd, &text)) ==
+           ERR_BUSY) {
+        if (!keep_waiting(w, "for the command",
+                          "an earlier run started it, and it has not ended") ||
+            !(w->node->step == RESTART_EVACUATING ? observe(w) : observe_process(w))) {
+            return -1;
+        }
+    }
+    if (e != ERR_NONE) {
+        text_add(w->run->error, "%s", text.text);
+    }
+    return fd;
+}
+
+static bool await_command(struct wait *w, pid_t pid)
+{
+    char why[TEXT_MAX] = "";
+    int status = 0;
+    pid_t ended;
+    text_add(why, "it is still running, as process %d", (int)pid);
+    w->since_ms = now_ms();
+    do {
+        if (!observe_process(w)) {
+            return false;
+        }
+    } while ((ended = waitpid(pid, &status, WNOHANG)) == 0 &&
+             keep_waiting(w, "for the command", why));
+    if (ended < 0) {
+        text_add(w->run->error, "the command's exit status is unknown");
+    } else if (ended > 0 && WIFSIGNALED(status)) {
+        text_add(w->run->error, "the command was ended by signal %d", WTERMSIG(status));
+    } else if (ended > 0 && WEXITSTATUS(status) != 0) {
+        text_add(w->run->error, "the command failed with exit status %d", WEXITSTATUS(status));
+    }
+    return w->run->error[0] == '\0';
+}
+
+static bool run_command(struct wait *w, int lock_fd)
+{
+    struct restart_run *run = w->run;
+    struct err_text text;
+    char shown[TEXT_MAX] = "";
+    pid_t pid = 0;
+    if (restart_command_rejects(run->plan.command, w->node, run->error)) {
+        return false;
+    }
+    restart_command_text(run->plan.command, w->node, shown);
+    restart_report(run, w->node, "running: %s", shown);
+    if (journal_audit_step(run->journal, shown, NULL, &text) != ERR_NONE ||
+        restart_command_start(run->plan.command, w->node, lock_fd, &pid, &text) != ERR_NONE) {
+        text_add(run->error, "%s", text.text);
+        return false;
+    }
+    bool succeeded = await_command(w, pid);
+    if (journal_audit_step(run->journal, shown, succeeded ? "done" : run->error, &text) !=
+        ERR_NONE) {
+        restart_report(run, w->node, "%s", text.text);
+    }
+    return succeeded;
+}
+
+static bool start_process(struct wait *w, int lock_fd)
+{
+    struct restart_node *node = w->node;
+    if (!restart_record(w->run, node, RESTART_RESTARTING)) {
+        return false;
+    }
+    if (w->run->plan.command == NULL) {
+        restart_report(w->run, node, "restart it now, on %s%s",
+                       node->host == NULL ? "its host" : node->host,
+                       node->is_unverified
+                           ? ", and leave it stopped for five seconds, so that the quorum notices"
+                           : "");
+        return await_new_process(w);
+    }
+    if (!run_command(w, lock_fd)) {
+        return false;
+    }
+    return node->is_unverified && !node->has_stopped ? accept_new_process(w) : await_new_process(w);
+}
+
+/* Calls `step` with the command's lock. A failure after the journal says RESTART_RESTARTING is
+ * recorded, so that the next run knows that it has to repeat the command. */
+static bool run_with_lock(struct wait *w, bool (*step)(struct wait *w, int lock_fd))
+{
+    int lock_fd = await_command_lock(w);
+    if (lock_fd < 0) {
+        return false;
+    }
+    bool is_complete = step(w, lock_fd);
+    close(lock_fd);
+    if (!is_complete && w->node->step == RESTART_RESTARTING) {
+        restart_record(w->run, w->node, RESTART_FAILED);
+    }
+    return is_complete;
+}
+
+static bool replace_locked(struct wait *w, int lock_fd)
+{
+    struct restart_node *node = w->node;
+    if (!await_safety(w)) {
+        return false;
+    }
+    node->has_incarnation = w->seen->has_incarnation;
+    node->incarnation = w->seen->incarnation;
+    node->has_stopped = false;
+    node->old_version = copy_version(w);
+    node->is_unverified = !w->seen->responds;
+    if (node->is_unverified) {
+        restart_report(w->run, node, "only the quorum can show its restart: %s",
+                       w->seen->node_error);
+    }
+    node_watch_forget_closes(w->watch);
+    return start_process(w, lock_fd);
+}
+
+static bool replace_process(struct wait *w)
+{
+    return run_with_lock(w, replace_locked);
+}
+
+bool restart_replace_process(struct restart_run *run, struct restart_node *node)
+{
+    return run_step(run, node, replace_process);
+}
+
+static bool recover_locked(struct wait *w, int lock_fd)
+{
+    struct restart_node *node = w->node;
+    do {
+        if (!observe_process(w)) {
+            return false;
+        }
+    } while (!w->seen->is_probed);
+    if (shows_new_process(node, w->seen)) {
+        return accept_new_process(w);
+    }
+    if (node->is_unverified ? !node->has_stopped : w->seen->responds || !node->has_stopped) {
+        restart_report(w->run, node, "nothing shows that it has restarted");
+        return restart_record(w->run, node, RESTART_EVACUATING);
+    }
+    /* After an interruption, the node is probably just starting. After a failure, the command is
+     * repeated without a safety check, so the cluster must agree that the node is down. */
+    bool repeats = node->step == RESTART_FAILED &&
+                   (w->seen->model == NULL || is_listed_as_down(node, w->seen->model));
+    return repeats ? start_process(w, lock_fd) : await_new_process(w);
+}
+
+static bool recover(struct wait *w)
+{
+    return run_with_lock(w, recover_locked);
+}
+
+bool restart_recover(struct restart_run *run, struct restart_node *node)
+{
+    return run_step(run, node, recover);
+}
+
+static bool await_rejoin(struct wait *w)
+{
+    static const char goal[] = "for it to catch up";
+    int fewest_lagging = INT_MAX;
+    /* The first poll may still describe the old process, so it only provides a time to compare. */
+    do {
+        if (!observe(w) ||
+            (w->seen->model == NULL && !keep_waiting(w, goal, w->seen->poll_error))) {
+            return false;
+        }
+    } while (w->seen->model == NULL);
+    const struct model_voter *v = model_find_voter(w->seen->model, w->node->id);
+    int64_t fetch_ms = v == NULL ? MODEL_UNKNOWN : v->last_fetch_ms;
+    while (observe(w)) {
+        char why[TEXT_MAX] = "";
+        const struct model *m = w->seen->model;
+        if (m == NULL) {
+            text_add(why, "%s", w->seen->poll_error);
+        } else if (!restart_is_rejoining(w->node, m, fetch_ms, why)) {
+            return true;
+        } else if (restart_count_lagging(m, w->node->id) < fewest_lagging) {
+            fewest_lagging = restart_count_lagging(m, w->node->id);
+            w->since_ms = now_ms();
+        }
+        if (!keep_waiting(w, goal, why)) {
+            break;
+        }
+    }
+    return false;
+}
+
+bool restart_wait_until_rejoined(struct restart_run *run, struct restart_node *node)
+{
+    return run_step(run, node, await_rejoin);
+}

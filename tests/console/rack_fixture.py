@@ -1,0 +1,41 @@
+"""Clusters whose nodes have racks and roles. Set APACHE_KAFKA_JARS to get Apache Kafka (see apache_kafka_fixture.py)."""
+import json
+import os
+import subprocess
+
+import apache_kafka_fixture
+import cluster_fixture
+
+IS_KAFKA = bool(apache_kafka_fixture.JARS)
+FULL = bool(os.environ.get('ALL_VARIANTS'))
+COMBINED, BROKER, CONTROLLER = 'broker,controller', 'broker', 'controller'
+
+
+def start(test, layout, *settings):
+    """Starts a node for each (roles, rack) in `layout`, with ids from 1. The cluster ends with the test."""
+    cluster = (apache_kafka_fixture.ApacheCluster if IS_KAFKA else cluster_fixture.Cluster)(len(layout), *settings)
+    test.addCleanup(cluster.close)
+    nodes = list(zip(cluster.brokers, layout))
+    voters = ','.join('%d@%s' % (node.node_id, node.controller_address) for node, (roles, _) in nodes if roles != BROKER)
+    for node, (roles, rack) in nodes:
+        listeners = ['PLAINTEXT://' + node.address] * (roles != CONTROLLER) + ['CONTROLLER://' + node.controller_address] * (roles != BROKER)
+        node.settings += ['process.roles=' + roles, 'listeners=' + ','.join(listeners), 'controller.quorum.voters=' + voters]
+        node.settings += ['broker.rack=' + rack] if rack else []
+    cluster.bootstrap = ','.join(node.address for node, (roles, _) in nodes if roles != CONTROLLER)
+    cluster.environment = dict(os.environ, XDG_STATE_HOME=cluster.root, XDG_CONFIG_HOME=cluster.root)
+    return cluster.start()
+
+
+def spawn(cluster, *args):
+    """Starts the console. Its output is in one pipe."""
+    return subprocess.Popen([cluster_fixture.BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', *args], env=cluster.environment,
+                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def run(cluster, *args, status=0):
+    """Runs the console, and returns its JSON document if it prints one, and otherwise all its output."""
+    done = subprocess.run([cluster_fixture.BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', *args], env=cluster.environment,
+                          stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=1200)
+    if done.returncode != status:
+        raise AssertionError('barnabas %s: exit status %d\n%s%s' % (' '.join(args), done.returncode, done.stdout, done.stderr))
+    return json.loads(done.stdout) if 'json' in args else done.stdout + done.stderr

@@ -1,0 +1,190 @@
+"""Compares `cluster what-if` with reality: kills the nodes that it names, and then tries every partition, group and transactional id.
+
+ALL_VARIANTS=1 adds a reassignment, an unclean election, the loss of the quorum, and a run of the suggested moves.
+"""
+import os
+import struct
+import subprocess
+import unittest
+
+import rack_fixture
+from rack_fixture import BROKER, COMBINED, FULL, IS_KAFKA, run
+import cluster_fixture
+from cluster_fixture import wait_for
+from kafka_client import Conn, text
+from record_batch_builder import batch_of
+from workload_fixture import array, by_topic, read_by_topic
+
+LAYOUT = [(COMBINED, 'a'), (COMBINED, 'b'), (COMBINED, 'c'), (BROKER, 'a'), (BROKER, 'b')]
+SETTINGS = ['min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'broker.heartbeat.interval.ms=500',
+            'broker.session.timeout.ms=%d' % (9000 if IS_KAFKA else 4000), 'replica.fetch.max.bytes=4096',
+            'offsets.topic.num.partitions=2', 'transaction.state.log.num.partitions=2', 'replica.lag.time.max.ms=120000']
+# {topic: (min.insync.replicas, the replicas of each partition)}
+TOPICS = {'spread': (2, [[1, 2, 3], [5, 4, 3], [3, 5, 1]]), 'two-in-a': (2, [[1, 4, 2], [3, 4, 1]]), 'only-a': (1, [[1, 4], [4, 1]]),
+          'capped': (3, [[3, 5], [1, 3], [3, 2]]), 'lenient': (1, [[1, 4, 5], [4, 3, 1]]), '-single': (2, [[4], [2]])}
+GROUPS = {'g0': 'spread', 'g1': 'spread', 'g2': 'only-a', 'g3': 'two-in-a'}  # Their names hash to both partitions.
+TRANSACTIONS = ['t0', 't1']
+OFFSETS, STATES = '__consumer_offsets', '__transaction_state'
+REQUEST_TIMED_OUT, NOT_ENOUGH_REPLICAS = 7, 19
+ATTEMPT_S = 3
+
+
+class WhatIf(unittest.TestCase):
+    def setUp(self):
+        self.cluster = rack_fixture.start(self, LAYOUT, *SETTINGS)
+        self.survivor = self.cluster.broker(3)
+        for topic, (min_isr, assignments) in TOPICS.items():
+            self.create_topic(topic, assignments, {'min.insync.replicas': str(min_isr)})
+        for topic in OFFSETS, STATES:
+            self.create_topic(topic, [[2, 1, 4], [3, 5, 1]], {'cleanup.policy': 'compact'})
+        self.wait_until_all_works()
+
+    def create_topic(self, name, assignments, configs, seconds=60):
+        replicas = [struct.pack('>i', n) + array([struct.pack('>i', broker) for broker in brokers]) for n, brokers in enumerate(assignments)]
+        topic = text(name) + struct.pack('>ih', -1, -1) + array(replicas) + array([text(key) + text(value) for key, value in configs.items()])
+        with Conn(self.survivor.address, seconds) as conn:
+            response = conn.request(19, 4, array([topic]) + struct.pack('>i?', 60000, False))
+        self.assertEqual((response.take('ii'), response.text(), response.take('h'))[2], 0)
+
+    def partitions(self):
+        """Returns {(topic, partition): (leader, ISR)}."""
+        with Conn(self.survivor.address) as conn:
+            return conn.partitions()
+
+    def is_running(self, node_id):
+        return node_id > 0 and self.cluster.broker(node_id).process.poll() is None
+
+    def try_writes(self, before):
+        """Returns {(topic, partition): effect} for the partitions of ordinary topics that fail an acks=all write or lost records."""
+        effects = {}
+        for (topic, number), (leader, _) in self.partitions().items():
+            if topic in (OFFSETS, STATES):
+                continue
+            if not self.is_running(leader):
+                effects[topic, number] = 'offline'
+            elif (topic, number) in before and leader not in before[topic, number][1]:
+                effects[topic, number] = 'unclean-election'
+            else:
+                with Conn(self.cluster.broker(leader).address) as conn:
+                    error = conn.produce(topic, {number: batch_of([b'x'])}, timeout_ms=ATTEMPT_S * 1000)[number][0]
+                if error:
+                    effects[topic, number] = {NOT_ENOUGH_REPLICAS: 'under-min-isr', REQUEST_TIMED_OUT: 'writes-time-out'}.get(error, error)
+        return effects
+
+    def ask_coordinator(self, key, key_type, request):
+        """Returns true if the coordinator of `key` is found, and `request` returns no error."""
+        with Conn(self.survivor.address) as conn:
+            response = conn.request(10, 1, text(key) + bytes([key_type]))
+        error, _, node = response.take('ih')[1], response.text(), response.take('i')
+        if error or not self.is_running(node):
+            return False
+        with Conn(self.cluster.broker(node).address, ATTEMPT_S) as conn:
+            try:
+                return request(conn) == 0
+            except TimeoutError:
+                return False
+
+    def commits(self, group):
+        offset = {(GROUPS[group], 0): struct.pack('>q', 0) + text('')}
+        body = text(group) + struct.pack('>i', -1) + text('') + struct.pack('>q', -1) + by_topic(offset)
+
+        def commit(conn):
+            response = conn.request(8, 2, body)
+            return max(read_by_topic(response, lambda: response.take('h')).values())
+        return self.ask_coordinator(group, 0, commit)
+
+    def initializes(self, name):
+        return self.ask_coordinator(name, 1, lambda conn: conn.request(22, 1, text(name) + struct.pack('>i', 60000)).take('ih')[1])
+
+    def observe(self, before):
+        return {'partitions': self.try_writes(before), 'groups': {group for group in GROUPS if not self.commits(group)},
+                'transactions': {name for name in TRANSACTIONS if not self.initializes(name)}}
+
+    def wait_until_all_works(self):
+        self.converge({}, {'partitions': {}, 'groups': set(), 'transactions': set()})
+        run(self.cluster, 'cluster', 'check', '--wait', '--sample', '0')
+
+    def converge(self, before, expected):
+        """Elections and coordinators take a moment, so this repeats until reality matches."""
+        try:
+            wait_for('reality matches', lambda: self.observe(before) == expected, 90)
+        except AssertionError:
+            self.assertEqual(self.observe(before), expected)
+
+    def fail_and_compare(self, report, already=None):
+        """Kills the report's nodes. `already` is the previous result, which this returns as well."""
+        already = already or {'partitions': {}, 'groups': set(), 'transactions': set()}
+        self.assertTrue(report['complete'], report['notes'])
+        effects = {(row['topic'], row['partition']): row['effect'] for row in report['partitions'] if row['topic'] not in (OFFSETS, STATES)}
+        expected = {'partitions': {**already['partitions'], **effects},
+                    'groups': already['groups'] | {row['group'] for row in report['groups'] if row['coordinator_effect'] != 'none'},
+                    'transactions': already['transactions'] | {row['transactional_id'] for row in report['transactions']}}
+        before = self.partitions()
+        for node in report['nodes']:
+            self.cluster.broker(node).process.kill()
+        for node in report['nodes']:
+            self.cluster.broker(node).process.wait()
+        if not report['quorum']['lost']:
+            wait_for('the nodes leave the ISRs', lambda: all(
+                leader == -1 or all(map(self.is_running, isr)) for leader, isr in self.partitions().values()))
+        self.converge(before, expected)
+        if report['quorum']['lost']:
+            self.assertRaises(TimeoutError, self.create_topic, 'without-quorum', [[3]], {}, 2 * ATTEMPT_S)
+        else:
+            self.create_topic('with-quorum', [[3]], {})
+        return expected
+
+    def what_if(self, *args, status=2):
+        return run(self.cluster, 'cluster', 'what-if', *args, '--format', 'json', status=status)
+
+    def test_a_rack_fails(self):
+        self.assertIn('the racks are a, b, c', run(self.cluster, 'cluster', 'what-if', '--rack', 'd', status=3))
+        table = run(self.cluster, 'cluster', 'what-if', '--rack', 'a', status=2)
+        self.assertRegex(table, r'(?m)^barnabas partition reassign two-in-a-0 1,3,2 -b ')
+        report = self.what_if('--rack', 'a')
+        self.assertEqual(report['nodes'], [1, 4])
+        self.assertEqual({row['group'] for row in report['groups'] if row['affected_partitions']}, {'g2', 'g3'})
+        result = self.fail_and_compare(report)
+        self.assertEqual(set(result['partitions'].values()), {'offline', 'under-min-isr'})
+        self.assertEqual((len(result['groups']), len(result['transactions'])), (2, 1))
+
+    def start_endless_reassignment(self, topic, configs):
+        self.create_topic(topic, [[4]], {'min.insync.replicas': '1', **configs})
+        self.wait_until_leader(topic)
+        with Conn(self.cluster.broker(4).address) as conn:
+            for _ in range(100):
+                wait_for('a write succeeds', lambda: conn.produce(topic, {0: batch_of([b'x' * 4000])})[0][0] == 0)
+        with rack_fixture.spawn(self.cluster, 'partition', 'reassign', topic + '-0', '4,3') as console:
+            wait_for('the reassignment starts', lambda: any(row['topic'] == topic for row in self.cluster.console('reassignments')))
+            console.kill()
+
+    def wait_until_leader(self, topic):
+        wait_for(topic + ' has a leader', lambda: self.partitions().get((topic, 0), [-1])[0] > 0)
+
+    @unittest.skipUnless(FULL, 'needs ALL_VARIANTS=1')
+    def test_reassignments_and_then_the_quorum(self):
+        run(self.cluster, 'cluster', 'throttle', '1KiB')
+        self.start_endless_reassignment('moving', {})
+        self.start_endless_reassignment('unclean', {'unclean.leader.election.enable': 'true'})
+        result = self.fail_and_compare(self.what_if('--rack', 'a'))
+        self.assertEqual([result['partitions'].pop(('unclean', 0)), result['partitions']['moving', 0]], ['unclean-election', 'offline'])
+        report = self.what_if('--broker', '2')
+        self.assertEqual((report['quorum']['lost'], report['quorum']['voters_left']), (True, 1))
+        self.assertIn('down already: 1,4', ' '.join(report['notes']))
+        report['complete'] = True  # The coordinators that are down cannot list their groups.
+        self.assertIn('writes-time-out', self.fail_and_compare(report, result)['partitions'].values())
+
+    @unittest.skipUnless(FULL, 'needs ALL_VARIANTS=1')
+    def test_the_moves_remove_the_risk(self):
+        script = run(self.cluster, 'cluster', 'what-if', '--rack', 'a', '--commands', status=2)
+        path = os.path.dirname(os.path.abspath(cluster_fixture.BARNABAS)) + os.pathsep + os.environ['PATH']
+        done = subprocess.run(['bash', '-c', script], env=dict(self.cluster.environment, PATH=path), capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.wait_until_all_works()
+        report = self.what_if('--rack', 'a', status=0)
+        self.assertEqual(report['partitions'], [])
+        self.fail_and_compare(report)
+
+
+if __name__ == '__main__':
+    unittest.main()
