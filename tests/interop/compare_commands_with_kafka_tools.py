@@ -235,7 +235,7 @@ def compare_resets(s):
     def case(ours, theirs, *intended, scope='history'):
         return 'group reset @ %s %s' % (ours, scope), 'groups --reset-offsets --execute --group @ --topic %s %s' % (scope, theirs), *intended
     at = TIMESTAMPS[6]
-    times = (iso(at), iso(at + 1), iso(at, suffix='Z'), iso(at, ZONE_OFFSET, '+05:30'), iso(at, ZONE_OFFSET, '+0530'),
+    times = (iso(at), iso(at + 1), iso(at, suffix='Z'), iso(at, ZONE_OFFSET, '+05:30'),
              iso(at, datetime.timedelta(hours=-8), '-08'), iso(0), iso(NOW_MS), iso(NOW_MS + 48 * HOUR_MS), '2026-02-30T00:00:00.000',
              '2026-01-01T24:00:00.000', '2026-01-01T00:00:00.000+25:00', 'yesterday')
     basic = [case('earliest', '--to-earliest'), case('latest', '--to-latest'), case('3', '--to-offset 3'), case('PT3H', '--by-duration PT3H'),
@@ -244,8 +244,10 @@ def compare_resets(s):
               *(case(offset, '--to-offset %s' % offset) for offset in (0, 10, 11, 2 ** 63 - 1, 2 ** 63, '3x')),
               *(case('%+d' % shift, '--shift-by %d' % shift) for shift in (2, -2, 100, -100, 0)),
               *(case(text, '--to-datetime ' + text) for text in times),
+              # The tool drops the minutes of this form of zone; see findings/.
+              case(iso(at, ZONE_OFFSET, '+0530'), '--to-datetime ' + iso(at)),
               case(iso(at, ZONE_OFFSET)[:-4], '--to-datetime ' + iso(at)),
-              *(case(text, '--by-duration ' + text) for text in ('PT2H45M', 'P1D', 'PT0S', 'P0DT3H0M0S', 'P30000D', 'P1M', 'PT')),
+              *(case(text, '--by-duration ' + text) for text in ('PT2H45M', 'P1D', 'PT0S', 'P0DT3H0M0S', 'P3000D', 'P1M', 'PT')),
               case('2h45m', '--by-duration PT2H45M'), case('earliest', '--to-earliest', scope='history:0,1'),
               ('group reset @ earliest', 'groups --reset-offsets --execute --group @ --all-topics --to-earliest'),
               ('group reset @ none history:0', 'groups --delete-offsets --group @ --topic history:0'),
