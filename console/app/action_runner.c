@@ -8,6 +8,7 @@
 
 #include <signal.h>
 #include <string.h>
+#include <sys/param.h>
 #include <uv.h>
 
 #include "common/base/assert.h"
@@ -363,8 +364,9 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
     run->plan_printed = run->interrupted = false;
     run->message[0] = '\0';
     uv_loop_init(&p.loop);
-    if (poll_new(&p.loop, o->target.bootstrap, o->target.connection, POLL_STAGE_MS, o->timeout_ms,
-                 &events, &p, &p.poll, &p.start_error) == ERR_NONE) {
+    if (poll_new(&p.loop, o->target.bootstrap, o->target.connection,
+                 MAX(POLL_STAGE_MS, options_stage_ms(o)), o->timeout_ms, &events, &p, &p.poll,
+                 &p.start_error) == ERR_NONE) {
         enum err e =
             admin_client_new(&p.loop, o->target.bootstrap, o->target.connection, &p.client, NULL);
         /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */

@@ -190,7 +190,8 @@ static const struct option_row rows[] = {
      "the output format (default: table). CSV has plain numbers without units, raw has only the "
      "values of committed records, and JSON is described in console/docs/json.md",
      .parse = parse_format},
-    {"timeout", 0, "SECONDS", "how long to wait for the cluster (default: 5)",
+    {"timeout", 0, "SECONDS",
+     "how long to wait for the cluster; a slow broker gets a quarter of it (default: 5)",
      .parse = parse_timeout, .is_general = true},
     {"interval", 0, "SECONDS", "refresh interval (default: 2)", .parse = parse_interval},
     {"theme", 0, "dark|light|colour-blind", "the colours of the console (default: dark)",
@@ -634,6 +635,13 @@ enum err options_parse_prompt(const struct command_call *call, struct options *o
     set_words(out, a.words, a.word_count);
     enum err e = store_options(out, &a, call->command, text);
     return e != ERR_NONE ? e : prepare_command(out, text);
+}
+
+int64_t options_stage_ms(const struct options *o)
+{
+    /* A poll has up to four slow stages. One slow broker must not use up the whole timeout, or the
+     * other brokers' data would be lost too. */
+    return o->timeout_ms / 4;
 }
 
 static enum err apply_display_setting(void *ctx, const struct ini_entry *e, struct err_text *text)

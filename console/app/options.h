@@ -104,6 +104,9 @@ enum err options_merge_new_topic(struct options *o, struct err_text *text);
 enum err options_take_replay_argument(struct options *o, struct err_text *text);
 enum err options_require_dry_run_for_csv(struct options *o, struct err_text *text);
 
+/* Returns how long a stage of a poll waits for a slow broker in a shell command. */
+int64_t options_stage_ms(const struct options *o);
+
 /* Reads the display settings that no option has set from console.ini. Returns ERR_INVALID, with the
  * line in `text`, if one has an unknown value. */
 enum err options_load_display(struct options *o, struct err_text *text);

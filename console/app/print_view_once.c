@@ -320,13 +320,13 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     struct once o = {.options = options, .duration_ms = duration_ms};
     struct err_text text;
     uv_loop_init(&o.loop);
-    /* Polling the cluster takes up to four slow stages of requests, so allow each stage a quarter
-     * of the timeout. One slow broker then cannot prevent the other brokers' data from being
-     * printed. */
-    int64_t stage_ms = options->timeout_ms / 4;
+    /* A slow broker is what a report of health is about, so it must not delay one. */
+    bool reports_health =
+        options->check || (options->command != NULL && options->command->view == &view_overview);
+    int64_t stage_ms = options_stage_ms(options);
     if (poll_new(&o.loop, options->target.bootstrap, options->target.connection,
-                 stage_ms < POLL_STAGE_MS ? stage_ms : POLL_STAGE_MS, options->timeout_ms, &events,
-                 &o, &o.poll, &text) != ERR_NONE) {
+                 reports_health ? MIN(stage_ms, POLL_STAGE_MS) : stage_ms, options->timeout_ms,
+                 &events, &o, &o.poll, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         poll_scope_free(scope);
         uv_loop_close(&o.loop);

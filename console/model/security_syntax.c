@@ -492,7 +492,8 @@ static const char *parse_limit(const struct parser *p, const struct quota_info *
     }
     bool is_size = info->unit == NULL && text_parse_size(word, &bytes);
     double limit = is_size ? (double)bytes : strtod(word, &end);
-    return (is_size || *end == '\0') && limit > 0 && limit <= (double)INT64_MAX
+    bool is_decimal = !is_size && *end == '\0' && strpbrk(word, "xX") == NULL;
+    return (is_size || is_decimal) && limit > 0 && limit <= (double)INT64_MAX
                ? quota_value(p->arena, limit)
                : NULL;
 }

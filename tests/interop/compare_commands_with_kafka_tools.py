@@ -293,7 +293,9 @@ def compare_quotas(s):
     s.compare(lambda name: s.must(add.replace('@', name) + 'producer_byte_rate=5,request_percentage=9'), quotas,
               ('quota delete user=@ produce', 'configs --alter --user @ --delete-config producer_byte_rate'),
               ('quota delete user=@', 'configs --alter --user @ --delete-config producer_byte_rate,request_percentage'),
-              ('quota delete user=@ produce fetch', 'configs --alter --user @ --delete-config producer_byte_rate,consumer_byte_rate'))
+              ('quota delete user=@ produce fetch', 'configs --alter --user @ --delete-config producer_byte_rate,consumer_byte_rate', ACCEPTS))
+    s.must(add.replace('@', 'partial') + 'producer_byte_rate=5')
+    s.same('the notice of a quota that is not set', 'consumer_byte_rate is not set' in s.console('quota delete user=partial produce fetch').stdout, True)
     s.compare(lambda _: s.tool('configs --alter --ip 10.1.2.3 --delete-config connection_creation_rate'),
               lambda _: s.must('configs --describe --entity-type ips'),
               *(('quota set ip=%s connections=%s' % pair, 'configs --alter --ip %s --add-config connection_creation_rate=%s' % pair)
@@ -361,7 +363,7 @@ def compare_partitions(s):
               ('partition reassign @-5 1,2', reassignment([1, 2], 5)))
     elect = 'elect --topic @ --election-type %s --partition %d'
     s.compare(reorder, settled, *(('partition elect @-%d' % partition, elect % ('preferred', partition)) for partition in (0, 1, 5)),
-              ('partition elect-unclean @-0 --confirm @-0', elect % ('unclean', 0)))
+              ('partition elect-unclean @-0 --confirm @-0', elect % ('unclean', 0), REFUSES))
     s.compare(nothing, nothing, ('broker unregister 9 --confirm 9', 'cluster unregister --id 9'),
               ('transaction abort @ --confirm @', 'transactions describe --transactional-id @'))
 

@@ -142,6 +142,16 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
                                                : now.items[i].value);
         }
     }
+    for (int i = 0; c->kind == SECURITY_QUOTA && i < c->entries.count; i++) {
+        const struct security_entry *wanted = &c->entries.items[i];
+        bool exists = wanted->quota == NULL;
+        for (int k = 0; !exists && k < plan->row_count; k++) {
+            exists = strstr(plan->rows[k].topic, wanted->quota) != NULL;
+        }
+        if (!exists) {
+            text_add(action_add_notice(plan), "%s is not set.", wanted->quota);
+        }
+    }
     /* A mistyped revocation must not look like a success. */
     if (plan->row_count == 0) {
         err_set(text, "no %s matches; see `%s list`", security_kinds[c->kind].noun,
