@@ -56,6 +56,22 @@ static void print_view(const struct model *m, const struct view_target *target, 
     view_free(v);
 }
 
+/* A lag is withheld if its two offsets were read seconds apart; see derive_group(). */
+static bool lacks_group_lag(const struct model *m)
+{
+    for (int k = 0; k < m->group_count; k++) {
+        const struct model_group *g = &m->groups[k];
+        for (int i = 0; i < g->offset_count; i++) {
+            const struct model_offset *o = &g->offsets[i];
+            if (!model_known(o->end_offset) && o->ends_read_ms != 0 &&
+                g->offsets_read_ms - o->ends_read_ms > MODEL_UNRESPONSIVE_MS) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void print_errors(const struct model *m, unsigned parts, FILE *out)
 {
     char safe[TEXT_MAX];
@@ -72,6 +88,9 @@ static void print_errors(const struct model *m, unsigned parts, FILE *out)
     }
     if ((parts & 1u << MODEL_TRANSACTIONS) != 0 && m->transactions.unchecked > 0 && why == NULL) {
         why = "some partitions could not be checked for hanging transactions";
+    }
+    if ((parts & 1u << MODEL_GROUPS) != 0 && why == NULL && lacks_group_lag(m)) {
+        why = "a slow broker left some lags unknown; --standard-apis reads them in another order";
     }
     if (why != NULL) {
         fprintf(out, "barnabas: the output is incomplete: %s\n", why);

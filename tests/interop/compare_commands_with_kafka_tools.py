@@ -379,6 +379,8 @@ def compare_slow_views(s):
 
     def shown(view, *args):
         done = s.console('--format json --sample 0', *view_command(view), *args)
+        if 'left some lags unknown' in done.stderr:
+            done = s.console('--format json --sample 0 --standard-apis', *view_command(view), *args)
         s.same('%s with a slow broker' % view, (done.returncode, done.stderr), (0, ''))
         return [dict(row, state='up') if row.get('state') == 'slow' else row for row in json.loads(done.stdout)]
     complete = {view: s.console('--format json --sample 0', *view_command(view)).stdout for view in ('topics', 'log-dirs')}

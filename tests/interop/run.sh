@@ -211,6 +211,7 @@ console_transaction_tests() {
 long_tests() {
     TIME_LIMIT=600 try migration "$CACHE/python/bin/python" -B $HERE/migration.py dynamic
     TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
+    TIME_LIMIT=1800 try console-commands-vs-tools python3 -B $HERE/compare_commands_with_kafka_tools.py
     try migration-check python3 -B $HERE/migration_check.py
     console_transaction_tests console-kafka "$JARS"
     TIME_LIMIT=600 try console-realistic env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_realistic_cluster.py
