@@ -1,0 +1,346 @@
+"""Tests `change undo` for every action in the command table, also after another operator's change.
+
+ACTIONS='partition lead,acl allow' selects rows. Set APACHE_KAFKA_JARS to run against Apache Kafka (see
+apache_kafka_fixture.py).
+"""
+import glob
+import itertools
+import json
+import os
+import re
+import shlex
+import subprocess
+import unittest
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Callable
+
+from apache_kafka_fixture import JARS, ApacheCluster
+from cluster_fixture import BARNABAS, Cluster, free_ports, need, wait_for
+from tmux_driver import STATE, Terminal
+
+ROOT = Path(__file__).resolve().parents[2]
+SETTINGS = ['auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=2',
+            'transaction.state.log.num.partitions=1', 'transaction.state.log.replication.factor=2',
+            'transaction.state.log.min.isr=1', 'group.initial.rebalance.delay.ms=0', 'super.users=User:ANONYMOUS',
+            'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer']
+# The replicas and leader of each partition. As after a restart, the preferred replica does not lead all of them.
+LAYOUT = {'t-0': ([1, 2], 2), 't-1': ([1, 2], 1), 't-2': ([1, 2], 1), 't-3': ([2, 1], 1)}
+cluster = None
+
+
+def start_cluster():
+    """Starts three nodes with topic t, unless they are running. Broker 1 has three log directories."""
+    global cluster
+    if cluster is None:
+        cluster = (ApacheCluster if JARS else Cluster)(3, *SETTINGS)
+        cluster.broker(1).more_dirs = [directory(2), directory(3)]
+        cluster.start()
+        run('topic create t %d 2' % len(LAYOUT))
+        cluster.wait_in_sync('t', len(LAYOUT), replicas=2)
+        for number in range(len(LAYOUT)):
+            cluster.kcat('-P', '-t', 't', '-p', str(number), data=(b'x' * 9999 + b'\n') * 10)
+
+
+def directory(number):
+    return cluster.broker(1).data + ('' if number == 1 else str(number))
+
+
+def execute(line, operator='ann', status=0):
+    """Each operator has a journal. {dN} stands for log directory N of broker 1."""
+    line = re.sub(r'\{d(\d)\}', lambda match: directory(int(match[1])), line)
+    state = STATE.name if operator == 'ann' else os.path.join(STATE.name, operator)
+    done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, '--timeout', '60', *shlex.split(line)], input='secret\n',
+                          capture_output=True, text=True, timeout=180, env=dict(os.environ, XDG_STATE_HOME=state))
+    assert done.returncode == status, '%s: status %d\n%s%s' % (line, done.returncode, done.stdout, done.stderr)
+    return done.stdout
+
+
+def run(line, operator='bob', status=0):
+    return json.loads(execute(line + ' --format json', operator, status))
+
+
+def partitions():
+    """Returns {name: (replicas, leader)} once every replica is in sync."""
+    def settled():
+        rows = run('partition list')
+        return all(r['in_sync'] and not r['adding'] and not r['removing'] for row in rows for r in row['replicas']) and rows
+    return {'%(topic)s-%(partition)d' % row: ([r['broker'] for r in row['replicas']], row['leader'])
+            for row in wait_for('the end of all reassignments', settled)}
+
+
+def reassign(name, replicas):
+    run('partition reassign %s %s' % (name, ','.join(map(str, replicas))))
+    wait_for('the reassignment of ' + name, lambda: partitions()[name][0] == list(replicas))
+
+
+def apply_layout():
+    for name, (replicas, leader) in partitions().items():
+        if name in LAYOUT and (replicas, leader) != LAYOUT[name]:
+            reassign(name, LAYOUT[name][0])
+            run('partition lead %s %d' % (name, LAYOUT[name][1]))
+            reassign(name, LAYOUT[name][0])
+
+
+def reassign_elsewhere(name, before, after):
+    others = [broker for broker in (1, 2, 3) if broker != before[1]]
+    reassign(name, next(order for order in itertools.permutations(others) if list(order) != after[0]))
+
+
+def directories():
+    """Reads the locations of the replicas of broker 1 from its disk."""
+    return {name: number for number in (1, 2, 3) for name in glob.glob('t-?', root_dir=directory(number))}
+
+
+def gather_replicas():
+    apply_layout()
+    for number in 2, 3:
+        run('broker uncordon 1 {d%d}' % number)
+    for name, number in directories().items():
+        if number != 1:
+            run('partition move-dir %s 1 {d1}' % name)
+
+
+def move_to_third_directory(name, before, after):
+    run('partition move-dir %s 1 {d%d}' % (name, 6 - before - after))
+
+
+def settings(command):
+    return lambda: {row['name']: (row['value'], row['source']) for row in run(command)}
+
+
+def offsets():
+    return {'%(topic)s-%(partition)d' % row: row['committed'] for row in run('group describe g --sample 0')[0]['offsets']}
+
+
+def acls():
+    return {'%(principal)s %(permission)s %(operation)s %(resource)s' % row: True for row in run('acl list')}
+
+
+def quotas():
+    return {row['quota']: row['limit'] for row in run('quota list')}
+
+
+def credentials():
+    return {row['principal'] + c['mechanism']: c['iterations'] for row in run('user list') for c in row['credentials']}
+
+
+def commands(*lines):
+    return lambda *_: [run(line) for line in lines]
+
+
+def open_transaction():
+    producer = subprocess.Popen(['kcat', '-b', cluster.bootstrap, '-P', '-t', 't', '-X', 'transactional.id=payments',
+                                 '-X', 'transaction.timeout.ms=600000'], stdin=subprocess.PIPE, stderr=subprocess.DEVNULL)
+    unittest.addModuleCleanup(lambda: (producer.kill(), producer.communicate()))
+    producer.stdin.write(b'x\n' * 50000)  # kcat reads its input in blocks.
+    producer.stdin.flush()
+    wait_for('an open transaction', lambda: 'Ongoing' in execute('transaction list --sample 0 --format json'))
+
+
+def start_fourth_broker():
+    settings = dict(setting.split('=', 1) for setting in cluster.broker(1).settings)
+    port = free_ports(1)[0]
+    settings.update({'node.id': 4, 'process.roles': 'broker', 'listeners': 'PLAINTEXT://127.0.0.1:%d' % port})
+    return cluster.broker_type(*['%s=%s' % pair for pair in settings.items()]).start()
+
+
+def stop_fourth_broker():
+    start_fourth_broker().stop()
+    wait_for('broker 4 is fenced', lambda: not any(b['id'] == 4 and b['alive'] for b in run('broker list --sample 0')))
+
+
+def lose_last_in_sync_replica():
+    fourth = start_fourth_broker()
+    run('topic create lost 1 1')
+    reassign('lost-0', [4, 3])
+    cluster.broker(3).stop()
+    cluster.wait_in_sync('lost', 1, replicas=1)
+    fourth.stop()
+    cluster.broker(3).start()
+    wait_for('lost-0 is offline', lambda: cluster.partitions('lost')[0]['leader'] is None)
+    wait_for('broker 3 is back', lambda: any(b['id'] == 3 and b['alive'] for b in run('broker list --sample 0')))
+
+
+@dataclass
+class Reversible:
+    arguments: str
+    read: Callable  # Returns {object: value}.
+    # Another operator's change. It receives the first changed object with its old and new value.
+    intervene: Callable
+    prepare: Callable = commands()
+    confirm: str = ''
+    conflicts: bool = True  # False if an object can only exist or not, so that the other operator restores it.
+
+
+@dataclass
+class Irreversible:
+    arguments: str
+    reason: str
+    prepare: Callable = commands()
+
+
+@dataclass
+class Elsewhere:
+    """An action that needs a special cluster. The named test calls `change undo` after it."""
+    path: str
+
+
+def of_partitions(arguments, prepare=apply_layout):
+    return Reversible(arguments, partitions, reassign_elsewhere, prepare)
+
+
+def of_settings(noun, target, key, other):
+    """Sets `key` and one more setting. Then the other operator sets `key` again."""
+    read = settings('%s describe-config %s' % (('broker', '2') if noun == 'cluster' else (noun, target)))
+    command = '%s alter-config %s %s' % (noun, target, key)
+    return Reversible('%s %s=2000000 %s' % (target, key, other), read, commands(command + '=9000000'), commands(command))
+
+
+# Actions that disturb the cluster come last.
+ACTIONS = {
+    'partition lead': of_partitions('t-0 1'),
+    'partition elect': of_partitions('t'),
+    'partition reassign': of_partitions('t-0 1,3'),
+    'topic set-replicas': of_partitions('t 3'),
+    'broker evacuate': of_partitions('1'),
+    'broker restore': of_partitions('2', lambda: (apply_layout(), run('broker evacuate 2'))),
+    'broker drain': of_partitions('2'),
+    'broker fill': of_partitions('3'),
+    'cluster balance-leaders': of_partitions(''),
+    'cluster balance-bytes': of_partitions(''),
+    'change undo': of_partitions('last', lambda: (apply_layout(), run('partition lead t-1 2', 'ann'))),
+    'change resume': Elsewhere('tests/console/test_evacuate_broker.py'),
+    'partition move-dir': Reversible('t-1 1 {d2}', directories, move_to_third_directory, gather_replicas),
+    'broker empty-dir': Reversible('1 {d1}', directories, move_to_third_directory, gather_replicas),
+    'broker cordon': Reversible('1 {d2}', settings('broker describe-config 1'), commands('broker cordon 1 {d3}'),
+                                commands("broker uncordon 1 '*'")),
+    'broker uncordon': Reversible('1 {d2}', settings('broker describe-config 1'), commands('broker cordon 1 {d3}'),
+                                  commands("broker uncordon 1 '*'", 'broker cordon 1 {d2}')),
+    # Kafka 4.4.0 reports 0.250 as 0.25.
+    'topic alter-config': of_settings('topic', 't', 'max.message.bytes', 'min.cleanable.dirty.ratio=0.250'),
+    'broker alter-config': of_settings('broker', '3', 'log.flush.interval.messages', 'log.index.interval.bytes=8192'),
+    'cluster alter-config': of_settings('cluster', '', 'log.cleaner.delete.retention.ms', 'message.max.bytes=3000000'),
+    'group reset': Reversible('g 2 t', offsets, commands('group reset g 7 t-0'), commands('group reset g 5 t')),
+    'user create': Reversible('carol', credentials, commands('user set-password carol scram-sha-256 iterations=8192'),
+                              confirm='carol'),
+    'acl allow': Reversible('dave read,write topic:a', acls, commands('acl delete dave read'), conflicts=False),
+    'acl deny': Reversible('erin read,write topic:a', acls, commands('acl delete erin read'), conflicts=False),
+    'acl delete': Reversible('fred', acls, commands('acl allow fred read topic:a'),
+                             commands('acl allow fred read,write topic:a'), conflicts=False),
+    'quota set': Reversible('user=gail fetch=1MB produce=2MB', quotas, commands('quota set user=gail fetch=9MB'),
+                            commands('quota set user=gail fetch=3MB')),
+    'quota delete': Reversible('user=gail', quotas, commands('quota set user=gail fetch=9MB'),
+                               commands('quota set user=gail fetch=3MB produce=4MB')),
+    'user set-password': Irreversible('hugo', 'never reveal a credential', commands('user create hugo')),
+    'user delete': Irreversible('iris --confirm iris', 'never reveal a credential', commands('user create iris')),
+    'cluster throttle': Irreversible('500MB', 'set the rate again'),
+    'topic create': Irreversible('new 1 1', 'may already hold records'),
+    'topic add-partitions': Irreversible('small 2 --confirm small', 'partitions cannot be removed', commands('topic create small 1 1')),
+    'topic delete': Irreversible('old --confirm old', 'cannot be restored', commands('topic create old 1 1')),
+    'group delete': Irreversible('h --confirm h', "group's offsets", commands('group reset h 1 t')),
+    'transaction abort': Irreversible('payments --confirm payments', 'cannot be committed', open_transaction),
+    'partition skip-damage': Elsewhere('tests/integration/test_damage.py'),
+    'broker unregister': Irreversible('4 --confirm 4', 'start it again', stop_fourth_broker),
+    'partition elect-unclean': Irreversible('lost-0 --confirm lost-0', 'are lost', lose_last_in_sync_replica),
+}
+
+
+class Table(unittest.TestCase):
+    def test_every_action_has_a_row(self):
+        source = (ROOT / 'console/app/command_table.c').read_text()
+        actions = re.findall(r'\{"([a-z -]+)",(?:(?!\{").)*?\.action = ', source, re.DOTALL)
+        self.assertEqual(len(actions), source.count('.action = '))
+        self.assertEqual(sorted(actions), sorted(ACTIONS))
+        for row in ACTIONS.values():
+            if isinstance(row, Elsewhere):
+                self.assertIn("'change', 'undo'", (ROOT / row.path).read_text())
+
+
+class Undo(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        start_cluster()
+
+    def assert_state(self, row, expected):
+        """Another broker may report the result of a command a moment later."""
+        try:
+            wait_for('', lambda: row.read() == expected, 10)
+        except AssertionError:
+            self.assertEqual(row.read(), expected)
+
+    def change(self, name, row):
+        """Returns the change's id, and the state before and after it."""
+        row.prepare()
+        before = row.read()
+        result = run('%s %s' % (name, row.arguments), 'ann')
+        self.assertIsNone(result['irreversible_reason'])
+        wait_for('the effect of ' + name, lambda: row.read() != before)
+        return result['id'], before, row.read()
+
+    def check_reversible(self, name, row):
+        undo = 'change undo %s' + (' --confirm ' + row.confirm if row.confirm else '')
+        change, before, _ = self.change(name, row)
+        self.assertEqual(run(undo % change, 'ann')['left_out'], [])
+        self.assert_state(row, before)
+        self.assertIn('already undone', run(undo % change, 'ann', status=1)['message'])
+
+        change, before, after = self.change(name, row)
+        first = min(key for key in {**before, **after} if before.get(key) != after.get(key))
+        row.intervene(first, before.get(first), after.get(first))
+        wait_for("the other operator's change", lambda: row.read() != after)
+        theirs = row.read()
+        touched = [key for key in {**after, **theirs} if theirs.get(key) != after.get(key)]
+        result = run(undo % change, 'ann', status=int(row.conflicts))
+        expected = {**before, **{key: theirs.get(key) for key in touched}}
+        self.assert_state(row, {key: value for key, value in expected.items() if value is not None})
+        self.assertEqual(len(result['left_out']), int(row.conflicts), result)
+        for omission in result['left_out']:
+            self.assertIn('since', omission['reason'])
+            self.assertNotRegex(result['message'], '^(Undone|Done)')
+            self.assertRegex(execute(undo % change, status=1), '%s.*  left out: .*since' % re.escape(omission['name']))
+
+    def check_irreversible(self, name, row):
+        row.prepare()
+        explanation = 'cannot be undone: .*' + row.reason
+        self.assertRegex(execute('%s %s --dry-run' % (name, row.arguments)), explanation)
+        change = run('%s %s' % (name, row.arguments), 'ann')['id']
+        self.assertRegex(run('change undo ' + change, 'ann', status=1)['message'], explanation)
+        self.assertRegex(execute('change describe ' + change), explanation)
+
+    def test_actions(self):
+        for name in os.environ['ACTIONS'].split(',') if 'ACTIONS' in os.environ else ACTIONS:
+            with self.subTest(name):
+                if isinstance(ACTIONS[name], Reversible):
+                    self.check_reversible(name, ACTIONS[name])
+                elif isinstance(ACTIONS[name], Irreversible):
+                    self.check_irreversible(name, ACTIONS[name])
+
+
+class History(unittest.TestCase):
+    def test_a_change_is_opened_and_undone_with_keys(self):
+        start_cluster()
+        change = run('topic alter-config t segment.index.bytes=4096 segment.jitter.ms=5', 'ann')['id']
+        run('topic alter-config t segment.jitter.ms=9')
+        terminal = Terminal('%s -b %s' % (os.path.abspath(BARNABAS), cluster.bootstrap), columns=120)
+        self.addCleanup(terminal.close)
+        terminal.expect('^barnabas overview')
+        for keys, expected in [([':change list', 'Enter'], r'Alter configs of topic t +done +yes +2 '),
+                               (['Enter'], r'^segment.index.bytes +none +4096'),
+                               (['B'], 'cannot be resumed'),
+                               (['b'], r'segment.jitter.ms +left out: it has changed since, from 5 to 9'),
+                               (['y'], r'^Partly undone: 1 restored, 1 left out'),
+                               (['Space'], r'^status: partly undone'),
+                               (['Escape'], r'Undo: Alter configs of topic t +partly done')]:
+            terminal.keys(*keys)
+            terminal.expect(expected)
+        self.assertEqual([(row['name'], row['before'], row['after']) for row in run('change describe ' + change, 'ann')['changes']],
+                         [('segment.index.bytes', None, '4096'), ('segment.jitter.ms', None, '5')])
+        self.assertRegex(execute('change describe last'), r'segment.jitter.ms +left out: it has changed since')
+        self.assertIn('is not in the journal', run('change describe 1', 'ann', status=1)['message'])
+
+
+if __name__ == '__main__':
+    need('kcat', 'tmux')
+    unittest.main()
