@@ -35,7 +35,7 @@ module(console_kinds FOLDERS actions/kinds USES console_journal LINKS PkgConfig:
 module(console_actions FOLDERS actions USES console_journal console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_restart FOLDERS restart USES console_journal LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
-module(console_views FOLDERS ui/views USES console_records console_term)
+module(console_views FOLDERS ui/views USES console_journal console_records console_term)
 module(console_ui FOLDERS ui USES console_journal console_views)
 module(console_app FOLDERS app USES console_ui console_kinds console_actions console_recording console_migration console_restart
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

@@ -1,13 +1,81 @@
 #include "console/app/change_commands.h"
 
+#include <string.h>
+
+#include "console/actions/journal/change_history.h"
+#include "console/app/print_view_once.h"
 #include "console/app/run_action.h"
+
+void change_commands_print_json(const struct view *v, FILE *to)
+{
+    json_t *value = change_history_json(v->history, v->id == VIEW_CHANGE);
+    json_dumpf(value, to, JSON_INDENT(2) | JSON_ENSURE_ASCII | JSON_ENCODE_ANY);
+    fputc('\n', to);
+    json_decref(value);
+}
+
+static void print_list(const struct change_history *h)
+{
+    char title[TEXT_MAX];
+    char user[TEXT_MAX];
+    char status[TEXT_MAX];
+    for (const struct change *c = h->changes; c < h->changes + h->count; c++) {
+        const struct journal_entry *r = c->entry;
+        bool undone = r->undone_by[0] != '\0';
+        text_sanitize(undone ? r->undone_by : change_status(c), status);
+        if (c->listed) {
+            printf("%s  %s, by %s: %s%s%s\n", r->id, text_sanitize(r->title, title),
+                   text_sanitize(r->user, user), undone ? "undone by " : "", status,
+                   strcmp(status, "interrupted") != 0 ? ""
+                   : r->reversible                    ? " (resume, undo or forget it)"
+                                                      : " (resume or forget it)");
+        }
+    }
+}
+
+/* Prints one change, or the list if `id` is NULL. */
+static int print_changes(const struct options *o, const char *id)
+{
+    char safe[TEXT_MAX];
+    struct view *v = view_new(&(struct view_target){
+        .id = id == NULL ? VIEW_CHANGES : VIEW_CHANGE, .change = id, .broker = MODEL_NO_BROKER});
+    view_read_changes(v);
+    bool complete = v->history->error.text[0] == '\0';
+    if (o->format == FORMAT_JSON) {
+        change_commands_print_json(v, stdout);
+    } else if (id == NULL) {
+        print_list(v->history);
+    } else {
+        print_view_table(v, stdout);
+    }
+    if (!complete) {
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(v->history->error.text, safe));
+    } else if (v->history->older_count > 0) {
+        fprintf(stderr, "barnabas: %d older journal entries are not listed\n",
+                v->history->older_count);
+    }
+    view_free(v);
+    return fflush(stdout) != 0 ? RUN_ACTION_UNKNOWN
+           : complete          ? RUN_ACTION_DONE
+                               : RUN_ACTION_FAILED;
+}
 
 int change_commands_list(const struct options *o)
 {
+    return print_changes(o, NULL);
+}
+
+int change_commands_describe(const struct options *o)
+{
+    struct journal_entry *entry = NULL;
+    struct err_text text;
     struct journal *journal = journal_new();
-    journal_print(journal, o->format == FORMAT_JSON, stdout);
+    int status = journal_load(journal, o->words[0], &entry, &text) == ERR_NONE
+                     ? print_changes(o, entry->id)
+                     : run_action_fail(o, RUN_ACTION_FAILED, text.text);
+    journal_entry_free(entry);
     journal_free(journal);
-    return fflush(stdout) == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
+    return status;
 }
 
 int change_commands_forget(const struct options *o)

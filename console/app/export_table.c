@@ -8,6 +8,7 @@
 
 #include "common/base/mem.h"
 #include "console/term/screen.h"
+#include "console/app/change_commands.h"
 #include "console/app/json_output.h"
 #include "console/app/record_output.h"
 
@@ -40,6 +41,8 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
         print_records(v, path, to);
     } else if (v->id == VIEW_CONTEXTS && ends_in(path, ".json")) {
         json_print_contexts(v->contexts, to);
+    } else if (v->history != NULL && ends_in(path, ".json")) {
+        change_commands_print_json(v, to);
     } else if (ends_in(path, ".csv")) {
         table_print_csv(&v->table, to);
     } else if (ends_in(path, ".json")) {
@@ -68,7 +71,7 @@ static void write_rows(struct ui *ui, const char *path)
     bool unread = v->id == VIEW_CONTEXTS ? v->contexts == NULL
 
                                          : ui_displayed_model(ui) == NULL;
-    if (json && (v->id == VIEW_HELP || unread)) {
+    if (json && (v->id == VIEW_HELP || unread || (v->ops->shows_changes && v->history == NULL))) {
         ui_set_message(ui, STYLE_NORMAL, "this screen has no data to export as JSON");
         return;
     }

@@ -148,6 +148,9 @@ static void process_ui_output(struct app *app)
     executor_advance(&app->executor);
     record_session_update(&app->records);
     update_context_monitor(app);
+    if (ui_view(&app->ui)->ops->shows_changes) {
+        view_read_changes(ui_view(&app->ui));
+    }
     poll_set_interval(app->poll, app->ui.interval_ms);
     poll_set_paused(app->poll, app->ui.paused);
     if (app->ui.refresh) {

@@ -42,17 +42,22 @@ static void print_csv(const struct model *m, const struct view_target *target, F
     view_free(v);
 }
 
-static void print_view(const struct model *m, const struct view_target *target, FILE *out)
+void print_view_table(struct view *v, FILE *out)
 {
     char safe[TEXT_MAX];
-    struct view *v = view_new(target);
     struct cell line = {.style = STYLE_NORMAL};
-    view_show(v, m);
     for (int i = 0; v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
         fprintf(out, "%s\n", text_sanitize(line.text, safe));
         line.text[0] = '\0';
     }
     table_print(&v->table, out);
+}
+
+static void print_view(const struct model *m, const struct view_target *target, FILE *out)
+{
+    struct view *v = view_new(target);
+    view_show(v, m);
+    print_view_table(v, out);
     view_free(v);
 }
 

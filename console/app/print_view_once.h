@@ -40,5 +40,7 @@ int64_t once_broker_sampling_ms(const struct options *o, const struct model *m);
 int poll_snapshot_once(const struct options *o, struct poll_scope *scope,
                        once_duration *duration_ms, const struct model **m,
                        char why[ONCE_ERROR_BYTES]);
+/* Prints the header lines and the table of a loaded view. */
+void print_view_table(struct view *v, FILE *out);
 
 #endif

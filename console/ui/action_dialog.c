@@ -402,6 +402,19 @@ static void abort_transaction(struct ui *ui)
     }
 }
 
+/* Returns the id of the change that is open or selected, or NULL. */
+static const char *selected_change(const struct ui *ui)
+{
+    const struct row *row = ui_view(ui)->id == VIEW_CHANGES ? selected_row(ui) : NULL;
+    return row != NULL ? row->id.name : ui_view(ui)->scope.change;
+}
+
+/* Returns the change that a command names, or else the selected one, or else "last". */
+static const char *change_id(const struct ui *ui, const char *const words[], int count)
+{
+    return count > 0 ? words[0] : selected_change(ui) != NULL ? selected_change(ui) : "last";
+}
+
 static bool takes(const struct command *c, const char *first_arguments)
 {
     return strncmp(c->synopsis, first_arguments, strlen(first_arguments)) == 0;
@@ -426,7 +439,7 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
     bool needs_group = takes(c, "GROUP TO") && omits_group(ui, words, count);
     bool needs_broker = count == 0 && strcmp(c->synopsis, "BROKER") == 0;
     if (count == 0 && takes(c, "ID|last")) {
-        named[count++] = "last";
+        named[count++] = change_id(ui, words, 0);
         words = named;
     } else if (needs_group || needs_broker ||
                (takes(c, "TOPIC-PARTITION") && (count == 0 || strpbrk(words[0], ":-/") == NULL))) {
@@ -480,7 +493,7 @@ static void forget(struct ui *ui, const char *id)
 
 void action_dialog_forget(struct ui *ui, const struct command_call *call)
 {
-    forget(ui, call->count == 0 ? "last" : call->words[0]);
+    forget(ui, change_id(ui, call->words, call->count));
 }
 
 bool action_dialog_offer_resume(struct ui *ui)
@@ -604,6 +617,44 @@ static void prompt_quota(struct ui *ui)
     arena_free(&arena);
 }
 
+void action_dialog_list_changes(struct ui *ui, const struct command_call *call)
+{
+    (void)call;
+    view_stack_open(ui, VIEW_CHANGES);
+}
+
+void action_dialog_describe_change(struct ui *ui, const struct command_call *call)
+{
+    struct journal_entry *entry = NULL;
+    struct err_text why;
+    if (journal_load(ui->journal, change_id(ui, call->words, call->count), &entry, &why) !=
+        ERR_NONE) {
+        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+        return;
+    }
+    view_stack_push(ui, &(struct view_target){
+                            .id = VIEW_CHANGE, .change = entry->id, .broker = MODEL_NO_BROKER});
+    journal_entry_free(entry);
+}
+
+static void undo_or_resume(struct ui *ui, enum input input)
+{
+    const char *id = selected_change(ui);
+    if (reject_multiple_marks(ui, "select only one change")) {
+        return;
+    }
+    if (id == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "select a change in the list of changes (press H)");
+    } else if (input == INPUT_RESUME && action_is_running(&ui->action) &&
+               strcmp(id, ui->action.entry_id) == 0) {
+        ui->panel.hidden = false;
+    } else {
+        action_dialog_run_command(
+            ui, command_named(ui->grammar, input == INPUT_UNDO ? "change undo" : "change resume"),
+            &id, 1);
+    }
+}
+
 void action_dialog_start(struct ui *ui, enum input input)
 {
     if (input == INPUT_MOVE_DIR || input == INPUT_CORDON ||
@@ -645,6 +696,13 @@ void action_dialog_start(struct ui *ui, enum input input)
         break;
     case INPUT_DELETE:
         prompt_delete(ui);
+        break;
+    case INPUT_CHANGES:
+        view_stack_open(ui, VIEW_CHANGES);
+        break;
+    case INPUT_UNDO:
+    case INPUT_RESUME:
+        undo_or_resume(ui, input);
         break;
     case INPUT_EVACUATE:
         evacuate_or_restore(ui);

@@ -14,7 +14,9 @@ void action_dialog_edit_config(struct ui *ui);
  * group, the selected one is used. */
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
                                int count);
-/* The prompt's `change forget`. */
+/* The prompt's `change list`, `change describe` and `change forget`. */
+void action_dialog_list_changes(struct ui *ui, const struct command_call *call);
+void action_dialog_describe_change(struct ui *ui, const struct command_call *call);
 void action_dialog_forget(struct ui *ui, const struct command_call *call);
 /* Offers to resume the cluster's interrupted action, if there is one. Returns false without
  * checking if the cluster id is unknown, the console is read-only or a prompt is open. */

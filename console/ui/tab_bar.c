@@ -157,7 +157,9 @@ static void draw_line(const struct layout *l, int first, int end, int active, st
 void tab_bar_draw(const struct ui *ui, struct screen *s, int row, int bottom)
 {
     enum view_id id = ui_view(ui)->id;
-    int active = id == VIEW_HELP || id == VIEW_CONTEXTS ? -1 : active_tab(ui);
+    int active = id == VIEW_HELP || id == VIEW_CONTEXTS || ui_view(ui)->ops->shows_changes
+                     ? -1
+                     : active_tab(ui);
     struct layout l = lay_out(s, active);
     if (row < bottom) {
         draw_line(&l, 0, l.second_row, active, s, row);

@@ -64,6 +64,11 @@ set_tests_properties(console_incidents PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 7
 # ctest starts the tests with the highest cost first.
 set_tests_properties(console_cluster console_resource_use console_evacuate PROPERTIES COST 100)
 
+# tests/interop/run.sh runs all rows, on both brokers.
+add_test(NAME console_undo COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_undo.py -v Table History)
+set_tests_properties(console_undo PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+
 add_test(NAME console_log_dirs COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_log_dirs.py -v)
 set_tests_properties(console_log_dirs PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

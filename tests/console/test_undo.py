@@ -182,7 +182,7 @@ class Irreversible:
 
 @dataclass
 class Elsewhere:
-    """An action that needs a special cluster. The named test calls `change undo` after it."""
+    """An action that needs a special cluster. The named test covers its undo."""
     path: str
 
 

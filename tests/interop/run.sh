@@ -218,6 +218,8 @@ long_tests() {
     TIME_LIMIT=900 try console-what-if env APACHE_KAFKA_JARS="$JARS" ALL_VARIANTS=1 python3 -B tests/console/test_what_if.py
     TIME_LIMIT=900 try console-restart env APACHE_KAFKA_JARS="$JARS" ALL_VARIANTS=1 python3 -B tests/console/test_cluster_restart.py \
         Restart.test_killed_and_resumed Restart.test_five_brokers Restart.test_dedicated_controllers
+    TIME_LIMIT=900 try console-undo python3 -B tests/console/test_undo.py Undo
+    TIME_LIMIT=900 try console-kafka-undo env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_undo.py Undo
     try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }
 

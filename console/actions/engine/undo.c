@@ -123,6 +123,14 @@ void undo_review_outcome(struct action *a)
 {
     const struct action_plan *plan = &a->plan;
     int named = 0;
+    int skipped = plan->row_count - plan->change_count;
+    /* Such a plan has a row for each partition that the command should change. */
+    if (skipped > 0 && a->spec.entry == NULL &&
+        (plan->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) != 0) {
+        text_add(a->advice,
+                 "Skipped: %d partition%s. The preview and `change describe` list the reasons.",
+                 skipped, action_plural(skipped));
+    }
     if (plan->omission_count == 0) {
         return;
     }
@@ -149,6 +157,18 @@ const char *action_irreversible_reason(const struct action *a)
                                         : NULL;
 }
 
+const char *undo_irreversible_reason(const struct journal_entry *entry)
+{
+    const struct action_ops *ops = action_kind_named(entry->kind);
+    if (entry->is_procedure) {
+        return "a restart cannot be reversed";
+    }
+    return entry->irreversible[0] != '\0' ? entry->irreversible
+           : ops != NULL && ops->irreversible != NULL
+               ? ops->irreversible
+               : "the journal does not have an earlier state to restore";
+}
+
 /* An undo of partition changes skips this check, because it is computed from the metadata. */
 static bool changed_nothing(const struct journal_entry *entry)
 {
@@ -162,10 +182,7 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
     const struct action_ops *ops = action_kind_named(entry->kind);
     if (undo && (!entry->reversible || ops == NULL || ops->undo == NULL)) {
         err_set(text, "action %s (%.200s) cannot be undone: %s", entry->id, entry->title,
-                entry->irreversible[0] != '\0' ? entry->irreversible
-                : ops != NULL && ops->irreversible != NULL
-                    ? ops->irreversible
-                    : "the journal does not have its old state");
+                undo_irreversible_reason(entry));
     } else if (undo && entry->undone_by[0] != '\0') {
         err_set(text, "action %s was already undone by %s", entry->id, entry->undone_by);
     } else if (undo && changed_nothing(entry)) {

@@ -24,6 +24,8 @@ void action_leave_out(struct action_plan *plan, const char *name, int32_t partit
                       const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Returns why the action cannot be undone, or NULL if it can. */
 const char *action_irreversible_reason(const struct action *a);
+/* Returns why an entry that is not `reversible` cannot be undone. */
+const char *undo_irreversible_reason(const struct journal_entry *entry);
 
 /* The engine calls these after a kind's plan(), and after its done(). */
 void undo_review_plan(struct action_plan *plan, const struct action_spec *spec);

@@ -13,8 +13,6 @@
 #ifndef CONSOLE_ACTIONS_JOURNAL_JOURNAL_H
 #define CONSOLE_ACTIONS_JOURNAL_JOURNAL_H
 
-#include <stdio.h>
-
 #include "console/actions/engine/journal_entry.h"
 
 struct journal;
@@ -79,7 +77,5 @@ struct journal_entry *journal_find_in_effect(struct journal *l, const char *clus
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running. */
 enum err journal_forget(struct journal *l, const char *id, struct err_text *text);
-/* Prints the most recent actions in the journal, one per line or as a JSON array. */
-void journal_print(struct journal *l, bool as_json, FILE *to);
 
 #endif

@@ -237,6 +237,14 @@ bool journal_is_locked(const char *root, const char *id)
     return locked;
 }
 
+int64_t journal_file_bytes(const char *root, const char *id)
+{
+    char path[JOURNAL_PATH_BYTES];
+    struct stat st;
+    plan_path(root, id, path);
+    return stat(path, &st) == 0 ? st.st_size : -1;
+}
+
 static int newest_first(const void *a, const void *b)
 {
     const char *const *x = a;

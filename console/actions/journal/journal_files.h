@@ -25,6 +25,8 @@ enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *f
 /* Opens and locks an existing plan file. Returns ERR_BUSY if another process holds the lock. */
 enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text);
 bool journal_is_locked(const char *root, const char *id);
+/* Returns the size of a plan file, or -1 if it does not exist. */
+int64_t journal_file_bytes(const char *root, const char *id);
 /* Lists all plan ids, newest first, and returns their count. The caller releases each id and the
  * array with mem_free(). */
 int journal_list(const char *root, char ***ids);

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/actions/journal/change_history.h"
 #include "console/model/transactions.h"
 
 static const struct view_ops *const views[VIEW_COUNT] = {
@@ -29,6 +30,8 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_CLIENT] = &view_client,
     [VIEW_PARTITION] = &view_partition,
     [VIEW_WHAT_IF] = &view_what_if,
+    [VIEW_CHANGES] = &view_changes,
+    [VIEW_CHANGE] = &view_change,
     [VIEW_HELP] = &view_help,
     [VIEW_TRANSACTIONS] = &view_transactions,
     [VIEW_TRANSACTION] = &view_transaction,
@@ -53,8 +56,8 @@ bool view_is_specific_key(enum input input)
            input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
            input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
            input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE ||
-           input == INPUT_MUTE || input == INPUT_QUOTA || input == INPUT_WHAT_IF ||
-           input == INPUT_SCHEMA;
+           input == INPUT_UNDO || input == INPUT_RESUME || input == INPUT_SCHEMA ||
+           input == INPUT_MUTE || input == INPUT_QUOTA || input == INPUT_WHAT_IF;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -74,6 +77,9 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops == &view_reassignments || ops == &view_messages || ops == &view_dir_replicas;
     case INPUT_MOVE_DIR:
         return ops == &view_log_dirs || ops == &view_dir_replicas;
+    case INPUT_UNDO:
+    case INPUT_RESUME:
+        return ops->shows_changes;
     case INPUT_CORDON:
         return ops == &view_log_dirs;
     case INPUT_DAMAGE:
@@ -172,6 +178,7 @@ struct view *view_new(const struct view_target *to)
     v->scope.client = to->client == NULL ? NULL : mem_strdup(to->client);
     v->scope.rack = to->rack == NULL ? NULL : mem_strdup(to->rack);
     v->scope.nodes = to->nodes == NULL ? NULL : mem_strdup(to->nodes);
+    v->scope.change = to->change == NULL ? NULL : mem_strdup(to->change);
     v->scope.broker = to->broker;
     v->scope.reason = to->reason;
     v->scope.partition = to->partition;
@@ -206,6 +213,11 @@ void view_free(struct view *v)
     model_unref(v->model);
     free_row_data(v);
     mem_free(v->keys);
+    if (v->history != NULL) {
+        change_history_free(v->history);
+    }
+    mem_free(v->history);
+    mem_free(v->scope.change);
     mem_free(v->scope.client);
     record_list_unref(v->records);
     mem_free(v->message);
@@ -239,6 +251,15 @@ void view_show(struct view *v, const struct model *m)
         m != NULL && (m->unreachable_ms != 0 || model_quorum_is_lost(m)) && v->ops->parts != 0;
     view_reload(v);
     model_unref(before);
+}
+
+void view_read_changes(struct view *v)
+{
+    const char *cluster_id = v->model == NULL ? NULL : v->model->cluster_id;
+    table_release_rows(&v->table);
+    v->history = v->history != NULL ? v->history : mem_zalloc(sizeof *v->history);
+    change_history_update(v->history, cluster_id, v->scope.change);
+    view_reload(v);
 }
 
 void view_release_snapshot(struct view *v)
@@ -279,6 +300,9 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     if (v->scope.group != NULL) {
         text_add(out, " %s", text_sanitize(v->scope.group, safe));
+    }
+    if (v->scope.change != NULL) {
+        text_add(out, " %s", text_sanitize(v->scope.change, safe));
     }
     if (v->scope.client != NULL) {
         text_add(out, " %s", text_sanitize(v->scope.client, safe));

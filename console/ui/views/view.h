@@ -45,6 +45,8 @@ enum view_id {
     VIEW_CLIENT,       /* One client's traffic by topic and partition. */
     VIEW_PARTITION,    /* One partition's writers, readers, keys and replicas. */
     VIEW_WHAT_IF,      /* What the loss of a rack or of some nodes would affect. */
+    VIEW_CHANGES,      /* The past changes in the journal. */
+    VIEW_CHANGE,       /* The objects of one of them. */
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
@@ -57,6 +59,7 @@ struct view_scope {
     char *group;
     char *transaction;
     char *directory;
+    char *change; /* The id of a journal entry. */
     char *client; /* A model_client.key. */
     char *rack;   /* The nodes of VIEW_WHAT_IF; see outage_select(). */
     char *nodes;
@@ -79,6 +82,8 @@ struct view_contexts {
     const struct view_context *items;
     int count;
 };
+
+struct change_history;
 
 struct view {
     enum view_id id;
@@ -110,7 +115,8 @@ struct view {
     enum record_format format;
     /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */
     const struct view_contexts *contexts;
-    const struct grammar *grammar; /* The commands that the help view lists; borrowed. */
+    struct change_history *history; /* Owned; NULL until view_read_changes() has run. */
+    const struct grammar *grammar;  /* The commands that the help view lists; borrowed. */
 };
 
 /* Identifies a view to open and the topic, group or broker to show in it. Does not own its
@@ -126,6 +132,7 @@ struct view_target {
     const char *group;
     const char *transaction;
     const char *directory;
+    const char *change;
     const char *client;
     const char *rack;
     const char *nodes;
@@ -169,6 +176,7 @@ struct view_ops {
      * broker. */
     bool deletes;
     const char *add_command; /* The text with which `+` opens the prompt, or NULL. */
+    bool shows_changes;      /* The view displays the journal. */
     bool shows_records;      /* The view displays records. */
     bool resets;             /* The `o` key resets the offsets of the row's group. */
     /* Fills the view's table by calling table_add() for each row. The cluster state v->model is
@@ -226,6 +234,8 @@ extern const struct view_ops view_clients;
 extern const struct view_ops view_client;
 extern const struct view_ops view_partition;
 extern const struct view_ops view_what_if;
+extern const struct view_ops view_changes;
+extern const struct view_ops view_change;
 extern const struct view_ops view_help;
 
 const struct view_ops *view_ops_of(enum view_id id);
@@ -252,6 +262,9 @@ void view_show(struct view *v, const struct model *m);
 void view_release_snapshot(struct view *v);
 /* Reloads the rows after a change to hide_internal, problems_only or format. */
 void view_reload(struct view *v);
+/* Refills a view of changes from the journal. Only the application calls it, since it reads files.
+ */
+void view_read_changes(struct view *v);
 /* Returns the open transaction that blocks the selected row, or NULL. */
 const struct model_transaction *view_blocking_transaction(const struct view *v);
 /* Returns the view's key sample, or NULL if there is none or the view shows a recording. */

@@ -307,7 +307,7 @@ static void test_elections_are_resumed(void **state)
     const struct model *m = model_of(s);
     assert_int_equal(action_spec_replay(&spec, written("elect-many"), false, &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
-    assert_true(panel_contains(&a, "2 in total: 1 to change, 1 already done, 0 skipped"));
+    assert_true(panel_contains(&a, "2 in total: 1 to change, 1 already done, 0 left out"));
     assert_true(panel_contains(&a, "a-1  leader 1 -> 2"));
     assert_true(a.plan.possible);
     action_free(&a);
@@ -317,7 +317,7 @@ static void test_elections_are_resumed(void **state)
     r->rows[0].after = 3;
     assert_int_equal(action_spec_replay(&spec, r, false, &why), ERR_NONE);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
-    assert_true(panel_contains(&a, "a-1  leader 1, skipped: the replicas have changed since"));
+    assert_true(panel_contains(&a, "a-1  left out: the replicas have changed since"));
     assert_false(a.plan.already_applied);
     action_free(&a);
     r = written("unclean-elect"); /* An unclean election is never resumed. */

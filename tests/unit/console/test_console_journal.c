@@ -455,12 +455,10 @@ static void test_undo_skips_modified_partitions(void **state)
     const struct model *m = bulk_snapshot(&cluster);
     assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
     model_unref(m);
-    assert_true(
-        panel_contains(&action, "orders-0  leader 2, skipped: the replicas have changed since"));
-    assert_true(panel_contains(&action,
-                               "orders-3  leader 3, skipped: the target leader is not in the ISR"));
+    assert_true(panel_contains(&action, "orders-0  left out: the replicas have changed since"));
+    assert_true(panel_contains(&action, "orders-3  left out: the target leader is not in the ISR"));
     assert_true(panel_contains(&action, "orders-6  leader 2 -> 1; replicas 2,3,1 -> 1,2,3"));
-    assert_true(panel_contains(&action, "3 in total: 1 to change, 0 already done, 2 skipped"));
+    assert_true(panel_contains(&action, "3 in total: 1 to change, 0 already done, 2 left out"));
     action_free(&action);
     cluster.recreated = 8;
     assert_int_equal(journal_load(journal, "last", &r, &why), ERR_NONE);

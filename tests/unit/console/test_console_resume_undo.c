@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "console/app/command_table.h"
+#include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal.h"
 #include "console/ui/action_dialog.h"
 #include "tests/unit/console/action_fixture.h"
@@ -323,9 +324,92 @@ static void test_rejected_reset_cannot_be_undone(void **state)
     journal_entry_free(entry);
 }
 
+static void assert_partition(int index, int32_t leader, const int32_t replicas[3])
+{
+    assert_int_equal(cluster.p[index].leader, leader);
+    assert_memory_equal(cluster.p[index].replicas, replicas, 3 * sizeof *replicas);
+}
+
+/* Restoring a leader that is not the preferred one takes three requests. The undo can be resumed
+ * after each. */
+static void test_undo_restores_a_leader_that_was_not_preferred(void **state)
+{
+    (void)state;
+    for (int sent_before_crash = 1; sent_before_crash <= 3; sent_before_crash++) {
+        cluster.p[0] = (struct bulk_partition){.leader = 4, .replicas = {1, 4, 3}};
+        struct action_spec spec = spec_of(&action_set_leader, "orders-0 3");
+        action_free(&action);
+        bulk_confirm(&cluster, &action, &spec);
+        run();
+        replay("last", true);
+        for (int i = 0; i < sent_before_crash; i++) {
+            step();
+        }
+        if (action.state != ACTION_OUTCOME) {
+            journal_free(journal);
+            journal = journal_new();
+            replay("last", false);
+        }
+        run();
+        assert_partition(0, 4, (int32_t[]){1, 4, 3});
+    }
+}
+
+/* A partial undo is finished, but can be repeated for the partitions that it left out. */
+static void test_partial_undo_can_be_repeated(void **state)
+{
+    char id[ACTION_ENTRY_ID_BYTES];
+    (void)state;
+    evacuate();
+    run();
+    snprintf(id, sizeof id, "%s", action.entry_id);
+    cluster.p[3].out_of_sync = 1;
+    replay(id, true);
+    while (action.state == ACTION_READY) {
+        step();
+    }
+    assert_int_equal(action.result, ACTION_PARTIAL);
+    assert_string_equal(action.headline, "Partly undone: 2 restored, 1 left out.");
+    assert_string_equal(action.advice,
+                        "orders-3  left out: the target leader is not in the ISR (broker 1).");
+    assert_false(action_resumable(&action));
+    assert_null(journal_find_unfinished(journal, fake_cluster_id));
+    cluster.p[3].out_of_sync = 0;
+    replay(id, true);
+    run();
+    assert_partition(3, 1, (int32_t[]){1, 2, 3});
+}
+
+/* Kafka 4.4.0 describes a config in its canonical form, which is not another operator's change. */
+static void test_values_are_compared_as_kafka_reports_them(void **state)
+{
+    static const struct {
+        const char *set;
+        const char *current;
+        bool restored;
+    } cases[] = {{"0.50", "0.5", true},
+                 {"TRUE", "true", true},
+                 {"compact, delete", "compact,delete", true},
+                 {"9223372036854775807", "9223372036854775806", false},
+                 {"gzip", "GZIP", false},
+                 {"5", NULL, false}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct action_plan plan = {0};
+        struct action_row row = {.topic = "key", .from_text = "old", .to_text = cases[i].set};
+        assert_int_equal(undo_restores_text(&plan, &row, cases[i].current), cases[i].restored);
+        assert_int_equal(plan.omission_count, !cases[i].restored);
+        arena_free(&plan.arena);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_undo_restores_a_leader_that_was_not_preferred, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_partial_undo_can_be_repeated, setup, teardown),
+        cmocka_unit_test(test_values_are_compared_as_kafka_reports_them),
         cmocka_unit_test_setup_teardown(test_failed_resume_stays_resumable, setup, teardown),
         cmocka_unit_test_setup_teardown(test_undo_after_redo, setup, teardown),
         cmocka_unit_test_setup_teardown(test_running_action_cannot_be_undone, setup, teardown),

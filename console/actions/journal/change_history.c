@@ -1,0 +1,162 @@
+#include "console/actions/journal/change_history.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/actions/engine/undo.h"
+#include "console/actions/journal/journal_files.h"
+#include "console/model/json_strings.h"
+
+/* A plan can have many thousands of rows, so the list keeps only a copy of the header. */
+static struct journal_entry *summarize(struct journal_entry *full)
+{
+    struct journal_entry *r = journal_entry_new();
+    *r = *full;
+    r->arena = (struct arena){0};
+    r->rows = NULL;
+    r->omissions = NULL;
+    r->row_count = r->omission_count = 0;
+    const char **texts[] = {&r->kind,  &r->title,  &r->cluster_id, &r->user,         &r->group,
+                            &r->topic, &r->status, &r->undone_by,  &r->irreversible, &r->parent};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        *texts[i] = arena_strdup(&r->arena, *texts[i]);
+    }
+    journal_entry_free(full);
+    return r;
+}
+
+/* Journal files only grow, so an unchanged size means unchanged contents. */
+static enum err read_change(struct change_history *old, const char *root, const char *id,
+                            bool in_full, struct change *c, struct err_text *text)
+{
+    *c = (struct change){.file_bytes = journal_file_bytes(root, id)};
+    for (int i = 0; i < old->count; i++) {
+        struct change *known = &old->changes[i];
+        if (known->entry != NULL && known->file_bytes == c->file_bytes &&
+            strcmp(known->entry->id, id) == 0) {
+            *c = *known;
+            known->entry = NULL;
+            return ERR_NONE;
+        }
+    }
+    enum err e = journal_read(root, id, &c->entry, text);
+    for (int i = 0; e == ERR_NONE && i < c->entry->row_count; i++) {
+        c->object_count += c->entry->rows[i].skip_reason == NULL;
+    }
+    c->entry = e != ERR_NONE || in_full ? c->entry : summarize(c->entry);
+    return e;
+}
+
+void change_history_update(struct change_history *h, const char *cluster_id, const char *id)
+{
+    char root[JOURNAL_PATH_BYTES];
+    char **ids = NULL;
+    struct change_history old = *h;
+    *h = (struct change_history){0};
+    int count = journal_root(root, &h->error) != ERR_NONE ? 0
+                : id != NULL                              ? 1
+                                                          : journal_list(root, &ids);
+    h->changes = mem_array((size_t)count + 1, sizeof *h->changes);
+    for (int i = 0, listed = 0; i < count; i++) {
+        struct change *c = &h->changes[h->count];
+        struct err_text text;
+        if (listed == CHANGE_HISTORY_MAX_LISTED) {
+            h->older_count++;
+            continue;
+        }
+        enum err e = read_change(&old, root, id != NULL ? id : ids[i], id != NULL, c, &text);
+        if (e == ERR_NONE) {
+            c->running = c->entry->status[0] == '\0' && journal_is_locked(root, c->entry->id);
+            c->listed = id != NULL ||
+                        (c->entry->parent[0] == '\0' &&
+                         (cluster_id == NULL || strcmp(cluster_id, c->entry->cluster_id) == 0));
+            listed += c->listed;
+            h->count++;
+        } else if (id != NULL || e != ERR_CORRUPT) { /* An incomplete plan has sent nothing. */
+            h->error = text;
+        }
+    }
+    for (int i = 0; ids != NULL && i < count; i++) {
+        mem_free(ids[i]);
+    }
+    mem_free(ids);
+    change_history_free(&old);
+}
+
+void change_history_free(struct change_history *h)
+{
+    for (int i = 0; i < h->count; i++) {
+        journal_entry_free(h->changes[i].entry);
+    }
+    mem_free(h->changes);
+    *h = (struct change_history){0};
+}
+
+const char *change_status(const struct change *c)
+{
+    return c->entry->status[0] != '\0' ? c->entry->status : c->running ? "running" : "interrupted";
+}
+
+const char *change_undo_obstacle(const struct change *c)
+{
+    return !c->entry->reversible            ? undo_irreversible_reason(c->entry)
+           : c->entry->undone_by[0] != '\0' ? "it has already been undone"
+           : c->running                     ? "it is still running"
+                                            : NULL;
+}
+
+static json_t *object_json(const struct action_row *row)
+{
+    json_t *o = json_object();
+    bool is_text = row->from_text != NULL || row->to_text != NULL;
+    journal_set(o, "name", json_text_encode(row->topic));
+    journal_set(o, "partition", journal_number(row->partition));
+    journal_set(o, "before",
+                is_text ? json_text_encode(row->from_text) : journal_number(row->before));
+    journal_set(o, "after", is_text ? json_text_encode(row->to_text) : journal_number(row->after));
+    if (row->replicas.count > 0) {
+        journal_set(o, "replicas_before", journal_brokers(row->replicas));
+        journal_set(o, "replicas_after", journal_brokers(row->to_replicas));
+    }
+    journal_set(o, "skip_reason", json_text_encode(row->skip_reason));
+    return o;
+}
+
+static json_t *change_json(const struct change *c, bool details)
+{
+    const struct journal_entry *r = c->entry;
+    json_t *o = json_object();
+    journal_set(o, "id", json_text_encode(r->id));
+    journal_set(o, "action", json_text_encode(r->title));
+    journal_set(o, "cluster_id", json_text_encode(r->cluster_id));
+    journal_set(o, "user", json_text_encode(r->user));
+    journal_set(o, "started_ms", journal_number(r->started_ms));
+    journal_set(o, "status", json_text_encode(change_status(c)));
+    journal_set(o, "reversible", json_boolean(r->reversible));
+    journal_set(o, "irreversible_reason",
+                json_text_encode(r->reversible ? NULL : undo_irreversible_reason(r)));
+    journal_set(o, "undone_by", json_text_encode(r->undone_by[0] == '\0' ? NULL : r->undone_by));
+    if (details) {
+        json_t *objects = json_array();
+        for (int i = 0; i < r->row_count; i++) {
+            json_array_append_new(objects, object_json(&r->rows[i]));
+        }
+        journal_set(o, "changes", objects);
+        journal_set(o, "left_out", journal_omissions(r->omissions, r->omission_count));
+    }
+    return o;
+}
+
+json_t *change_history_json(const struct change_history *h, bool details)
+{
+    if (details) {
+        return h->count == 0 ? json_null() : change_json(&h->changes[0], true);
+    }
+    json_t *list = json_array();
+    for (int i = 0; i < h->count; i++) {
+        if (h->changes[i].listed) {
+            json_array_append_new(list, change_json(&h->changes[i], false));
+        }
+    }
+    return list;
+}

@@ -1,0 +1,243 @@
+/* The past changes of this cluster that the journal holds, and the objects of one change. */
+#include <string.h>
+
+#include "console/actions/engine/action_ops.h"
+#include "console/actions/journal/change_history.h"
+#include "console/model/time_format.h"
+#include "console/ui/views/view.h"
+
+static const struct journal_entry *entry_of(const struct row *row)
+{
+    return ((const struct change *)row->item)->entry;
+}
+
+static bool is_incomplete(const struct change *c)
+{
+    const char *status = change_status(c);
+    return strcmp(status, "interrupted") == 0 || strcmp(status, "unknown") == 0 ||
+           strncmp(status, "partly", 6) == 0;
+}
+
+static void time_value(const struct row *row, struct cell *c)
+{
+    char when[TEXT_MAX];
+    time_format_local(entry_of(row)->started_ms, when);
+    snprintf(c->text, sizeof c->text, "%.16s", when); /* Up to the minute. */
+}
+
+static void title_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, entry_of(row)->title);
+}
+
+static void status_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, change_status(row->item));
+    c->style = is_incomplete(row->item) ? STYLE_WARNING : STYLE_NORMAL;
+}
+
+static void undo_value(const struct row *row, struct cell *c)
+{
+    bool possible = change_undo_obstacle(row->item) == NULL;
+    cell_text(c, possible ? "yes" : "no");
+    c->style = possible ? STYLE_NORMAL : STYLE_DIM;
+}
+
+static void objects_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, ((const struct change *)row->item)->object_count);
+}
+
+static void user_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, entry_of(row)->user);
+}
+
+static void id_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, row->id.name);
+}
+
+static const struct column list_columns[] = {
+    {"started", 16, 16, TEXT_LEFT, 0, time_value},   {"change", 20, 0, TEXT_LEFT, 0, title_value},
+    {"status", 11, 0, TEXT_LEFT, 0, status_value},   {"undo", 4, 0, TEXT_LEFT, 1, undo_value},
+    {"objects", 7, 0, TEXT_RIGHT, 4, objects_value}, {"user", 6, 20, TEXT_LEFT, 5, user_value},
+    {"id", 18, 18, TEXT_LEFT, 6, id_value},
+};
+
+static void load_list(struct view *v)
+{
+    for (int i = 0; v->history != NULL && i < v->history->count; i++) {
+        const struct change *c = &v->history->changes[i];
+        if (c->listed) {
+            table_add(&v->table, (struct row){{c->entry->id, 0}, c, NULL});
+        }
+    }
+}
+
+static bool has_problem(const struct row *row)
+{
+    return is_incomplete(row->item);
+}
+
+static bool open_change(const struct view *v, const struct row *row, struct view_target *to)
+{
+    (void)v;
+    to->id = VIEW_CHANGE;
+    to->change = row->id.name;
+    return true;
+}
+
+static bool list_head(const struct view *v, int index, struct cell *line)
+{
+    const struct change_history *h = v->history;
+    if (index > 0 || h == NULL) {
+        return false;
+    }
+    if (h->error.text[0] != '\0') {
+        cell_text(line, h->error.text);
+        line->style = STYLE_WARNING;
+        return true;
+    }
+    text_add(line->text, "Changes made by this user on this machine, newest first.");
+    if (h->older_count > 0) {
+        text_add(line->text, " %d older journal entries are not listed.", h->older_count);
+    }
+    line->style = STYLE_DIM;
+    return true;
+}
+
+const struct view_ops view_changes = {
+    .name = "changes",
+    .columns = list_columns,
+    .column_count = sizeof list_columns / sizeof *list_columns,
+    .shows_changes = true,
+    .load = load_list,
+    .has_problem = has_problem,
+    .open = open_change,
+    .head = list_head,
+};
+
+/* A row of the details has a planned change as its `item`, or else an omission as its `owner`. */
+static void object_value(const struct row *row, struct cell *c)
+{
+    const struct action_row *planned = row->item;
+    const struct action_omission *omission = row->owner;
+    int32_t partition = planned != NULL ? planned->partition : omission->partition;
+    cell_text(c, row->id.name);
+    if (partition >= 0) {
+        text_add(c->text, "-%d", (int)partition);
+    }
+}
+
+static void describe_state(const struct row *row, bool after, struct cell *c)
+{
+    const struct action_row *r = row->item;
+    const struct journal_entry *entry = row->owner;
+    if (r == NULL) {
+        return;
+    }
+    const char *text = after ? r->to_text : r->from_text;
+    int64_t number = after ? r->after : r->before;
+    struct action_brokers replicas = after ? r->to_replicas : r->replicas;
+    bool of_partitions =
+        (entry->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) != 0;
+    if (replicas.count > 0) {
+        text_add(c->text, "replicas ");
+        action_brokers_list(c->text, replicas);
+    }
+    /* If the leader's replica is removed, the controller chooses the next leader. */
+    if (of_partitions && model_known(number) &&
+        (replicas.count == 0 || action_brokers_contain(replicas, (int32_t)number))) {
+        text_add(c->text, "%sleader %d", replicas.count > 0 ? ", " : "", (int)number);
+    } else if (!of_partitions && text == NULL && model_known(number)) {
+        text_add(c->text, "%lld", (long long)number);
+    } else if (replicas.count == 0) {
+        cell_text(c, text != NULL || of_partitions ? text : "none");
+    }
+}
+
+static void before_value(const struct row *row, struct cell *c)
+{
+    describe_state(row, false, c);
+}
+
+static void after_value(const struct row *row, struct cell *c)
+{
+    describe_state(row, true, c);
+}
+
+static void note_value(const struct row *row, struct cell *c)
+{
+    const struct action_row *planned = row->item;
+    if (planned == NULL) {
+        text_add(c->text, "left out: %s", ((const struct action_omission *)row->owner)->reason);
+        c->style = STYLE_WARNING;
+    } else if (planned->skip_reason != NULL) {
+        text_add(c->text, "skipped: %s", planned->skip_reason);
+    }
+}
+
+static const struct column detail_columns[] = {
+    {"object", 12, 60, TEXT_NAME, 0, object_value},
+    {"before", 8, 60, TEXT_LEFT, 0, before_value},
+    {"planned", 8, 60, TEXT_LEFT, 0, after_value},
+    {"note", 4, 0, TEXT_LEFT, 0, note_value},
+};
+
+static void load_details(struct view *v)
+{
+    if (v->history == NULL || v->history->count == 0) {
+        return;
+    }
+    const struct journal_entry *r = v->history->changes[0].entry;
+    for (int i = 0; i < r->omission_count; i++) {
+        table_add(&v->table,
+                  (struct row){{r->omissions[i].name, r->row_count + i}, NULL, &r->omissions[i]});
+    }
+    for (int i = 0; i < r->row_count; i++) {
+        table_add(&v->table, (struct row){{r->rows[i].topic, i}, &r->rows[i], r});
+    }
+}
+
+static bool is_left_out(const struct row *row)
+{
+    return row->item == NULL;
+}
+
+static bool details_head(const struct view *v, int index, struct cell *line)
+{
+    char when[TEXT_MAX];
+    if (v->history == NULL || v->history->count == 0) {
+        return list_head(v, index, line);
+    }
+    const struct change *c = &v->history->changes[0];
+    const struct journal_entry *r = c->entry;
+    const char *obstacle = change_undo_obstacle(c);
+    if (index == 0) {
+        cell_text(line, r->title);
+        line->style = STYLE_TITLE;
+    } else if (index == 1) {
+        text_add(line->text, "started %s by %s on cluster %s",
+                 time_format_local(r->started_ms, when), r->user, r->cluster_id);
+    } else if (index == 2) {
+        text_add(line->text, "status: %s%s%s", change_status(c),
+                 r->undone_by[0] == '\0' ? "" : " by ", r->undone_by);
+        line->style = is_incomplete(c) ? STYLE_WARNING : STYLE_NORMAL;
+    } else if (index == 3) {
+        text_add(line->text,
+                 obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
+                 obstacle == NULL ? r->id : obstacle);
+    }
+    return index <= 3;
+}
+
+const struct view_ops view_change = {
+    .name = "change",
+    .columns = detail_columns,
+    .column_count = sizeof detail_columns / sizeof *detail_columns,
+    .shows_changes = true,
+    .load = load_details,
+    .has_problem = is_left_out,
+    .head = details_head,
+};
