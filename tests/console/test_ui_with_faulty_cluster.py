@@ -75,7 +75,8 @@ class ConsoleOnAMock(unittest.TestCase):
                 # Like Apache Kafka, the mock does not report its clients. A table says so itself.
                 gap = '^barnabas: the output is incomplete. Only barnabasd reports' if view == 'clients' else '^$'
                 status, table, errors = once(mock, view)
-                self.assertEqual((status, errors), (0, ''), view)
+                self.assertEqual(status, 0, view)
+                self.assertRegex(errors, '^(barnabas: the status of 1 group .*\n)?$' if view == 'groups' else '^$')
                 status, document, errors = once(mock, view, '--format', 'json')
                 self.assertEqual(status, 0, view)
                 self.assertRegex(errors, gap)
@@ -396,7 +397,7 @@ class ConsoleOnAMock(unittest.TestCase):
             terminal.keys('4', 'g')
             terminal.expect('^orders +0 +1 ')
             terminal.keys('m')
-            terminal.expect('^:reassign 1,2,3')
+            terminal.expect('^:partition reassign 1,2,3')
             terminal.keys('BSpace', 'BSpace', 'BSpace', 'BSpace', 'BSpace', *'2,1,3', 'Enter')
             terminal.expect('^y: apply')
             terminal.keys('y')
@@ -485,8 +486,8 @@ class ConsoleOnAMock(unittest.TestCase):
         with Mock() as mock, tempfile.TemporaryDirectory() as folder:
             for args in ('partition', 'elect', 'nosuch:0'), ('group', 'reset', 'nosuch', 'earliest'), ('broker', 'restore', '77'), ('topic', 'alter-config', 'nosuch', 'a=b'):
                 done = command(mock, folder, *args, '--format', 'json')
-                self.assertEqual((done.returncode, done.stderr), (1, ''), args)
                 response = json.loads(done.stdout)
+                self.assertEqual((done.returncode, done.stderr), (1, 'barnabas: %s\n' % response['message']), args)
                 self.assertEqual((response['result'], response['action'], response['changes'], response['kafka_command']), ('refused', None, [], None))
                 self.assertNotEqual(response['message'], '')
 
@@ -496,9 +497,9 @@ class ConsoleOnAMock(unittest.TestCase):
         """
         topic = 'n' * 249
         with Mock(topics=[{'name': topic, 'partitions': 1}], groups=[]) as mock, tempfile.TemporaryDirectory() as folder:
-            for times, shown in (1, '"replicas":[2,1,3]}]}\')\n'), (9, 'Kafka CLI  (the command is too long to display)\n'):
+            for times in 1, 9:
                 done = command(mock, folder, 'partition', 'reassign', topic + ':0', '2,1,3', '--dry-run', '-b', ','.join([mock.bootstrap] * times))
-                self.assertIn(shown, done.stdout)
+                self.assertIn('"replicas":[2,1,3]}]}\')\n', done.stdout)
 
     def test_kafka_cli_command_is_safe_to_paste(self):
         """Shell metacharacters in a group id must be quoted."""

@@ -22,9 +22,10 @@ import time
 sys.dont_write_bytecode = True
 import compare_console_with_kafka_tools as views  # noqa: E402
 from compare_console_with_kafka_tools import Cluster, Tools, apache_kafka_fixture  # noqa: E402
-from cluster_fixture import BARNABAS, view_command  # noqa: E402
+from cluster_fixture import BARNABAS, free_ports, view_command  # noqa: E402
 from kafka_client import Conn  # noqa: E402
 from record_batch_builder import batch_of  # noqa: E402
+from voter_changes import Node, voters  # noqa: E402
 
 CLASSES = {'topics': 'TopicCommand', 'configs': 'ConfigCommand', 'groups': 'consumer.group.ConsumerGroupCommand', 'acls': 'AclCommand',
            'offsets': 'GetOffsetShell', 'elect': 'LeaderElectionCommand', 'reassign': 'reassign.ReassignPartitionsCommand',
@@ -39,6 +40,7 @@ HOUR_MS = 3600000
 # Each partition of a filled topic has one record for each of the last ten hours, at half past.
 NOW_MS = int(time.time()) * 1000
 TIMESTAMPS = [NOW_MS - hours * HOUR_MS - HOUR_MS // 2 for hours in range(9, -1, -1)]
+STATUSES = {0: True, 1: False, 2: False, 3: 'outcome unknown'}
 REFUSES, ACCEPTS = 'only the tool succeeds', 'only the console succeeds'
 
 
@@ -109,13 +111,13 @@ class Sides:
         return path
 
     def run_side(self, line, is_console, setup, observe, pause_s):
-        name = 'object%d' % next(self.numbers)
+        name = 'object%05d' % next(self.numbers)
         setup(name)
         line = line.replace('@', name)
         if is_console:
             line = re.sub(r"'file:([^']*)'", lambda found: '@' + self.file(found.group(1)), line)
             done = self.console(line, data='secret\n')
-            succeeded, output = {0: True, 1: False, 2: False}.get(done.returncode, 'exit %d' % done.returncode), done.stdout + done.stderr
+            succeeded, output = STATUSES.get(done.returncode) if 'not found' not in done.stderr else False, done.stdout + done.stderr
         else:
             succeeded, output = self.tool(line)
         time.sleep(pause_s)
@@ -213,6 +215,7 @@ def compare_configs(s):
               ('topic alter-config @ flush.ms=5 flush.messages=x', alter + '--add-config flush.ms=5,flush.messages=x'),
               ('topic alter-config @ segment.ms', alter + '--delete-config segment.ms'),
               ('topic alter-config @ flush.ms', alter + '--delete-config flush.ms'),
+              ('topic alter-config @* flush.ms=7', alter + '--add-config flush.ms=7'),
               ('topic alter-config @x flush.ms=1', 'configs --alter --topic @x --add-config flush.ms=1'))
     for command, entity in ('broker alter-config 2', '--entity-name 2'), ('cluster alter-config', '--entity-default'):
         alter = 'configs --alter --entity-type brokers %s ' % entity
@@ -347,8 +350,8 @@ def compare_security(s):
 
 
 def compare_partitions(s):
-    def reassignment(replicas, partition=0, topic='@'):
-        plan = {'version': 1, 'partitions': [{'topic': topic, 'partition': partition, 'replicas': replicas}]}
+    def reassignment(replicas, partition=0, topic='@', **more):
+        plan = {'version': 1, 'partitions': [{'topic': topic, 'partition': partition, 'replicas': replicas, **more}]}
         return "reassign --execute --reassignment-json-file 'file:%s'" % json.dumps(plan)
 
     def settled(name):
@@ -365,7 +368,98 @@ def compare_partitions(s):
     s.compare(reorder, settled, *(('partition elect @-%d' % partition, elect % ('preferred', partition)) for partition in (0, 1, 5)),
               ('partition elect-unclean @-0 --confirm @-0', elect % ('unclean', 0), REFUSES))
     s.compare(nothing, nothing, ('broker unregister 9 --confirm 9', 'cluster unregister --id 9'),
-              ('transaction abort @ --confirm @', 'transactions describe --transactional-id @'))
+              ('transaction describe @', 'transactions describe --transactional-id @'))
+
+    def directory(name):
+        s.servers.until('no move', lambda: '"isFuture":true' not in s.must('log-dirs --describe --topic-list ' + name))
+        return [path for (broker, path), replicas in views.ToolOutput(s.tools, s.servers.bootstrap).log_dirs().items()
+                if broker == 1 and (name, 0) in replicas]
+    first = s.servers.broker(1)
+    s.compare(s.create, directory, *(('partition move-dir @-0 1 ' + path, reassignment([1, 2], log_dirs=[path, 'any']))
+                                     for path in (first.data, first.more_dirs[0])))
+
+
+def compare_truncation(s):
+    def case(target, offsets, scope='@-0'):
+        plan = {'version': 1, 'partitions': [{'topic': '@', 'partition': partition, 'offset': offset} for partition, offset in offsets.items()]}
+        return 'topic truncate %s %s --confirm @' % (scope, target), "delete-records --offset-json-file 'file:%s'" % json.dumps(plan)
+
+    def fill_compacted(name):
+        s.fill(name)
+        s.must('configs --alter --topic %s --add-config cleanup.policy=compact' % name)
+    s.compare(s.fill, s.log_starts, *(case(offset, {0: offset}) for offset in (0, 4, 10, 11, -2)), case('latest', {0: -1}),
+              case('', {0: -1, 1: -1}, '@'), case('3h', {0: 7, 1: 7}, '@'), case(iso(NOW_MS + HOUR_MS), {0: -1}), case(4, {7: 4}, '@-7'))
+    s.compare(fill_compacted, s.log_starts, case(4, {0: 4}))
+
+
+def compare_group_configs_and_loggers(s):
+    alter = 'configs --alter --group @ '
+    s.compare(lambda name: s.must(alter.replace('@', name) + '--add-config consumer.heartbeat.interval.ms=6000'),
+              lambda name: s.described('groups', '--entity-name ' + name),
+              *(('group alter-config @ ' + setting, alter + '--add-config ' + setting) for setting in (
+                  'consumer.session.timeout.ms=50000', 'consumer.session.timeout.ms=1', 'consumer.session.timeout.ms=x', 'no.such.setting=1')),
+              ('group alter-config @ consumer.session.timeout.ms=1m', alter + '--add-config consumer.session.timeout.ms=60000'),
+              ('group alter-config @ consumer.heartbeat.interval.ms', alter + '--delete-config consumer.heartbeat.interval.ms'))
+    alter = 'configs --alter --broker-logger 2 --add-config '
+    s.compare(lambda _: s.must(alter + 'root=INFO'), lambda _: re.findall(r'root=\w+', s.must('configs --describe --broker-logger 2')),
+              *(('broker set-log-level 2 ' + level, alter + level) for level in ('root=WARN', 'root=INFO', 'root=LOUD', 'no.such.logger=WARN')))
+
+
+def compare_features(s):
+    def levels(_=None):
+        return dict(re.findall(r'Feature: (\S+)\s.*FinalizedVersionLevel: (\S+)', s.must('features describe')))
+
+    def set_level(level):
+        def setup(_):
+            s.tool('features %s --feature transaction.version=%d' % ('upgrade' if level else 'downgrade', level))
+            s.servers.until('the level', lambda: all(levels()['transaction.version'] == str(level) for _ in range(6)))
+        return setup
+    s.compare(set_level(0), levels, *(('cluster upgrade-feature ' + feature, 'features upgrade --feature ' + feature) for feature in (
+        'transaction.version=2', 'transaction.version=0', 'transaction.version=9', 'transaction.version=x', 'no.such.version=1', 'metadata.version=20')))
+    s.compare(set_level(2), levels, *(('cluster downgrade-feature --confirm cluster ' + feature, 'features downgrade --feature ' + feature)
+                                      for feature in ('transaction.version=1', 'transaction.version=0', 'metadata.version=20')),
+              ('cluster upgrade-feature transaction.version=1', 'features upgrade --feature transaction.version=1'))
+    set_level(2)('')
+
+
+def compare_voters(s):
+    """Changing voters needs a dynamic quorum (KIP-853), so this starts two Barnabas nodes of its own."""
+    ports = free_ports(4)
+    leader, other = (Node(i + 1, (ports[i], ports[2 + i]), '127.0.0.1:%d' % ports[2], 'controller.quorum.auto.join.enable=false') for i in range(2))
+    leader.format('--standalone').start()
+    other.format('--no-initial-controllers').start()
+    bootstrap, s.servers.bootstrap = s.servers.bootstrap, leader.address
+    add = 'quorum --command-config %s add-controller' % other.properties
+    remove = 'quorum remove-controller --controller-id %d --controller-directory-id %s'
+
+    def current(_=None):
+        return voters(s.must('quorum describe --status'))
+    endpoint = 'CONTROLLER://' + other.controller_address
+    s.compare(lambda _: current() == [1] or s.must(remove % (2, other.directory())), current, ('quorum add-voter 2 ' + endpoint, add),
+              ('quorum remove-voter 1 --confirm 1', remove % (1, leader.directory())))
+    s.compare(lambda _: current() == [1, 2] or s.must(add), current, ('quorum remove-voter 2 --confirm 2', remove % (2, other.directory())),
+              ('quorum add-voter 2 ' + endpoint, add, ACCEPTS))
+    s.servers.bootstrap = bootstrap
+    leader.close()
+    other.close()
+
+
+def compare_lists(s):
+    def listed(command):
+        return json.loads(s.console(command + ' --format json').stdout)
+    s.create('listed')
+    s.servers.kcat('-P', '-t', 'listed', '-X', 'transactional.id=listed', data=b'x\n')
+    s.must('acls --add --force --allow-principal User:listed --consumer --topic a --group g --resource-pattern-type prefixed')
+    s.must('configs --alter --user listed --add-config request_percentage=12.5,producer_byte_rate=1000')
+    time.sleep(1.5)
+    s.same('transaction list', sorted((row['name'], str(row['producer_id']), row['state']) for row in listed('transaction list')),
+           sorted((row['TransactionalId'], row['ProducerId'], row['TransactionState']) for row in views.table(s.must('transactions list'), 'TransactionalId')))
+    s.same('acl list', sorted(row['operation'].upper() for row in listed('acl list listed') if row['pattern'] == 'prefixed'),
+           sorted(re.findall(r'operation=(\w+)', s.must('acls --list --principal User:listed'))))
+    s.same('quota list', {row['quota']: row['limit'] for row in listed('quota list user=listed') if row['entity'] == {'user': 'listed'}},
+           {name: float(limit) for name, limit in re.findall(r'(\w+)=([\d.]+)', s.must('configs --describe --user listed'))})
+    s.same('cluster list-features', sorted(row['feature'] for row in listed('cluster list-features')),
+           sorted(re.findall(r'Feature: (\S+)', s.must('features describe'))))
 
 
 def compare_slow_views(s):
@@ -400,7 +494,8 @@ def compare_slow_views(s):
 
 SUBJECTS = {function.__name__[len('compare_'):]: function for function in (
     compare_slow_views, compare_topics, compare_configs, compare_resets, compare_records, compare_quotas, compare_security,
-    compare_partitions, compare_throttled_requests)}
+    compare_partitions, compare_truncation, compare_group_configs_and_loggers, compare_features, compare_voters, compare_lists,
+    compare_throttled_requests)}
 
 
 def start_cluster():
@@ -410,6 +505,7 @@ def start_cluster():
     servers.proxies = [DelayingProxy(broker.port) for broker in servers.brokers]
     for broker, proxy in zip(servers.brokers, servers.proxies):
         broker.settings.append('advertised.listeners=PLAINTEXT://%s,CONTROLLER://%s' % (proxy.address, broker.controller_address))
+    servers.broker(1).more_dirs = [os.path.join(servers.broker(1).root, 'second')]
     servers.bootstrap = ','.join(proxy.address for proxy in servers.proxies)
     return servers.start()
 
