@@ -190,22 +190,26 @@ enum err protobuf_format_compile_files(void **state, struct setting_list files,
     return finish(*state, true, now_ms, error);
 }
 
-static const struct protobuf_type *follow_indexes(const struct protobuf_type *type,
-                                                  const int64_t *indexes, int64_t count,
-                                                  bool counts_map_entries)
+/* Returns the nested message at an index, or NULL. A map implies a nested type for its entries.
+ * Serializers that work from a descriptor count those, and serializers that work from text do not.
+ * A registry that reorders the text also moves them, which leaves a sole message unambiguous. */
+static const struct protobuf_type *nested_message(const struct protobuf_type *outer, int64_t index)
 {
-    for (int64_t level = 0; level < count && type != NULL; level++) {
-        const struct protobuf_type *outer = type;
-        int64_t position = 0;
-        type = NULL;
-        for (size_t i = 0; i < outer->nested_count && type == NULL; i++) {
-            if ((counts_map_entries || !outer->nested[i]->is_map_entry) &&
-                position++ == indexes[level]) {
-                type = outer->nested[i];
-            }
+    if (index < 0 || (uint64_t)index >= outer->nested_count) {
+        return NULL;
+    }
+    if (!outer->nested[index]->is_map_entry) {
+        return outer->nested[index];
+    }
+    const struct protobuf_type *declared = NULL;
+    int64_t count = 0;
+    for (size_t i = 0; i < outer->nested_count && count <= index; i++) {
+        if (!outer->nested[i]->is_map_entry) {
+            declared = outer->nested[i];
+            count++;
         }
     }
-    return type != NULL && !type->is_map_entry ? type : NULL;
+    return count == 1 || count > index ? declared : NULL;
 }
 
 /* Returns the message type of `data`, and stores the message's bytes, which follow any indexes. */
@@ -236,11 +240,10 @@ static const struct protobuf_type *select_message(const struct compiled *c,
                 file->nested_count > 0 ? file->nested[0]->name : "");
         return type;
     }
-    /* No indexes stand for the first message. A serializer that works from a descriptor counts the
-     * nested types that maps imply, and one that works from text does not. */
-    count += count == 0;
-    type = follow_indexes(file, indexes, count, true);
-    type = type != NULL ? type : follow_indexes(file, indexes, count, false);
+    type = nested_message(file, indexes[0]); /* No indexes stand for the first message. */
+    for (int64_t i = 1; i < count && type != NULL; i++) {
+        type = nested_message(type, indexes[i]);
+    }
     err_set(type == NULL ? error : NULL, "the schema has no message at the record's indexes");
     return type;
 }

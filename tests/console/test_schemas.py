@@ -94,6 +94,15 @@ class Schemas(RecordsTest):
         for self.registry.dialect in 'confluent', 'redpanda', 'apicurio', 'karapace':
             self.assertEqual(self.values(*self.url), ['{"to":{"name":"Oslo"}}', '{"a": 1}', ORDER, '{"id":5}', '{"sku":"x"}', '{"sku":"y"}'])
 
+    def test_text_as_registries_rewrite_it(self):
+        """Karapace 6.2 moves nested messages after the maps. Confluent's Java serializer spells a map out."""
+        moved = self.registry.add('moved', 'syntax = "proto3"; message A { map<int32, int32> a = 1; map<int32, int32> b = 2; '
+                                           'message B { int32 id = 1; } }', 'PROTOBUF')
+        spelled = self.registry.add('spelled', 'syntax = "proto3"; message A { repeated .A.TagsEntry tags = 1; message TagsEntry { '
+                                               'option map_entry = true; string key = 1; int32 value = 2; } }', 'PROTOBUF')
+        self.append(framed(moved, b'\4\0\2\x08\1'), framed(spelled, b'\0\n\5\n\1a\x10\2'))
+        self.assertEqual(self.values(*self.url), ['{"id":1}', '{"tags":{"a":2}}'])
+
     def test_guids_and_headers(self):
         trip, order = self.add_trip(), self.add_order()
         self.append(b'\x08\5', keys=[b'\x08Oslo'], headers={b'__key_schema_id': guid(trip), b'__value_schema_id': guid(order) + b'\0'})
@@ -145,6 +154,7 @@ class Schemas(RecordsTest):
         self.assertEqual([(record['key'], record['value']) for record in records], [('{"id":1}', ORDER), ('{"id":0}', ORDER)])
         self.assert_not_decoded('no message "Order"', *files, '--value-message', 'Order')
         self.assert_not_decoded('--value-message', *files)
+        self.consume(*files, *files, status=2)
         self.assert_not_decoded('use --proto-file', '--value-message', 'shop.Order')
         self.assert_not_decoded('cannot read absent.proto', '--proto-file', 'absent.proto', '--value-message', 'A')
         pathlib.Path(self.home, 'own.proto').write_text('syntax = "proto3"; import "legacy.proto"; message Own { legacy.Event event = 1; }')
