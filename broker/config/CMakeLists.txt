@@ -1,1 +1,1 @@
-module(config USES regex sasl base)
+module(config USES providers sasl base)

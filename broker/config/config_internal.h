@@ -30,8 +30,6 @@ struct topic_synonym {
 
 /* Ends "KEY=VALUE" after the key and returns the value, or NULL with a message in `text`. */
 const char *split_assignment(char *assignment, struct err_text *text);
-/* Returns true if `value` contains a variable of the form ${ALIAS:...}. */
-bool has_provider_variable(const char *value);
 
 /* Returns true if `error` is ERR_NONE. Otherwise adds `text` to the report, unless it is there. */
 bool config_report_check(struct config_report *report, enum err error, const struct err_text *text);

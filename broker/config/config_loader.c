@@ -9,6 +9,7 @@
 #include "common/base/ini.h"
 #include "common/base/mem.h"
 #include "common/base/properties.h"
+#include "common/providers/config_providers.h"
 #include "common/sasl/jaas_variables.h"
 #include "common/sasl/secret_text.h"
 
@@ -210,6 +211,46 @@ static bool affects_topology(const char *name)
            starts_with(name, "controller.quorum.") || strcmp(name, "process.roles") == 0;
 }
 
+static const char *find_setting(void *ctx, const char *name)
+{
+    const struct config_entry *entry = loader_find(ctx, name);
+    return entry != NULL ? entry->value : NULL;
+}
+
+static const char *find_environment(void *ctx, const char *name)
+{
+    return loader_getenv(ctx, name);
+}
+
+static char *read_text(void *ctx, const char *path, struct err_text *text)
+{
+    return loader_read_text(ctx, path, text);
+}
+
+static void found_secret(void *ctx, const char *path, const char *setting)
+{
+    loader_found_secret(ctx, path, setting);
+}
+
+static void report_warning(void *ctx, const char *message)
+{
+    const struct config_loader *loader = ctx;
+    config_report_add(loader->report, CONFIG_WARNING, "%s", message);
+}
+
+/* Returns the entry's value with its variables replaced, or NULL with a message in `text`. */
+static const char *resolve_variables(struct config_loader *loader, const struct config_entry *entry,
+                                     struct err_text *text)
+{
+    const struct config_providers providers = {&loader->arena, find_setting, find_environment,
+                                               read_text,      found_secret, report_warning,
+                                               loader};
+    const struct setting_def *def =
+        settings_table_resolve(loader->settings->broker_table, entry->name);
+    return config_providers_resolve(&providers, def, entry->name, entry->value, entry->origin,
+                                    text);
+}
+
 /* Returns false if a value that affects the topology was rejected. */
 static bool apply_entries(struct config_loader *loader)
 {
@@ -218,7 +259,7 @@ static bool apply_entries(struct config_loader *loader)
         const struct config_entry *entry = &loader->entries[i];
         bool may_be_unknown = entry->source == SETTING_FROM_ENVIRONMENT ||
                               (entry->source == SETTING_FROM_FILE && loader->is_properties);
-        if (loader_is_provider_option(entry->name)) {
+        if (config_providers_is_option(entry->name)) {
             continue;
         }
         if (may_be_unknown &&
@@ -227,7 +268,7 @@ static bool apply_entries(struct config_loader *loader)
             continue;
         }
         struct err_text text = {""};
-        const char *value = loader_resolve_variables(loader, entry, &text);
+        const char *value = resolve_variables(loader, entry, &text);
         if (value == NULL || settings_set(loader->settings->values, entry->name, value,
                                           entry->source, entry->origin, &text) != ERR_NONE) {
             report_error(loader, &text);

@@ -39,12 +39,6 @@ void loader_found_secret(const struct config_loader *loader, const char *path, c
 const char *loader_getenv(const struct config_loader *loader, const char *name);
 void loader_add_environment(struct config_loader *loader);
 
-/* Returns true for the config.providers.ALIAS.* names that define a provider. */
-bool loader_is_provider_option(const char *name);
-/* Returns the entry's value with its variables replaced, or NULL with a message in `text`. */
-const char *loader_resolve_variables(struct config_loader *loader, const struct config_entry *entry,
-                                     struct err_text *text);
-
 /* Reports that an entry from a properties file or the environment is not a setting. */
 void loader_report_unknown(struct config_loader *loader, const struct config_entry *entry);
 

@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/utf8.h"
 #include "common/sasl/secret_text.h"
+#include "common/providers/config_providers.h"
 
 /* Checks one PARTITION:BROKER entry of a throttled replicas list. */
 static bool is_replica(const char *item)
@@ -208,7 +209,7 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
         return ERR_INVALID;
     }
     /* Resolving these would let a client that may alter configs read the broker's files. */
-    if (has_provider_variable(value) ||
+    if (config_providers_has_variable(value) ||
         (strcmp(name, "config.providers") == 0 && value[0] != '\0')) {
         err_set(
             text,

@@ -1,1 +1,1 @@
-module(env USES base)
+module(env USES tls_config base)

@@ -7,26 +7,12 @@
 #define BROKER_ENV_TLS_H
 
 #include "broker/env/env.h"
-
-/* A keystore or truststore. At most one of `path` and `pem` is set. Any field may be NULL. */
-struct env_tls_store {
-    const char *path; /* A PEM or PKCS 12 file. */
-    const char *pem;
-    const char *password; /* The password of a PKCS 12 file. */
-};
+#include "common/tls_config/tls_config.h"
 
 /* The fields are named after Kafka's ssl.* settings. The functions below copy the strings. */
 struct env_tls_config {
     const char *listener;
-    struct env_tls_store keystore;
-    struct env_tls_store truststore;
-    const char *key_password;  /* The password of a PEM or JKS key, or NULL. */
-    const char *cipher_suites; /* Comma-separated IANA names, or "" for the defaults. */
-    bool enable_tls12;
-    bool enable_tls13;
-    bool request_client_certificate;
-    bool require_client_certificate;
-    bool verify_host_name;
+    struct tls_config tls;
     bool allow_dn_changes;
     bool allow_san_changes;
     bool connects_nodes; /* Nodes use this listener, so they must keep trusting its certificate. */

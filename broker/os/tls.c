@@ -33,51 +33,9 @@ struct os_tls_context {
     unsigned accepted_count;
 };
 
-/* Reads a store into `contents`, and points `out` at it. */
-static enum err read_store(struct env_fs *fs, const struct env_tls_store *store,
-                           const char *inline_name, struct bytes *contents,
-                           struct net_tls_store *out, struct err_text *text)
+static enum err read_store(void *fs, const char *path, struct bytes *out, struct err_text *text)
 {
-    if (store->pem != NULL) {
-        *out = (struct net_tls_store){inline_name, store->pem, strlen(store->pem), NULL, NULL};
-    } else if (store->path != NULL) {
-        enum err error = env_fs_read_file(fs, store->path, STORE_MAX_BYTES, contents, text);
-        const void *data = contents->data != NULL ? (const void *)contents->data : "";
-        *out = (struct net_tls_store){store->path, data, contents->size, store->password, NULL};
-        return error;
-    }
-    return ERR_NONE;
-}
-
-static enum err build_tls(struct env_fs *fs, const struct env_tls_config *config,
-                          struct net_tls **out, struct err_text *text)
-{
-    struct net_tls_options options = {
-        .skip_hostname_verification = !config->verify_host_name,
-        .require_tls13 = !config->enable_tls12,
-        .forbid_tls13 = !config->enable_tls13,
-        .cipher_suites = config->cipher_suites,
-        .request_client_certificate = config->request_client_certificate,
-        .require_client_certificate = config->require_client_certificate};
-    struct bytes keys = {0};
-    struct bytes trusted = {0};
-    enum err error =
-        read_store(fs, &config->keystore, "ssl.keystore.key and ssl.keystore.certificate.chain",
-                   &keys, &options.keystore, text);
-    if (error == ERR_NONE) {
-        error = read_store(fs, &config->truststore, "ssl.truststore.certificates", &trusted,
-                           &options.truststore, text);
-    }
-    if (error == ERR_NONE) {
-        options.keystore.key_password = config->key_password;
-        error = net_tls_new(&options, out, text);
-    }
-    if (keys.data != NULL) {
-        explicit_bzero(keys.data, keys.size);
-    }
-    bytes_free(&keys);
-    bytes_free(&trusted);
-    return error;
+    return env_fs_read_file(fs, path, STORE_MAX_BYTES, out, text);
 }
 
 static void check_expiry(struct env_timer *timer)
@@ -145,7 +103,7 @@ static enum err tls_load(struct env *env, const struct env_tls_config *config,
 {
     struct os *os = (struct os *)env;
     struct net_tls *tls = NULL;
-    enum err error = build_tls(&os->fs, config, &tls, text);
+    enum err error = net_tls_open(&config->tls, read_store, &os->fs, &tls, text);
     if (error != ERR_NONE) {
         return error;
     }
@@ -178,7 +136,7 @@ struct reload_job {
 static void reload_run(struct env_job *job, struct env_fs *fs)
 {
     struct reload_job *reload = CONTAINER_OF(job, struct reload_job, job);
-    reload->error = build_tls(fs, &reload->config, &reload->tls, &reload->text);
+    reload->error = net_tls_open(&reload->config.tls, read_store, fs, &reload->tls, &reload->text);
 }
 
 static void reload_done(struct env_job *job)
@@ -222,14 +180,14 @@ static void tls_reload(struct env *env, const struct env_tls_config *config,
     struct env_tls_config *copy = &reload->config;
     *copy = *config;
     const char **strings[] = {&copy->listener,
-                              &copy->keystore.path,
-                              &copy->keystore.pem,
-                              &copy->keystore.password,
-                              &copy->truststore.path,
-                              &copy->truststore.pem,
-                              &copy->truststore.password,
-                              &copy->key_password,
-                              &copy->cipher_suites};
+                              &copy->tls.keystore.path,
+                              &copy->tls.keystore.pem,
+                              &copy->tls.keystore.password,
+                              &copy->tls.truststore.path,
+                              &copy->tls.truststore.pem,
+                              &copy->tls.truststore.password,
+                              &copy->tls.key_password,
+                              &copy->tls.cipher_suites};
     for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++) {
         if (*strings[i] != NULL) {
             *strings[i] = arena_printf(&reload->arena, "%s", *strings[i]);

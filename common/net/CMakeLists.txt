@@ -13,4 +13,4 @@ module(net
 
 # TLS and SOCKS are a separate module, so that net itself does not depend on OpenSSL.
 module(net_layers SOURCES socks.c tls.c tls_certificate.c tls_context.c tls_jks.c tls_keystore.c tls_errors.c
-  USES base LINKS PkgConfig::OPENSSL)
+  USES tls_config base LINKS PkgConfig::OPENSSL)

@@ -12,6 +12,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/net/handshake_layer.h"
+#include "common/tls_config/tls_config.h"
 
 struct net_tls;
 
@@ -39,6 +40,12 @@ struct net_tls_options {
  * ERR_INVALID if a store cannot be loaded, with a message that names the store. */
 enum err net_tls_new(const struct net_tls_options *options, struct net_tls **out,
                      struct err_text *text);
+/* Appends a file's contents to `out`. The error message names the path. */
+typedef enum err (*net_tls_read_file)(void *ctx, const char *path, struct bytes *out,
+                                      struct err_text *text);
+/* Like net_tls_new, for Kafka's settings. Also returns the errors of `read_file`. */
+enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_file, void *ctx,
+                      struct net_tls **out, struct err_text *text);
 /* Frees the TLS context. Connections that use it are not affected. `tls` may be NULL. */
 void net_tls_free(struct net_tls *tls);
 

@@ -106,6 +106,53 @@ enum err net_tls_new(const struct net_tls_options *o, struct net_tls **out, stru
     return ERR_NONE;
 }
 
+/* Reads a store into `contents`, and points `out` at it. */
+static enum err read_store(const struct tls_config_store *store, const char *inline_name,
+                           net_tls_read_file read_file, void *ctx, struct bytes *contents,
+                           struct net_tls_store *out, struct err_text *text)
+{
+    if (store->pem != NULL) {
+        *out = (struct net_tls_store){inline_name, store->pem, strlen(store->pem), NULL, NULL};
+    } else if (store->path != NULL) {
+        enum err error = read_file(ctx, store->path, contents, text);
+        const void *data = contents->data != NULL ? (const void *)contents->data : "";
+        *out = (struct net_tls_store){store->path, data, contents->size, store->password, NULL};
+        return error;
+    }
+    return ERR_NONE;
+}
+
+enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_file, void *ctx,
+                      struct net_tls **out, struct err_text *text)
+{
+    struct net_tls_options options = {
+        .skip_hostname_verification = !config->verify_host_name,
+        .require_tls13 = !config->enable_tls12,
+        .forbid_tls13 = !config->enable_tls13,
+        .cipher_suites = config->cipher_suites,
+        .request_client_certificate = config->request_client_certificate,
+        .require_client_certificate = config->require_client_certificate};
+    struct bytes keys = {0};
+    struct bytes trusted = {0};
+    enum err error =
+        read_store(&config->keystore, "ssl.keystore.key and ssl.keystore.certificate.chain",
+                   read_file, ctx, &keys, &options.keystore, text);
+    if (error == ERR_NONE) {
+        error = read_store(&config->truststore, "ssl.truststore.certificates", read_file, ctx,
+                           &trusted, &options.truststore, text);
+    }
+    if (error == ERR_NONE) {
+        options.keystore.key_password = config->key_password;
+        error = net_tls_new(&options, out, text);
+    }
+    if (keys.data != NULL) {
+        explicit_bzero(keys.data, keys.size);
+    }
+    bytes_free(&keys);
+    bytes_free(&trusted);
+    return error;
+}
+
 void net_tls_free(struct net_tls *tls)
 {
     if (tls != NULL) {

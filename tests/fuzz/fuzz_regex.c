@@ -1,7 +1,7 @@
 /* Compiles the input as a client's regular expression, and matches a topic name against it. */
 #include <stdint.h>
 
-#include "broker/regex/regex.h"
+#include "common/regex/regex.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

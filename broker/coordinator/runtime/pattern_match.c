@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/regex/regex.h"
+#include "common/regex/regex.h"
 
 enum {
     CPU_MAX_US = 500000,

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/regex/regex.h"
+#include "common/regex/regex.h"
 
 static void test_the_whole_text_must_match(void **state)
 {

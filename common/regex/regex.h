@@ -1,7 +1,7 @@
 /* Regular expressions from clients, in the RE2 syntax that Kafka uses. Matching takes time linear
  * in the text, and the size of a pattern is limited. Patterns and texts are UTF-8. */
-#ifndef BROKER_REGEX_REGEX_H
-#define BROKER_REGEX_REGEX_H
+#ifndef COMMON_REGEX_REGEX_H
+#define COMMON_REGEX_REGEX_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,21 +1,20 @@
-/* Replaces ${ALIAS:[PATH:]KEY} in static values, like Kafka's file, directory and environment
- * config providers (KIP-421, KIP-632, KIP-887, KIP-993), and resolves systemd credentials.
- *
- * Failure modes: a variable that its provider cannot resolve is an error. Kafka keeps the text of
+/* Failure modes: a variable that its provider cannot resolve is an error. Kafka keeps the text of
  * the variable, which would then serve as a password. For the same reason, a password setting may
  * not contain a variable that has no provider. Replacements are not searched again. */
+#include "common/providers/config_providers.h"
+
+#include <fnmatch.h>
 #include <string.h>
 
-#include "broker/config/config_internal.h"
-#include "broker/config/loader_internal.h"
-#include "broker/regex/regex.h"
+#include "common/base/buf.h"
 #include "common/base/properties.h"
+#include "common/regex/regex.h"
 #include "common/sasl/secret_text.h"
 
 #define PROVIDER_PACKAGE "org.apache.kafka.common.config.provider."
 
 struct variable {
-    struct config_loader *loader;
+    const struct config_providers *config;
     const char *alias;
     const char *path; /* "" if the variable has none */
     const char *key;
@@ -26,11 +25,11 @@ struct variable {
 /* Returns the variable's value, or NULL with a message in `text`. */
 typedef const char *(*provider)(struct variable *variable, struct err_text *text);
 
-bool loader_is_provider_option(const char *name)
+bool config_providers_is_option(const char *name)
 {
-    return starts_with(name, "config.providers.") &&
-           (ends_with(name, ".class") || ends_with(name, ".param.allowed.paths") ||
-            ends_with(name, ".param.allowlist.pattern"));
+    return fnmatch("config.providers.*.class", name, 0) == 0 ||
+           fnmatch("config.providers.*.param.allowed.paths", name, 0) == 0 ||
+           fnmatch("config.providers.*.param.allowlist.pattern", name, 0) == 0;
 }
 
 static char *trim(char *text)
@@ -42,17 +41,17 @@ static char *trim(char *text)
 }
 
 /* Returns a copy of an entry's value, or NULL if the entry is absent or empty. */
-static char *copy_value(struct config_loader *loader, const char *name)
+static char *copy_value(const struct config_providers *config, const char *name)
 {
-    const struct config_entry *entry = loader_find(loader, name);
-    char *value = entry != NULL ? trim(arena_strdup(&loader->arena, entry->value)) : NULL;
+    const char *found = config->find_setting(config->ctx, name);
+    char *value = found != NULL ? trim(arena_strdup(config->arena, found)) : NULL;
     return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
 static char *option_of(const struct variable *v, const char *option)
 {
-    return copy_value(v->loader,
-                      arena_printf(&v->loader->arena, "config.providers.%s.%s", v->alias, option));
+    return copy_value(v->config,
+                      arena_printf(v->config->arena, "config.providers.%s.%s", v->alias, option));
 }
 
 static const char *read_allowed_file(struct variable *v, const char *path, struct err_text *text)
@@ -62,7 +61,7 @@ static const char *read_allowed_file(struct variable *v, const char *path, struc
     while (rest != NULL && !is_allowed && strstr(path, "/../") == NULL) {
         const char *root = trim(strsep(&rest, ","));
         size_t size = strlen(root);
-        is_allowed = size > 0 && starts_with(path, root) &&
+        is_allowed = size > 0 && strncmp(path, root, size) == 0 &&
                      (root[size - 1] == '/' || path[size] == '/' || path[size] == '\0');
     }
     if (!is_allowed) {
@@ -70,7 +69,7 @@ static const char *read_allowed_file(struct variable *v, const char *path, struc
         return NULL;
     }
     v->file = path;
-    return loader_read_text(v->loader, path, text);
+    return v->config->read_text(v->config->ctx, path, text);
 }
 
 static enum err match_property(void *ctx, int line, const char *key, const char *value,
@@ -80,7 +79,7 @@ static enum err match_property(void *ctx, int line, const char *key, const char 
     (void)text;
     struct variable *v = ctx;
     if (strcmp(key, v->key) == 0) {
-        v->found = arena_strdup(&v->loader->arena, value);
+        v->found = arena_strdup(v->config->arena, value);
     }
     return ERR_NONE;
 }
@@ -100,7 +99,7 @@ static const char *from_file(struct variable *v, struct err_text *text)
 
 static const char *from_directory(struct variable *v, struct err_text *text)
 {
-    return read_allowed_file(v, arena_printf(&v->loader->arena, "%s/%s", v->path, v->key), text);
+    return read_allowed_file(v, arena_printf(v->config->arena, "%s/%s", v->path, v->key), text);
 }
 
 static const char *from_environment(struct variable *v, struct err_text *text)
@@ -122,7 +121,7 @@ static const char *from_environment(struct variable *v, struct err_text *text)
         err_set(text, "an environment variable has no path or default: write ${%s:NAME}", v->alias);
         return NULL;
     }
-    const char *value = loader_getenv(v->loader, v->key);
+    const char *value = v->config->find_environment(v->config->ctx, v->key);
     if (value == NULL) {
         err_set(text, "the environment variable %s is not set", v->key);
     }
@@ -131,7 +130,7 @@ static const char *from_environment(struct variable *v, struct err_text *text)
 
 static const char *from_credentials_directory(struct variable *v, struct err_text *text)
 {
-    const char *dir = loader_getenv(v->loader, "CREDENTIALS_DIRECTORY");
+    const char *dir = v->config->find_environment(v->config->ctx, "CREDENTIALS_DIRECTORY");
     if (dir == NULL) {
         err_set(text, "CREDENTIALS_DIRECTORY is not set: add LoadCredential= to the systemd unit, "
                       "or set the variable to the directory that holds the credentials");
@@ -145,8 +144,13 @@ static const char *from_credential(struct variable *v, struct err_text *text)
     if (dir == NULL) {
         return NULL;
     }
-    v->file = arena_printf(&v->loader->arena, "%s/%s", dir, v->key);
-    return loader_read_secret(v->loader, v->file, text);
+    v->file = arena_printf(v->config->arena, "%s/%s", dir, v->key);
+    char *secret = v->config->read_text(v->config->ctx, v->file, text);
+    for (size_t size = secret != NULL ? strlen(secret) : 0;
+         size > 0 && strchr("\r\n", secret[size - 1]) != NULL; size--) {
+        secret[size - 1] = '\0';
+    }
+    return secret;
 }
 
 static const char *from_declared_provider(struct variable *v, struct err_text *text)
@@ -181,7 +185,7 @@ static provider parse_variable(char *body, struct variable *v)
     }
     v->path = strchr(body, ':') != NULL ? strsep(&body, ":") : "";
     v->key = body;
-    for (char *rest = copy_value(v->loader, "config.providers"); rest != NULL;) {
+    for (char *rest = copy_value(v->config, "config.providers"); rest != NULL;) {
         if (strcmp(trim(strsep(&rest, ",")), v->alias) == 0) {
             return from_declared_provider;
         }
@@ -200,7 +204,7 @@ static const char *find_variable(const char *value, size_t *size)
     return end != NULL ? start : NULL;
 }
 
-bool has_provider_variable(const char *value)
+bool config_providers_has_variable(const char *value)
 {
     for (size_t size; (value = find_variable(value, &size)) != NULL; value += size) {
         if (memchr(value, ':', size) != NULL) {
@@ -211,20 +215,19 @@ bool has_provider_variable(const char *value)
 }
 
 /* Returns the replacement of the text "${...}", or NULL with a message in `text`. */
-static const char *resolve_variable(struct config_loader *loader, const struct config_entry *entry,
+static const char *resolve_variable(const struct config_providers *config,
+                                    const struct setting_def *def, const char *origin,
                                     const char *literal, struct err_text *text)
 {
-    const struct setting_def *def =
-        settings_table_resolve(loader->settings->broker_table, entry->name);
-    struct variable variable = {.loader = loader};
-    char *body = arena_printf(&loader->arena, "%.*s", (int)strlen(literal) - 3, literal + 2);
+    struct variable variable = {.config = config};
+    char *body = arena_printf(config->arena, "%.*s", (int)strlen(literal) - 3, literal + 2);
     provider resolve = parse_variable(body, &variable);
     if (resolve != NULL) {
         const char *value = resolve(&variable, text);
         /* Within a JAAS config, the variable may be a single password or the whole config. */
         if (value != NULL && variable.file != NULL && def != NULL &&
             (secret_text_is_in_setting(def, value) || strcmp(def->name, "sasl.jaas.config") == 0)) {
-            loader_found_secret(loader, variable.file, def->name);
+            config->found_secret(config->ctx, variable.file, def->name);
         }
         return value;
     }
@@ -237,33 +240,35 @@ static const char *resolve_variable(struct config_loader *loader, const struct c
         return NULL;
     }
     if (variable.key != NULL) {
-        config_report_add(loader->report, CONFIG_WARNING,
-                          "%s: a ${ALIAS:...} variable is used as literal text, because its "
-                          "alias is not listed in config.providers",
-                          entry->origin);
+        config->warn(
+            config->ctx,
+            arena_printf(config->arena,
+                         "%s: a ${ALIAS:...} variable is used as literal text, because its "
+                         "alias is not listed in config.providers",
+                         origin));
     }
     return literal;
 }
 
-const char *loader_resolve_variables(struct config_loader *loader, const struct config_entry *entry,
-                                     struct err_text *text)
+const char *config_providers_resolve(const struct config_providers *providers,
+                                     const struct setting_def *def, const char *name,
+                                     const char *value, const char *origin, struct err_text *text)
 {
     struct bytes out = {0};
-    const char *rest = entry->value;
+    const char *rest = value;
     size_t size;
     for (const char *start; (start = find_variable(rest, &size)) != NULL; rest = start + size) {
-        const char *value = resolve_variable(
-            loader, entry, arena_printf(&loader->arena, "%.*s", (int)size, start), text);
-        if (value == NULL) {
-            err_wrap(text, "%s: %.*s", entry->origin, (int)strcspn(entry->name, " \t"),
-                     entry->name);
+        const char *replacement = resolve_variable(
+            providers, def, origin, arena_printf(providers->arena, "%.*s", (int)size, start), text);
+        if (replacement == NULL) {
+            err_wrap(text, "%s: %.*s", origin, (int)strcspn(name, " \t"), name);
             bytes_free(&out);
             return NULL;
         }
-        bytes_printf(&out, "%.*s%s", (int)(start - rest), rest, value);
+        bytes_printf(&out, "%.*s%s", (int)(start - rest), rest, replacement);
     }
     bytes_printf(&out, "%s", rest);
-    const char *resolved = arena_strdup(&loader->arena, (const char *)out.data);
+    const char *resolved = arena_strdup(providers->arena, (const char *)out.data);
     bytes_free(&out);
     return resolved;
 }

@@ -2,7 +2,7 @@
  * text once and does not backtrack. Each pattern is first rewritten from RE2's syntax. That rejects
  * the PCRE2 features that are not linear, such as lookaround and backreferences, and limits the
  * number of states that the matcher must track. */
-#include "broker/regex/regex.h"
+#include "common/regex/regex.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <ctype.h>

@@ -1,0 +1,1 @@
+module(providers USES regex sasl base)

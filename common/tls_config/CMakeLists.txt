@@ -1,0 +1,1 @@
+module(tls_config USES base)

@@ -1,0 +1,41 @@
+/* Reads Kafka's ssl.* settings, which mean the same for a broker's listener and for a client.
+ * net_tls_open() loads the result. Source: KIP-651; Kafka's DefaultSslEngineFactory. */
+#ifndef COMMON_TLS_CONFIG_TLS_CONFIG_H
+#define COMMON_TLS_CONFIG_TLS_CONFIG_H
+
+#include <stdbool.h>
+
+#include "common/base/arena.h"
+#include "common/base/config.h"
+
+/* A keystore or truststore. At most one of `path` and `pem` is set. Any field may be NULL. */
+struct tls_config_store {
+    const char *path; /* A PEM, PKCS 12 or JKS file. */
+    const char *pem;
+    const char *password;
+};
+
+struct tls_config {
+    struct tls_config_store keystore;
+    struct tls_config_store truststore;
+    const char *key_password;  /* The password of a PEM or JKS key, or NULL. */
+    const char *cipher_suites; /* Comma-separated IANA names, or NULL for the defaults. */
+    bool enable_tls12;
+    bool enable_tls13;
+    bool verify_host_name;
+    /* Only a server has these two. tls_config_read() sets them to false. */
+    bool request_client_certificate;
+    bool require_client_certificate;
+};
+
+/* Returns the text of a setting such as "ssl.key.password", or NULL. Empty text counts as NULL. */
+typedef const char *(*tls_config_lookup)(const void *ctx, const char *name);
+/* A lookup in a `struct settings`. Returns NULL for an unknown name. */
+const char *tls_config_find_setting(const void *settings, const char *name);
+
+/* Fills `out`, whose strings are borrowed from the lookup or allocated in `arena`. TLS versions
+ * before 1.2 are never enabled. Returns ERR_INVALID if settings contradict each other. */
+enum err tls_config_read(tls_config_lookup lookup, const void *ctx, struct arena *arena,
+                         struct tls_config *out, struct err_text *text);
+
+#endif
