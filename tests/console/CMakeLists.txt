@@ -1,8 +1,4 @@
-file(GLOB mock_sources CONFIGURE_DEPENDS mock/*.c)
-add_library(console_mock STATIC ${mock_sources})
-target_link_libraries(console_mock PUBLIC console_model net wire PRIVATE PkgConfig::LIBUV PkgConfig::JANSSON)
-program(console_driver SOURCES driver/main.c driver/script.c driver/simulated_clock.c ${PROJECT_SOURCE_DIR}/console/main.c
-  USES console_app console_mock build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON -Wl,--wrap=main,--wrap=app_run)
+add_subdirectory(driver)
 
 # Set BARNABAS_CLUSTER=HOST:PORT to also test the screens against that cluster.
 add_test(NAME console_terminal

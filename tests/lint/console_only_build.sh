@@ -12,12 +12,12 @@ fail() {
     exit 1
 }
 
-cmake --preset release -B build/console-only -DBARNABAS_BROKER=OFF -DBARNABAS_WERROR=ON >"$LOG" 2>&1 &&
+cmake --preset release -B build/console-only -DBARNABAS_BROKER=OFF -DBARNABAS_TESTS=ON -DBARNABAS_WERROR=ON >"$LOG" 2>&1 &&
     cmake --build build/console-only >>"$LOG" 2>&1 || fail 'the build failed'
 [ ! -e build/console-only/broker ] || fail 'the broker was built despite BARNABAS_BROKER=OFF'
 # memfd_create is allowed, because the console uses it only if the system headers declare it.
 nm -D --undefined-only build/console-only/console/barnabas | sed 's/.* U //; s/@.*//' >"$LOG"
 calls=$(grep -xE 'accept4|sendfile|splice|epoll_.*|eventfd|signalfd|timerfd_.*|inotify_.*|getrandom|fallocate|syncfs|prctl|gettid|dup3|mremap' "$LOG")
 [ -z "$calls" ] || fail "the console imports Linux-only functions: $calls"
-BARNABAS=$PWD/build/console-only/console/barnabas python3 -B tests/console/test_golden_screens.py >"$LOG" 2>&1 || fail 'the screen tests failed'
+CONSOLE_DRIVER=$PWD/build/console-only/tests/console/console_driver python3 -B tests/console/test_golden_screens.py >"$LOG" 2>&1 || fail 'the screen tests failed'
 echo 'console-only: the console builds and passes the screen tests'

@@ -1,0 +1,7 @@
+# These targets need neither the broker nor cmocka, so a console-only build can have them too.
+file(GLOB mock_sources CONFIGURE_DEPENDS ../mock/*.c)
+add_library(console_mock STATIC ${mock_sources})
+target_link_libraries(console_mock PUBLIC console_model net wire PRIVATE PkgConfig::LIBUV PkgConfig::JANSSON)
+program(console_driver SOURCES main.c script.c simulated_clock.c ${PROJECT_SOURCE_DIR}/console/main.c
+  USES console_app console_mock build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON -Wl,--wrap=main,--wrap=app_run)
+set_target_properties(console_driver PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests/console)
