@@ -46,6 +46,9 @@ typedef enum err (*net_tls_read_file)(void *ctx, const char *path, struct bytes 
 /* Like net_tls_new, for Kafka's settings. Also returns the errors of `read_file`. */
 enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_file, void *ctx,
                       struct net_tls **out, struct err_text *text);
+/* Appends the stores as PEM, for a library that reads no other format: the trusted certificates,
+ * unless `trusted` is NULL, and the keystore's chain and unencrypted key, if there is one. */
+void net_tls_export_pem(const struct net_tls *tls, struct bytes *trusted, struct bytes *identity);
 /* Frees the TLS context. Connections that use it are not affected. `tls` may be NULL. */
 void net_tls_free(struct net_tls *tls);
 

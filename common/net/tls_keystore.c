@@ -1,9 +1,11 @@
 /* Loads certificates and keys in PEM, PKCS 12 or JKS format into an SSL_CTX. */
+#include <openssl/provider.h>
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "common/net/tls_internal.h"
 #include "common/net/tls_jks.h"
+#include "common/net/tls_private_key.h"
 
 /* A pem_password_cb that never prompts on the terminal, even if no password is configured. */
 static int password_callback(char *to, int size, int writing, void *ctx)
@@ -18,9 +20,38 @@ static int password_callback(char *to, int size, int writing, void *ctx)
     return (int)length;
 }
 
-static BIO *bio_of(const struct net_tls_store *s)
+static OSSL_PROVIDER *legacy_provider;
+
+static void load_legacy_provider(void)
 {
-    return BIO_new_mem_buf(s->data, (int)s->size);
+    legacy_provider = OSSL_PROVIDER_try_load(NULL, "legacy", 1);
+}
+
+/* Java 8 and OpenSSL 1 encrypt stores and keys with RC2 or DES, which Kafka still reads. The
+ * provider stays loaded, because other threads may be using OpenSSL. It adds no TLS cipher suite.
+ */
+static bool enable_legacy_ciphers(void)
+{
+    static CRYPTO_ONCE once = CRYPTO_ONCE_STATIC_INIT;
+    return CRYPTO_THREAD_run_once(&once, load_legacy_provider) == 1 && legacy_provider != NULL;
+}
+
+static EVP_PKEY *read_private_key(const void *pem, size_t size, const char *password)
+{
+    BIO *bio = BIO_new_mem_buf(pem, (int)size);
+    EVP_PKEY *key =
+        PEM_read_bio_PrivateKey(bio, NULL, password_callback, (void *)(uintptr_t)password);
+    BIO_free(bio);
+    ERR_clear_error();
+    return key;
+}
+
+EVP_PKEY *net_tls_read_private_key(const void *pem, size_t size, const char *password)
+{
+    EVP_PKEY *key = read_private_key(pem, size, password);
+    return key == NULL && password != NULL && enable_legacy_ciphers()
+               ? read_private_key(pem, size, password)
+               : key;
 }
 
 static enum err invalid_store(const struct net_tls_store *s, const char *problem,
@@ -71,7 +102,7 @@ static enum err use_key(SSL_CTX *ctx, const struct net_tls_store *s, EVP_PKEY *k
 static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
                          struct err_text *text)
 {
-    BIO *bio = bio_of(s);
+    BIO *bio = BIO_new_mem_buf(s->data, (int)s->size);
     int count = 0;
     enum err e = ERR_NONE;
     X509 *certificate;
@@ -96,10 +127,7 @@ static enum err load_pem(SSL_CTX *ctx, const struct net_tls_store *s, bool is_ke
     if (!is_keystore) {
         return ERR_NONE;
     }
-    bio = bio_of(s);
-    EVP_PKEY *key =
-        PEM_read_bio_PrivateKey(bio, NULL, password_callback, (void *)(uintptr_t)s->key_password);
-    BIO_free(bio);
+    EVP_PKEY *key = net_tls_read_private_key(s->data, s->size, s->key_password);
     if (key == NULL) {
         return invalid_store(
             s,
@@ -154,6 +182,14 @@ static enum err load_pkcs12(SSL_CTX *ctx, const struct net_tls_store *s, bool is
     }
     const char *password = s->password != NULL ? s->password : s->key_password;
     bool read = PKCS12_parse(store, password, &key, &certificate, &others) == 1;
+    if (!read && ERR_GET_REASON(ERR_peek_error()) == ERR_R_UNSUPPORTED && enable_legacy_ciphers()) {
+        ERR_clear_error();
+        read = PKCS12_parse(store, password, &key, &certificate, &others) == 1;
+    }
+    if (!read && !PKCS12_mac_present(store)) {
+        /* Java accepts any password for a store that has none. */
+        read = PKCS12_parse(store, NULL, &key, &certificate, &others) == 1;
+    }
     if (read && !is_keystore && key != NULL) {
         /* As in Java, the issuers in a private key's chain are not trusted merely for being there.
          */
@@ -234,4 +270,39 @@ enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keyst
         return load_jks(ctx, s, is_keystore, text);
     }
     return is_pem(s) ? load_pem(ctx, s, is_keystore, text) : load_pkcs12(ctx, s, is_keystore, text);
+}
+
+static void append_pem(BIO *bio, struct bytes *out)
+{
+    char *data = NULL;
+    size_t size = (size_t)BIO_get_mem_data(bio, &data);
+    bytes_append(out, data, size);
+    BIO_free(bio);
+}
+
+static void write_certificates(BIO *bio, const STACK_OF(X509) * certificates)
+{
+    for (int i = 0; i < sk_X509_num(certificates); i++) {
+        PEM_write_bio_X509(bio, sk_X509_value(certificates, i));
+    }
+}
+
+void net_tls_export_pem(const struct net_tls *tls, struct bytes *trusted, struct bytes *identity)
+{
+    if (trusted != NULL) {
+        BIO *bio = BIO_new(BIO_s_mem());
+        STACK_OF(X509) *all = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(tls->ctx));
+        write_certificates(bio, all);
+        sk_X509_pop_free(all, X509_free);
+        append_pem(bio, trusted);
+    }
+    if (SSL_CTX_get0_privatekey(tls->ctx) != NULL) {
+        BIO *bio = BIO_new(BIO_s_secmem());
+        STACK_OF(X509) *chain = NULL;
+        SSL_CTX_get_extra_chain_certs(tls->ctx, &chain);
+        PEM_write_bio_X509(bio, SSL_CTX_get0_certificate(tls->ctx));
+        write_certificates(bio, chain);
+        PEM_write_bio_PrivateKey(bio, SSL_CTX_get0_privatekey(tls->ctx), NULL, NULL, 0, NULL, NULL);
+        append_pem(bio, identity);
+    }
 }

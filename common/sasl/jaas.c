@@ -148,7 +148,8 @@ static const char *read_options(struct parser *p, struct jaas *out)
             return "a value is missing or malformed, or its quote is not closed";
         }
         if (strcmp(name, "tokenauth") == 0 && strcasecmp(value, "true") == 0) {
-            return "delegation tokens (tokenauth) are not supported";
+            return "delegation tokens (tokenauth) are not supported, so use a user's SCRAM "
+                   "password";
         }
         if (secret_text_is_placeholder(value)) {
             return "a value is a ${...} placeholder that was not replaced";
@@ -258,6 +259,13 @@ static const char *find_property(const char *options, const char *name, size_t s
         at += strcspn(at, SPACES);
     }
     return value != NULL && strcspn(value, SPACES) > 0 ? value : NULL;
+}
+
+const char *jaas_find_property(struct arena *arena, const char *java_options, const char *name)
+{
+    const char *value =
+        java_options == NULL ? NULL : find_property(java_options, name, strlen(name));
+    return value == NULL ? NULL : arena_printf(arena, "%.*s", (int)strcspn(value, SPACES), value);
 }
 
 /* Copies the quoted string at `at` with its properties replaced, and returns its end. */

@@ -1,24 +1,36 @@
 #include "console/cluster/config/client_config.h"
 
-#include <stdio.h>
+#include <stdint.h>
 #include <string.h>
-
-#include "common/base/arena.h"
-#include "common/base/mem.h"
-#include "common/sasl/secret_text.h"
-#include "common/secrets/secrets.h"
-#include "console/cluster/config/read_file.h"
-#include "common/base/properties.h"
 
 #define ROW(name_, type_, default_, choices_, flags_, doc_)                                        \
     {                                                                                              \
         .name = (name_), .type = (type_), .default_text = (default_), .choices = (choices_),       \
         .unit = "", .flags = (flags_), .doc = (doc_)                                               \
     }
-#define IGNORED(name_)                                                                             \
+#define TEXT(name_, doc_)   ROW(name_, SETTING_STRING, NULL, NULL, 0, doc_)
+#define SECRET(name_, doc_) ROW(name_, SETTING_PASSWORD, NULL, NULL, 0, doc_)
+#define SECONDS(name_, default_, doc_)                                                             \
     {                                                                                              \
-        .name = (name_), .type = SETTING_STRING, .unit = "", .effect = EFFECT_IGNORED              \
+        .name = (name_), .type = SETTING_INT, .default_text = (default_), .max = 86400,            \
+        .unit = "seconds", .doc = (doc_)                                                           \
     }
+/* Selects a part of the Java client. The values that mean what the console does are accepted. */
+#define JAVA(name_, accepted_, remedy_)                                                            \
+    {                                                                                              \
+        .name = (name_), .type = SETTING_STRING, .choices = "|" accepted_, .unit = "",             \
+        .effect = EFFECT_IGNORED, .unsupported_reason = (remedy_), .flags = SETTING_ANY_CASE       \
+    }
+
+#define SECURITY "org.apache.kafka.common.security."
+#define OAUTH    SECURITY "oauthbearer."
+#define NO_LOGIN_PLUGINS                                                                           \
+    "the console cannot load Java classes; remove it, and log in with PLAIN, SCRAM, a "            \
+    "certificate or sasl.oauthbearer.token.endpoint.url"
+#define NO_TLS_PLUGINS "the console uses OpenSSL and cannot load Java classes; remove it"
+#define STORE_TYPE(name_)                                                                          \
+    JAVA(name_, "PEM|PKCS12|JKS|JCEKS",                                                            \
+         "convert the store to PKCS12 with `keytool -importkeystore`")
 
 const struct setting_def client_config_defs[] = {
     ROW("command.config", SETTING_STRING, NULL, NULL, SETTING_BARNABAS_ONLY,
@@ -68,24 +80,56 @@ const struct setting_def client_config_defs[] = {
         "the scope to request; overrides the JAAS option scope"),
     ROW("sasl.oauthbearer.header.urlencode", SETTING_BOOL, "false", NULL, 0,
         "URL-encode the client id and secret before sending them"),
-    ROW("ssl.truststore.location", SETTING_STRING, NULL, NULL, 0,
-        "trusted CA certificates, as PEM, PKCS12 or JKS; defaults to the system trust store"),
-    ROW("ssl.truststore.password", SETTING_PASSWORD, NULL, NULL, 0,
-        "password of the PKCS12 or JKS file"),
-    ROW("ssl.truststore.type", SETTING_STRING, NULL, NULL, 0,
-        "PEM, PKCS12 or JKS; the format is detected from the file's contents"),
-    ROW("ssl.keystore.location", SETTING_STRING, NULL, NULL, 0,
-        "client certificate and private key, as PEM, PKCS12 or JKS"),
-    ROW("ssl.keystore.password", SETTING_PASSWORD, NULL, NULL, 0,
-        "password of the PKCS12 or JKS file"),
-    ROW("ssl.keystore.type", SETTING_STRING, NULL, NULL, 0,
-        "PEM, PKCS12 or JKS; the format is detected from the file's contents"),
-    ROW("ssl.key.password", SETTING_PASSWORD, NULL, NULL, 0,
-        "password of an encrypted PEM or JKS private key"),
-    ROW("ssl.endpoint.identification.algorithm", SETTING_STRING, "https", NULL, 0,
-        "https to verify the broker's host name, or empty to skip verification"),
-    ROW("ssl.enabled.protocols", SETTING_LIST, "TLSv1.2,TLSv1.3", "TLSv1.2|TLSv1.3", 0,
-        "allowed TLS versions; the oldest one listed is the minimum"),
+    TEXT("sasl.oauthbearer.assertion.file",
+         "a file that holds a signed assertion, which replaces the client secret"),
+    TEXT("sasl.oauthbearer.assertion.private.key.file",
+         "a PEM key with which the console signs assertions itself"),
+    SECRET("sasl.oauthbearer.assertion.private.key.passphrase", "password of that key"),
+    ROW("sasl.oauthbearer.assertion.algorithm", SETTING_STRING, "RS256", "RS256|ES256",
+        SETTING_ANY_CASE, "RS256 or ES256"),
+    TEXT("sasl.oauthbearer.assertion.claim.iss",
+         "the assertion's issuer; if set, assertions replace the client secret"),
+    TEXT("sasl.oauthbearer.assertion.claim.aud", "the assertion's audience"),
+    TEXT("sasl.oauthbearer.assertion.claim.sub", "the assertion's subject"),
+    SECONDS("sasl.oauthbearer.assertion.claim.exp.seconds", "300", "the assertion's lifetime"),
+    SECONDS("sasl.oauthbearer.assertion.claim.nbf.seconds", "60",
+            "how long before its creation the assertion is valid"),
+    ROW("sasl.oauthbearer.assertion.claim.jti.include", SETTING_BOOL, "false", NULL, 0,
+        "give each assertion a random id"),
+    TEXT("sasl.oauthbearer.assertion.template.file",
+         "a JSON file with more of the assertion's \"header\" and \"payload\""),
+    {.name = "sasl.oauthbearer.jwt.retriever.class",
+     .type = SETTING_STRING,
+     .default_text = OAUTH "DefaultJwtRetriever",
+     .choices = OAUTH "DefaultJwtRetriever|" OAUTH "ClientCredentialsJwtRetriever|" OAUTH
+                      "FileJwtRetriever|" OAUTH "JwtBearerJwtRetriever",
+     .unit = "",
+     .unsupported_reason = NO_LOGIN_PLUGINS,
+     .doc = "Kafka's JwtBearerJwtRetriever selects the jwt-bearer grant"},
+    TEXT("ssl.truststore.location",
+         "trusted CA certificates, as PEM, PKCS12 or JKS; defaults to the system trust store"),
+    SECRET("ssl.truststore.password", "password of the PKCS12 or JKS file"),
+    SECRET("ssl.truststore.certificates", "trusted CA certificates, as PEM text"),
+    TEXT("ssl.keystore.location", "client certificate and private key, as PEM, PKCS12 or JKS"),
+    SECRET("ssl.keystore.password", "password of the PKCS12 or JKS file"),
+    SECRET("ssl.keystore.key", "the client's private key, as PEM text"),
+    SECRET("ssl.keystore.certificate.chain", "the client's certificates, as PEM text"),
+    SECRET("ssl.key.password", "password of an encrypted PEM or JKS private key"),
+    {.name = "ssl.endpoint.identification.algorithm",
+     .type = SETTING_STRING,
+     .default_text = "https",
+     .choices = "https|ldap|ldaps|",
+     .unit = "",
+     .unsupported_reason = "expected https or an empty value",
+     .flags = SETTING_ANY_CASE,
+     .doc = "https to verify the broker's host name, or empty to skip verification"},
+    ROW("ssl.enabled.protocols", SETTING_LIST, "TLSv1.2,TLSv1.3",
+        "TLSv1.3|TLSv1.2|TLSv1.1|TLSv1|SSLv3|SSLv2Hello", 0,
+        "allowed TLS versions; those before TLSv1.2 are never used"),
+    ROW("ssl.protocol", SETTING_STRING, "TLSv1.3", "TLSv1.3|TLSv1.2|TLSv1.1|TLSv1|TLS|SSLv3|SSL",
+        SETTING_ANY_CASE, "TLSv1.2 prevents the use of TLSv1.3"),
+    ROW("ssl.cipher.suites", SETTING_LIST, NULL, NULL, 0,
+        "allowed cipher suites, by their IANA names"),
 
     ROW("schema.registry.url", SETTING_LIST, NULL, NULL, 0,
         "http or https addresses of the schema registry with which to decode records"),
@@ -106,21 +150,37 @@ const struct setting_def client_config_defs[] = {
         "the message in the Protobuf files that values hold, such as shop.Order, or "
         "orders=shop.Order for one topic"),
 
-    IGNORED("sasl.client.callback.handler.class"),
-    IGNORED("sasl.kerberos.service.name"),
-    IGNORED("sasl.login.callback.handler.class"),
-    IGNORED("sasl.login.class"),
-    IGNORED("security.providers"),
-    IGNORED("ssl.cipher.suites"),
-    IGNORED("ssl.engine.factory.class"),
-    IGNORED("ssl.keymanager.algorithm"),
-    IGNORED("ssl.keystore.certificate.chain"),
-    IGNORED("ssl.keystore.key"),
-    IGNORED("ssl.protocol"),
-    IGNORED("ssl.provider"),
-    IGNORED("ssl.secure.random.implementation"),
-    IGNORED("ssl.trustmanager.algorithm"),
-    IGNORED("ssl.truststore.certificates"),
+    TEXT("schema.registry.ssl.keystore.location",
+         "client certificate and key for the schema registry"),
+    SECRET("schema.registry.ssl.keystore.password", "password of that file"),
+    SECRET("schema.registry.ssl.key.password", "password of the private key in that file"),
+    SECRET("schema.registry.ssl.truststore.password", "password of the registry's truststore"),
+    ROW("schema.registry.ssl.endpoint.identification.algorithm", SETTING_STRING, "https", "https|",
+        SETTING_ANY_CASE,
+        "https to verify the registry's host name, or empty to skip verification"),
+
+    /* The format of a store is detected from its contents. */
+    STORE_TYPE("ssl.keystore.type"),
+    STORE_TYPE("ssl.truststore.type"),
+    STORE_TYPE("schema.registry.ssl.keystore.type"),
+    STORE_TYPE("schema.registry.ssl.truststore.type"),
+    JAVA("sasl.client.callback.handler.class",
+         SECURITY "authenticator.SaslClientCallbackHandler|" OAUTH
+                  "internals.OAuthBearerSaslClientCallbackHandler",
+         NO_LOGIN_PLUGINS),
+    JAVA("sasl.login.callback.handler.class",
+         OAUTH "OAuthBearerLoginCallbackHandler|" OAUTH
+               "secured.OAuthBearerLoginCallbackHandler|" OAUTH
+               "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
+         NO_LOGIN_PLUGINS),
+    JAVA("sasl.login.class",
+         SECURITY "authenticator.DefaultLogin|" OAUTH "internals.OAuthBearerRefreshingLogin",
+         NO_LOGIN_PLUGINS),
+    JAVA("security.providers", "", NO_TLS_PLUGINS),
+    JAVA("ssl.engine.factory.class", SECURITY "ssl.DefaultSslEngineFactory", NO_TLS_PLUGINS),
+    JAVA("ssl.keymanager.algorithm", "SunX509|NewSunX509|PKIX", NO_TLS_PLUGINS),
+    JAVA("ssl.provider", "SunJSSE", NO_TLS_PLUGINS),
+    JAVA("ssl.trustmanager.algorithm", "PKIX|SunPKIX|SunX509|X509|X.509", NO_TLS_PLUGINS),
     {.name = NULL},
 };
 
@@ -139,115 +199,7 @@ void client_config_free(struct settings *s)
     }
 }
 
-struct loader {
-    struct settings *settings;
-    const char *path;
-    bool overrides_context; /* True if this properties file takes precedence over console.ini. */
-    struct bytes *unused;
-};
-
-static enum err on_property(void *ctx, int line, const char *key, const char *value,
-                            struct err_text *text)
+bool client_config_uses(const struct settings *s, const char *layer)
 {
-    struct loader *l = ctx;
-    struct setting_info info;
-    char origin[400];
-    bool known = settings_info_of(l->settings, key, &info);
-    /* Java clients need this class for the OAuth login that the console has built in. */
-    if (strcmp(key, "sasl.login.callback.handler.class") == 0 &&
-        strcmp(value,
-               "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler") ==
-            0) {
-        return ERR_NONE;
-    }
-    if (!known || info.def->effect == EFFECT_IGNORED ||
-        (info.def->flags & SETTING_BARNABAS_ONLY) != 0) {
-        const char *suggestion =
-            known ? NULL : settings_table_nearest(settings_table_of(l->settings), key);
-        bytes_printf(l->unused, "%s%.80s", l->unused->size > 0 ? ", " : "", key);
-        if (suggestion != NULL) {
-            bytes_printf(l->unused, " (did you mean %s?)", suggestion);
-        }
-        return ERR_NONE;
-    }
-    /* If the file repeats a key, the last value wins. */
-    bool repeated = strncmp(info.origin, l->path, strlen(l->path)) == 0;
-    if (info.source == SETTING_FROM_ARGUMENT ||
-        (info.source == SETTING_FROM_FILE && !l->overrides_context && !repeated)) {
-        return ERR_NONE;
-    }
-    snprintf(origin, sizeof origin, "%.300s:%d", l->path, line);
-    return settings_set(l->settings, key, value, SETTING_FROM_FILE, origin, text);
-}
-
-enum err client_config_load(struct settings *s, struct bytes *unused, struct err_text *text)
-{
-    struct setting_info info;
-    char *data = NULL;
-    size_t size = 0;
-    settings_info_of(s, "command.config", &info);
-    if (info.effective_text == NULL) {
-        return ERR_NONE;
-    }
-    char *path = mem_strdup(info.effective_text);
-    enum err e = file_read(path, &data, &size, text);
-    if (e == ERR_NONE) {
-        struct loader l = {s, path, info.source == SETTING_FROM_ARGUMENT, unused};
-        e = properties_read(path, data, size, on_property, &l, text);
-        file_wipe(data, size);
-    }
-    mem_free(path);
-    return e;
-}
-
-/* Returns the file that holds the secret of a setting, or NULL. */
-static const char *secret_file_of(const struct setting_info *info, struct arena *arena)
-{
-    const char *value = info->effective_text;
-    if (strcmp(info->name, "password.file") == 0 ||
-        strcmp(info->name, "ssl.keystore.location") == 0) {
-        return value;
-    }
-    if (strcmp(info->name, "sasl.oauthbearer.token.endpoint.url") == 0) {
-        return strncmp(value, "file:", strlen("file:")) == 0 ? value + strlen("file:") : NULL;
-    }
-    const char *line = strrchr(info->origin, ':');
-    bool has_userinfo =
-        strcmp(info->name, "schema.registry.url") == 0 && strchr(value, '@') != NULL;
-    if (info->source != SETTING_FROM_FILE || line == NULL ||
-        !(has_userinfo || secret_text_is_in_setting(info->def, value))) {
-        return NULL;
-    }
-    return arena_printf(arena, "%.*s", (int)(line - info->origin), info->origin);
-}
-
-enum err client_config_check_secrets(const struct settings *s, struct bytes *notice,
-                                     struct err_text *text)
-{
-    struct arena arena = {0};
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < settings_count(s); i++) {
-        struct setting_info info = settings_info(s, i);
-        if (info.effective_text == NULL) {
-            continue;
-        }
-        if (info.def->type == SETTING_PASSWORD &&
-            secret_text_has_placeholder(info.effective_text)) {
-            err_set(text,
-                    "%s: %s contains a ${...} variable, which the console does not resolve: write "
-                    "the value "
-                    "itself, or omit a login's password and use --password-file",
-                    info.origin, info.name);
-            e = ERR_INVALID;
-        }
-        const char *path = secret_file_of(&info, &arena);
-        if (path != NULL && secrets_file_is_exposed(path)) {
-            const char *warning = arena_printf(&arena, SECRETS_EXPOSED_FORMAT, path, "a secret");
-            if (notice->size == 0 || strstr((const char *)notice->data, warning) == NULL) {
-                bytes_printf(notice, "%s%s", notice->size > 0 ? "; " : "", warning);
-            }
-        }
-    }
-    arena_free(&arena);
-    return e;
+    return strstr(settings_string(s, "security.protocol"), layer) != NULL;
 }

@@ -9,6 +9,7 @@
 #include "common/client/cluster.h"
 #include "console/cluster/config/read_file.h"
 #include "console/cluster/config/client_config.h"
+#include "console/cluster/config/client_properties.h"
 
 enum { PATH_BYTES = 4096, NAMES_BYTES = 300, MAX_CONTEXTS = 256 };
 
@@ -158,22 +159,13 @@ static const char *bootstrap_of(const struct settings *s)
  * then picks the bootstrap addresses. */
 static enum err merge_sources(struct target *t, struct context *c, bool any, struct err_text *text)
 {
-    struct bytes unused = {0};
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && i < t->set_count; i++) {
         e = apply_argument(c->settings, &t->set[i], text);
     }
     t->settings = c->settings;
+    e = e != ERR_NONE ? e : client_properties_load(c->settings, &c->notice, text);
     t->command_config = settings_string(c->settings, "command.config");
-    if (e == ERR_NONE) {
-        e = client_config_load(c->settings, &unused, text);
-    }
-    if (unused.size > 0) {
-        bytes_printf(&c->notice, "%s: ignored properties: %s",
-                     settings_string(c->settings, "command.config"), (char *)unused.data);
-    }
-    bytes_free(&unused);
-    e = e != ERR_NONE ? e : client_config_check_secrets(c->settings, &c->notice, text);
     if (e != ERR_NONE || t->bootstrap != NULL) {
         return e;
     }

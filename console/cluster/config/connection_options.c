@@ -11,10 +11,16 @@
 #include "common/client/sasl_client.h"
 #include "common/net/socks.h"
 #include "common/net/tls.h"
-#include "console/cluster/config/read_file.h"
 #include "common/sasl/jaas.h"
+#include "common/sasl/jaas_variables.h"
+#include "common/sasl/mechanism.h"
+#include "console/cluster/config/client_config.h"
+#include "console/cluster/config/client_tls.h"
+#include "console/cluster/config/read_file.h"
 #include "console/cluster/config/password_source.h"
 #include "console/cluster/config/oauth_login.h"
+
+#define JAAS_FILE_PROPERTY "java.security.auth.login.config"
 
 struct address_mapping {
     struct client_address from; /* The advertised address to replace. Port 0 matches any port. */
@@ -60,72 +66,16 @@ void connection_options_free(struct connection_options *c)
     }
 }
 
-static bool protocol_uses(const struct settings *s, const char *what)
-{
-    return strcasestr(settings_string(s, "security.protocol"), what) != NULL;
-}
-
-/* Reads the key store or trust store named by the setting `location`. Does nothing if it is
- * unset. */
-static enum err read_store(const struct settings *s, const char *location, const char *password,
-                           struct net_tls_store *out, char **data, struct err_text *text)
-{
-    const char *path = settings_string(s, location);
-    size_t size = 0;
-    if (path == NULL) {
-        return ERR_NONE;
-    }
-    enum err e = file_read(path, data, &size, text);
-    if (e != ERR_NONE) {
-        err_wrap(text, "%s", location);
-        return e;
-    }
-    *out = (struct net_tls_store){path, *data, size, settings_string(s, password), NULL};
-    return ERR_NONE;
-}
-
-static bool list_contains(struct setting_list list, const char *item)
-{
-    for (size_t i = 0; i < list.count; i++) {
-        if (strcmp(list.items[i], item) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum err read_tls(struct connection_options *c, const struct settings *s,
                          struct err_text *text)
 {
-    struct net_tls_options o = {
-        .require_tls13 = !list_contains(settings_list(s, "ssl.enabled.protocols"), "TLSv1.2")};
-    const char *check = settings_string(s, "ssl.endpoint.identification.algorithm");
-    char *trusted = NULL;
-    char *keystore = NULL;
-    o.skip_hostname_verification = check == NULL || check[0] == '\0';
-    if (!o.skip_hostname_verification && strcasecmp(check, "https") != 0) {
-        err_set(text, "%s: ssl.endpoint.identification.algorithm: expected https or an empty value",
-                settings_origin(s, "ssl.endpoint.identification.algorithm"));
-        return ERR_INVALID;
-    }
-    enum err e = read_store(s, "ssl.truststore.location", "ssl.truststore.password", &o.truststore,
-                            &trusted, text);
-    if (e == ERR_NONE) {
-        e = read_store(s, "ssl.keystore.location", "ssl.keystore.password", &o.keystore, &keystore,
-                       text);
-    }
-    if (e == ERR_NONE) {
-        o.keystore.key_password = settings_string(s, "ssl.key.password");
-        e = net_tls_new(&o, &c->tls, text);
-    }
+    enum err e = client_tls_open(tls_config_find_setting, s, &c->tls, text);
     struct bytes subject = {0};
     if (e == ERR_NONE && net_tls_describe_own(c->tls, &c->own_expiry, &subject)) {
         c->user = arena_strdup(&c->arena, (const char *)subject.data);
     }
     bytes_free(&subject);
     c->warning_days = settings_int(s, "certificate.warning.days");
-    file_wipe(trusted, o.truststore.size);
-    file_wipe(keystore, o.keystore.size);
     return e;
 }
 
@@ -136,40 +86,87 @@ static void random_bytes(void *ctx, uint8_t *to, size_t size)
     ASSERT(e == 0); /* getentropy() does not fail for up to 256 bytes. */
 }
 
-static bool uses_oauth(const struct settings *s)
+/* Reads the KafkaClient section of a JAAS file. */
+static enum err read_jaas_file(const char *path, enum jaas_module module, struct jaas *out,
+                               struct err_text *text)
 {
-    return strcmp(settings_string(s, "sasl.mechanism"), "OAUTHBEARER") == 0;
+    char *data = NULL;
+    size_t size = 0;
+    enum err e = file_read(path, &data, &size, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    char *expanded = jaas_expand_properties(data, getenv("KAFKA_OPTS"));
+    e = jaas_read_section(expanded, "KafkaClient", module, out, text);
+    if (e == ERR_NONE && out->strings == NULL && module != JAAS_OAUTHBEARER) {
+        /* Both modules only supply a name and a password, so either serves both mechanisms. */
+        e = jaas_read_section(expanded, "KafkaClient",
+                              module == JAAS_PLAIN ? JAAS_SCRAM : JAAS_PLAIN, out, text);
+    }
+    if (e == ERR_NOT_FOUND) {
+        err_set(text, "there is no KafkaClient section; add one, or set sasl.jaas.config");
+    }
+    if (e != ERR_NONE) {
+        err_wrap(text, "%.200s", path);
+    }
+    password_free(expanded);
+    file_wipe(data, size);
+    return e;
 }
 
-static enum err read_sasl(struct connection_options *c, const struct settings *s,
-                          struct err_text *text)
+/* Reads sasl.jaas.config, or else the JAAS file that Kafka's tools would use. `out` stays empty if
+ * there is neither. */
+static enum err read_login(const struct settings *s, enum sasl_mechanism mechanism,
+                           struct jaas *out, struct err_text *text)
 {
+    struct arena arena = {0};
     const char *config = settings_string(s, "sasl.jaas.config");
-    struct jaas jaas;
-    if (uses_oauth(s)) {
-        c->oauth = oauth_login_new(s, text);
-        return c->oauth != NULL ? ERR_NONE : ERR_INVALID;
+    const char *path = jaas_find_property(&arena, getenv("KAFKA_OPTS"), JAAS_FILE_PROPERTY);
+    enum err e = ERR_NONE;
+    *out = (struct jaas){0};
+    if (config != NULL && config[0] != '\0') {
+        e = jaas_read(config, out, text);
+        if (e != ERR_NONE) {
+            err_wrap(text, "%s: sasl.jaas.config", settings_origin(s, "sasl.jaas.config"));
+        }
+    } else if (path != NULL) {
+        path += *path == '='; /* "==PATH" tells Java to read no other file. */
+        path += strncmp(path, "file:", strlen("file:")) == 0 ? strlen("file:") : 0;
+        e = read_jaas_file(path,
+                           mechanism == SASL_OAUTHBEARER ? JAAS_OAUTHBEARER
+                           : mechanism == SASL_PLAIN     ? JAAS_PLAIN
+                                                         : JAAS_SCRAM,
+                           out, text);
+        if (e != ERR_NONE) {
+            err_wrap(text, JAAS_FILE_PROPERTY " in KAFKA_OPTS");
+        }
     }
-    if (config == NULL) {
+    arena_free(&arena);
+    return e;
+}
+
+static enum err read_password_login(struct connection_options *c, const struct settings *s,
+                                    const struct jaas *jaas, struct err_text *text)
+{
+    struct client_credentials_options o = {.mechanism = settings_string(s, "sasl.mechanism"),
+                                           .user = jaas_option(jaas, "username"),
+                                           .password = jaas_option(jaas, "password"),
+                                           .random = random_bytes};
+    if (jaas->strings == NULL) {
         err_set(text, "security.protocol %s needs sasl.jaas.config with a username",
                 settings_string(s, "security.protocol"));
         return ERR_INVALID;
     }
-    enum err e = jaas_read(config, &jaas, text);
-    struct client_credentials_options o = {.mechanism = settings_string(s, "sasl.mechanism"),
-                                           .user = jaas_option(&jaas, "username"),
-                                           .password = jaas_option(&jaas, "password"),
-                                           .random = random_bytes};
-    if (e == ERR_NONE && o.user == NULL) {
-        err_set(
-            text,
-            "username is missing: use PlainLoginModule or ScramLoginModule with username=\"NAME\"");
-        e = ERR_INVALID;
+    if (o.user == NULL) {
+        err_set(text,
+                "%s: sasl.jaas.config: username is missing: use PlainLoginModule or "
+                "ScramLoginModule with username=\"NAME\"",
+                settings_origin(s, "sasl.jaas.config"));
+        return ERR_INVALID;
     }
     char *entered = NULL;
-    if (e != ERR_NONE) {
-        err_wrap(text, "%s: sasl.jaas.config", settings_origin(s, "sasl.jaas.config"));
-    } else if (o.password == NULL) {
+    enum err e = ERR_NONE;
+    if (o.password == NULL) {
         e = password_get(settings_string(s, "password.file"), o.user, &entered, text);
         o.password = entered;
     }
@@ -178,6 +175,21 @@ static enum err read_sasl(struct connection_options *c, const struct settings *s
         e = client_credentials_new(&o, &c->login, text);
     }
     password_free(entered);
+    return e;
+}
+
+static enum err read_sasl(struct connection_options *c, const struct settings *s,
+                          struct err_text *text)
+{
+    enum sasl_mechanism mechanism = sasl_mechanism_of(settings_string(s, "sasl.mechanism"));
+    struct jaas jaas;
+    enum err e = read_login(s, mechanism, &jaas, text);
+    if (e == ERR_NONE && mechanism == SASL_OAUTHBEARER) {
+        c->oauth = oauth_login_new(s, &jaas, text);
+        e = c->oauth != NULL ? ERR_NONE : ERR_INVALID;
+    } else if (e == ERR_NONE) {
+        e = read_password_login(c, s, &jaas, text);
+    }
     jaas_free(&jaas);
     return e;
 }
@@ -230,14 +242,14 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
 {
     struct connection_options *c = mem_zalloc(sizeof *c);
     enum err e = read_route(c, s, text);
-    if (e == ERR_NONE && protocol_uses(s, "SSL")) {
+    if (e == ERR_NONE && client_config_uses(s, "SSL")) {
         e = read_tls(c, s, text);
     }
-    if (e == ERR_NONE && protocol_uses(s, "SASL")) {
+    if (e == ERR_NONE && client_config_uses(s, "SASL")) {
         e = read_sasl(c, s, text);
     }
-    if (e != ERR_NONE ||
-        (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL && !protocol_uses(s, "SASL"))) {
+    if (e != ERR_NONE || (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL &&
+                          !client_config_uses(s, "SASL"))) {
         connection_options_free(c);
         c = NULL;
     }
@@ -247,9 +259,15 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
 
 bool connection_options_need_prompt(const struct settings *s)
 {
-    const char *config = settings_string(s, "sasl.jaas.config");
-    return protocol_uses(s, "SASL") && !uses_oauth(s) && config != NULL &&
-           strstr(config, "password") == NULL && settings_string(s, "password.file") == NULL &&
+    enum sasl_mechanism mechanism = sasl_mechanism_of(settings_string(s, "sasl.mechanism"));
+    struct jaas jaas = {0};
+    struct err_text text;
+    bool lacks_password = client_config_uses(s, "SASL") && mechanism != SASL_OAUTHBEARER &&
+                          read_login(s, mechanism, &jaas, &text) == ERR_NONE &&
+                          jaas_option(&jaas, "username") != NULL &&
+                          jaas_option(&jaas, "password") == NULL;
+    jaas_free(&jaas);
+    return lacks_password && settings_string(s, "password.file") == NULL &&
            getenv("BARNABAS_PASSWORD") == NULL;
 }
 

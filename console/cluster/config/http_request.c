@@ -3,7 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/config.h"
 
-CURL *http_request_new(const struct settings *s, const char *truststore, long timeout_ms)
+CURL *http_request_new(const struct settings *s, long timeout_ms)
 {
     const char *proxy = settings_string(s, "socks5");
     CURL *request = curl_easy_init();
@@ -13,10 +13,6 @@ CURL *http_request_new(const struct settings *s, const char *truststore, long ti
     /* Without this option, cancelling a request waits for its host name lookup. */
     curl_easy_setopt(request, CURLOPT_QUICK_EXIT, 1L);
     curl_easy_setopt(request, CURLOPT_TIMEOUT_MS, timeout_ms);
-    if (truststore != NULL) {
-        curl_easy_setopt(request, CURLOPT_CAINFO, truststore);
-        curl_easy_setopt(request, CURLOPT_CAPATH, NULL);
-    }
     if (proxy != NULL) {
         curl_easy_setopt(request, CURLOPT_PROXY, proxy);
         curl_easy_setopt(request, CURLOPT_PROXYTYPE, (long)CURLPROXY_SOCKS5_HOSTNAME);

@@ -6,8 +6,8 @@
 
 struct settings;
 
-/* Returns a request that uses the socks5 setting and follows no redirects. `truststore` is the path
- * of a PEM file, or NULL for the system's CAs. Free the result with curl_easy_cleanup(). */
-CURL *http_request_new(const struct settings *s, const char *truststore, long timeout_ms);
+/* Returns a request that uses the socks5 setting and follows no redirects. Free the result with
+ * curl_easy_cleanup(). */
+CURL *http_request_new(const struct settings *s, long timeout_ms);
 
 #endif

@@ -1,11 +1,12 @@
-/* Happy path: a token file is read again for every login. A token from an endpoint is replaced by a
- * thread halfway through its lifetime, before connections re-authenticate (KIP-368).
+/* Happy path: a token file is read again, or an unsecured token made, for every login. A token from
+ * an endpoint is replaced by a thread halfway through its lifetime, before connections
+ * re-authenticate (KIP-368).
  *
  * Failure modes: a failed refresh is retried with backoff, and the old token stays in use until it
  * expires. After that, logins fail with the error of the last attempt. */
 #include "console/cluster/config/oauth_login.h"
 
-#include <jansson.h>
+#include <jose/b64.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -16,8 +17,10 @@
 #include "common/base/config.h"
 #include "common/base/mem.h"
 #include "common/client/sasl_client.h"
-#include "common/sasl/scram.h"
+#include "common/sasl/jaas.h"
+#include "console/cluster/config/client_tls.h"
 #include "console/cluster/config/http_request.h"
+#include "console/cluster/config/jwt_source.h"
 #include "console/cluster/config/password_source.h"
 #include "console/cluster/config/read_file.h"
 
@@ -32,8 +35,11 @@ enum {
 };
 
 struct oauth_login {
-    char *path;    /* The token file, or NULL. */
-    CURL *request; /* The request to the endpoint, or NULL. Once started, the thread owns it. */
+    /* The source of the token, or of the assertion if there is a request. May be NULL. */
+    struct jwt_source *source;
+    CURL *request;     /* The request to the endpoint, or NULL. Once started, the thread owns it. */
+    struct bytes form; /* The body of the request, up to the value of its assertion. */
+    struct curl_slist *headers;
     struct bytes extensions; /* The text that follows the token in the SASL message (KIP-342). */
     char *subject;
     struct client_credentials *credentials;
@@ -52,41 +58,10 @@ static json_t *claims_of(const char *token)
 {
     const char *payload = token + strcspn(token, ".");
     payload += *payload == '.';
-    size_t size = strcspn(payload, ".");
-    size_t padded = (size + 3) / 4 * 4;
-    uint8_t *text = mem_zalloc(2 * padded + 1);
-    for (size_t i = 0; i < padded; i++) {
-        text[i] = i >= size           ? '='
-                  : payload[i] == '-' ? '+'
-                  : payload[i] == '_' ? '/'
-                                      : (uint8_t)payload[i];
-    }
-    size = scram_decode_base64((struct slice){.data = text, .size = padded}, text + padded, padded);
-    json_t *claims = json_loadb((const char *)text + padded, size, 0, NULL);
-    mem_free(text);
+    json_t *encoded = json_stringn(payload, strcspn(payload, ".="));
+    json_t *claims = jose_b64_dec_load(encoded);
+    json_decref(encoded);
     return claims;
-}
-
-/* Returns a copy of a bearer token (RFC 6750) without trailing white space, or NULL. */
-static char *copy_token(const char *text)
-{
-    size_t size =
-        strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~+/=");
-    bool valid = size > 0 && text[size + strspn(text + size, " \r\n")] == '\0';
-    return valid ? memcpy(mem_zalloc(size + 1), text, size) : NULL;
-}
-
-static char *read_token(const char *path, struct err_text *text)
-{
-    char *data = NULL;
-    size_t size = 0;
-    if (file_read(path, &data, &size, text) != ERR_NONE) {
-        return NULL;
-    }
-    char *token = copy_token(data);
-    file_wipe(data, size);
-    err_set(text, "%.300s must contain only a bearer token", path);
-    return token;
 }
 
 static size_t on_data(char *data, size_t size, size_t count, void *ctx)
@@ -115,6 +90,31 @@ static time_t lifetime_of(const json_t *response, const char *token)
     return seconds < 1 ? ASSUMED_LIFETIME_S : (time_t)MIN(seconds, MAX_LIFETIME_S);
 }
 
+static void append_encoded(struct bytes *form, const char *prefix, const char *value)
+{
+    if (value != NULL) {
+        char *encoded = curl_easy_escape(NULL, value, 0);
+        bytes_printf(form, "%s%s", prefix, encoded);
+        curl_free(encoded);
+    }
+}
+
+/* Sets the request's body, with a new assertion if it needs one. */
+static bool set_form(struct oauth_login *l, struct err_text *text)
+{
+    char *assertion = l->source == NULL ? NULL : jwt_source_next(l->source, text);
+    if (l->source != NULL && assertion == NULL) {
+        return false;
+    }
+    struct bytes form = {0};
+    bytes_printf(&form, "%s", (const char *)l->form.data);
+    append_encoded(&form, "", assertion);
+    curl_easy_setopt(l->request, CURLOPT_COPYPOSTFIELDS, (char *)form.data);
+    password_free((char *)form.data);
+    password_free(assertion);
+    return true;
+}
+
 static char *request_token(CURL *request, time_t *lifetime, struct err_text *text)
 {
     struct bytes body = {0};
@@ -124,17 +124,17 @@ static char *request_token(CURL *request, time_t *lifetime, struct err_text *tex
     curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);
     json_t *response = json_loadb((const char *)body.data, body.size, 0, NULL);
     const char *value = json_string_value(json_object_get(response, "access_token"));
+    value = value != NULL ? value : json_string_value(json_object_get(response, "id_token"));
     const char *code = json_string_value(json_object_get(response, "error"));
     char *token =
-        result == CURLE_OK && status / 100 == 2 && value != NULL ? copy_token(value) : NULL;
+        result == CURLE_OK && status / 100 == 2 && value != NULL ? jwt_copy_token(value) : NULL;
     if (token != NULL) {
         *lifetime = lifetime_of(response, token);
     } else if (result != CURLE_OK) {
         bool untrusted =
             result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
         err_set(text, "%s; check %s", curl_easy_strerror(result),
-                untrusted ? "the ssl.truststore.location option (PEM) of sasl.jaas.config"
-                          : URL_SETTING);
+                untrusted ? "the ssl.truststore.location option of sasl.jaas.config" : URL_SETTING);
     } else {
         code = code == NULL ? "no access_token" : code;
         err_set(text,
@@ -150,8 +150,9 @@ static void refresh(struct oauth_login *l)
 {
     struct err_text error;
     time_t lifetime = ASSUMED_LIFETIME_S;
-    char *token = l->path != NULL ? read_token(l->path, &error)
-                                  : request_token(l->request, &lifetime, &error);
+    char *token = l->request == NULL    ? jwt_source_next(l->source, &error)
+                  : set_form(l, &error) ? request_token(l->request, &lifetime, &error)
+                                        : NULL;
     pthread_mutex_lock(&l->lock);
     if (token == NULL) {
         err_set(&l->error, "cannot obtain an OAuth token: %s", error.text);
@@ -189,7 +190,8 @@ static const char *setting_or_option(const struct settings *s, const char *setti
                                      const struct jaas *jaas, const char *option)
 {
     const char *value = settings_string(s, setting);
-    return value != NULL ? value : jaas_option(jaas, option);
+    value = value != NULL ? value : jaas_option(jaas, option);
+    return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
 static void set_credential(CURL *request, CURLoption option, const char *value, bool encode)
@@ -199,8 +201,10 @@ static void set_credential(CURL *request, CURLoption option, const char *value, 
     curl_free(encoded);
 }
 
-static bool prepare_request(struct oauth_login *l, const struct settings *s,
-                            const struct jaas *jaas, struct err_text *text)
+/* Chooses the grant and how the client authenticates, as Kafka's ClientCredentialsJwtRetriever and
+ * JwtBearerJwtRetriever do. */
+static bool prepare_grant(struct oauth_login *l, const struct settings *s, const struct jaas *jaas,
+                          struct err_text *text)
 {
     const char *id =
         setting_or_option(s, "sasl.oauthbearer.client.credentials.client.id", jaas, "clientId");
@@ -208,30 +212,62 @@ static bool prepare_request(struct oauth_login *l, const struct settings *s,
                                            jaas, "clientSecret");
     const char *scope = setting_or_option(s, "sasl.oauthbearer.scope", jaas, "scope");
     bool encode = settings_bool(s, "sasl.oauthbearer.header.urlencode");
+    bool is_bearer =
+        strstr(settings_string(s, "sasl.oauthbearer.jwt.retriever.class"), "JwtBearer") != NULL;
+    append_encoded(&l->form, "grant_type=",
+                   is_bearer ? "urn:ietf:params:oauth:grant-type:jwt-bearer"
+                             : "client_credentials");
+    if (is_bearer || settings_has_value(s, "sasl.oauthbearer.assertion.file") ||
+        settings_has_value(s, "sasl.oauthbearer.assertion.claim.iss")) {
+        append_encoded(&l->form, "&scope=", scope);
+        if (!is_bearer) {
+            append_encoded(&l->form, "&client_id=", id);
+            append_encoded(&l->form, "&client_assertion_type=",
+                           "urn:ietf:params:oauth:client-assertion-type:jwt-bearer");
+        }
+        bytes_printf(&l->form, is_bearer ? "&assertion=" : "&client_assertion=");
+        l->source = jwt_source_of_assertion(s, text);
+        return l->source != NULL;
+    }
     if (id == NULL || secret == NULL) {
         err_set(text, "a token endpoint requires sasl.oauthbearer.client.credentials.client.id and "
-                      "sasl.oauthbearer.client.credentials.client.secret");
+                      "sasl.oauthbearer.client.credentials.client.secret, or an assertion");
         return false;
     }
-    CURL *request = l->request =
-        http_request_new(s, jaas_option(jaas, "ssl.truststore.location"), TIMEOUT_S * 1000L);
-    struct bytes form = {0};
-    bytes_printf(&form, "grant_type=client_credentials");
-    if (scope != NULL) {
-        char *encoded = curl_easy_escape(request, scope, 0);
-        bytes_printf(&form, "&scope=%s", encoded);
-        curl_free(encoded);
+    if (encode) {
+        append_encoded(&l->form, "&scope=", scope);
+    } else if (scope != NULL) {
+        bytes_printf(&l->form, "&scope=%s", scope); /* The file may hold it already encoded. */
     }
-    curl_easy_setopt(request, CURLOPT_COPYPOSTFIELDS, (char *)form.data);
-    bytes_free(&form);
+    set_credential(l->request, CURLOPT_USERNAME, id, encode);
+    set_credential(l->request, CURLOPT_PASSWORD, secret, encode);
+    return true;
+}
+
+/* As in Kafka, the endpoint's TLS settings are JAAS options, and its host name is always verified.
+ */
+static const char *find_tls_option(const void *jaas, const char *name)
+{
+    return strcmp(name, "ssl.endpoint.identification.algorithm") == 0 ? "https"
+                                                                      : jaas_option(jaas, name);
+}
+
+static bool prepare_request(struct oauth_login *l, const struct settings *s,
+                            const struct jaas *jaas, struct err_text *text)
+{
+    CURL *request = l->request = http_request_new(s, TIMEOUT_S * 1000L);
+    l->headers = curl_slist_append(NULL, "Accept: application/json");
+    curl_easy_setopt(request, CURLOPT_HTTPHEADER, l->headers);
     curl_easy_setopt(request, CURLOPT_URL, settings_string(s, URL_SETTING));
     curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, on_progress);
     curl_easy_setopt(request, CURLOPT_XFERINFODATA, l);
-    set_credential(request, CURLOPT_USERNAME, id, encode);
-    set_credential(request, CURLOPT_PASSWORD, secret, encode);
-    return true;
+    if (client_tls_apply(find_tls_option, jaas, request, text) != ERR_NONE) {
+        err_wrap(text, "sasl.jaas.config");
+        return false;
+    }
+    return prepare_grant(l, s, jaas, text);
 }
 
 static bool has_prefix(const char *text, const char *prefix)
@@ -239,33 +275,32 @@ static bool has_prefix(const char *text, const char *prefix)
     return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-static bool configure(struct oauth_login *l, const struct settings *s, struct err_text *text)
+static bool configure(struct oauth_login *l, const struct settings *s, const struct jaas *jaas,
+                      struct err_text *text)
 {
     const char *url = settings_string(s, URL_SETTING);
-    const char *config = settings_string(s, "sasl.jaas.config");
-    struct jaas jaas = {0};
-    bool valid = false;
-    if (config != NULL && jaas_read(config, &jaas, text) != ERR_NONE) {
-        err_wrap(text, "%s: sasl.jaas.config", settings_origin(s, "sasl.jaas.config"));
-    } else if (has_prefix(url, "file:")) {
+    bool is_unsecured = false;
+    bytes_printf(&l->extensions, "%s", "");
+    for (size_t i = 0; i < jaas->count; i++) {
+        const struct jaas_option *o = &jaas->options[i];
+        is_unsecured = is_unsecured || has_prefix(o->name, "unsecuredLogin");
+        if (has_prefix(o->name, "extension_")) {
+            bytes_printf(&l->extensions, "\1%s=%s", o->name + strlen("extension_"), o->value);
+        }
+    }
+    if (has_prefix(url, "https://") || has_prefix(url, "http://")) {
+        return prepare_request(l, s, jaas, text);
+    }
+    if (has_prefix(url, "file:")) {
         char *path = curl_easy_unescape(NULL, url + strlen("file:"), 0, NULL);
-        l->path = mem_strdup(path + (has_prefix(path, "///") ? 2 : 0));
+        l->source = jwt_source_of_file(path + (has_prefix(path, "///") ? 2 : 0));
         curl_free(path);
-        valid = true;
-    } else if (has_prefix(url, "https://") || has_prefix(url, "http://")) {
-        valid = prepare_request(l, s, &jaas, text);
+    } else if (url == NULL && is_unsecured) {
+        l->source = jwt_source_of_unsecured(jaas, text);
     } else {
         err_set(text, "OAUTHBEARER requires " URL_SETTING ", as https://HOST/PATH or file:/PATH");
     }
-    bytes_printf(&l->extensions, "%s", "");
-    for (size_t i = 0; i < jaas.count; i++) {
-        if (has_prefix(jaas.options[i].name, "extension_")) {
-            bytes_printf(&l->extensions, "\1%s=%s", jaas.options[i].name + strlen("extension_"),
-                         jaas.options[i].value);
-        }
-    }
-    jaas_free(&jaas);
-    return valid;
+    return l->source != NULL;
 }
 
 /* The thread blocks all signals, because their handlers belong to the terminal's event loop. */
@@ -301,13 +336,14 @@ static bool obtain_first_token(struct oauth_login *l, struct err_text *text)
     return client_credentials_new(&o, &l->credentials, text) == ERR_NONE;
 }
 
-struct oauth_login *oauth_login_new(const struct settings *s, struct err_text *text)
+struct oauth_login *oauth_login_new(const struct settings *s, const struct jaas *jaas,
+                                    struct err_text *text)
 {
     struct oauth_login *l = mem_zalloc(sizeof *l);
     pthread_mutex_init(&l->lock, NULL);
     pthread_cond_init(&l->stop, NULL);
-    if (configure(l, s, text) && obtain_first_token(l, text) &&
-        (l->path != NULL || start_thread(l, text))) {
+    if (configure(l, s, jaas, text) && obtain_first_token(l, text) &&
+        (l->request == NULL || start_thread(l, text))) {
         return l;
     }
     oauth_login_free(l);
@@ -333,7 +369,9 @@ void oauth_login_free(struct oauth_login *l)
     password_free(l->token);
     bytes_free(&l->extensions);
     mem_free(l->subject);
-    mem_free(l->path);
+    jwt_source_free(l->source);
+    curl_slist_free_all(l->headers);
+    bytes_free(&l->form);
     mem_free(l);
 }
 
@@ -358,7 +396,7 @@ static void free_failed_session(struct client_sasl *s)
 struct client_sasl *oauth_login_start(struct oauth_login *l)
 {
     struct failed_session *failed = NULL;
-    if (l->path != NULL) {
+    if (l->request == NULL) {
         refresh(l);
     }
     pthread_mutex_lock(&l->lock);

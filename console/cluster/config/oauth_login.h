@@ -1,16 +1,20 @@
 /* Obtains and refreshes the token for SASL/OAUTHBEARER, with Kafka's client settings (KIP-768,
- * KIP-1139): from a file, or from a token endpoint by the client credentials grant (RFC 6749). */
+ * KIP-1139): from a file, or from a token endpoint by the client credentials grant (RFC 6749) or
+ * the jwt-bearer grant (RFC 7523). The console can also make an unsecured token (KIP-255). */
 #ifndef CONSOLE_CLUSTER_CONFIG_OAUTH_LOGIN_H
 #define CONSOLE_CLUSTER_CONFIG_OAUTH_LOGIN_H
 
 #include "common/client/sasl.h"
 
+struct jaas;
 struct settings;
 struct oauth_login;
 
-/* Obtains the first token, which can block for a few seconds. The settings are not retained. On
- * failure, returns NULL and sets `text`, which contains neither the secret nor a token. */
-struct oauth_login *oauth_login_new(const struct settings *s, struct err_text *text);
+/* Obtains the first token, which can block for a few seconds. `jaas` may be empty. No argument is
+ * retained. On failure, returns NULL and sets `text`, which contains neither the secret nor a
+ * token. */
+struct oauth_login *oauth_login_new(const struct settings *s, const struct jaas *jaas,
+                                    struct err_text *text);
 /* Frees the login after all of its sessions. Accepts NULL. */
 void oauth_login_free(struct oauth_login *l);
 /* Creates a connection's SASL session with the newest token, without waiting for the network. If

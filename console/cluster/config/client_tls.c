@@ -1,0 +1,92 @@
+#include "console/cluster/config/client_tls.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/sasl/jaas_variables.h"
+#include "console/cluster/config/read_file.h"
+
+static enum err read_store(void *ctx, const char *path, struct bytes *out, struct err_text *text)
+{
+    const struct tls_config *config = ctx;
+    char *data = NULL;
+    size_t size = 0;
+    enum err e = file_read(path, &data, &size, text);
+    if (e != ERR_NONE) {
+        err_wrap(text, "ssl.%s.location",
+                 path == config->keystore.path ? "keystore" : "truststore");
+    }
+    bytes_append(out, data, size);
+    file_wipe(data, size);
+    return e;
+}
+
+static enum err read_config(tls_config_lookup lookup, const void *ctx, struct arena *arena,
+                            struct tls_config *config, struct err_text *text)
+{
+    enum err e = tls_config_read(lookup, ctx, arena, config, text);
+    const char *protocol = lookup(ctx, "ssl.protocol");
+    /* In a Java client, this setting is the newest version to use. */
+    if (config->enable_tls12 && protocol != NULL && strcmp(protocol, "TLSv1.2") == 0) {
+        config->enable_tls13 = false;
+    }
+    if (config->truststore.path == NULL && config->truststore.pem == NULL) {
+        const char *options = getenv("KAFKA_OPTS");
+        config->truststore.path = jaas_find_property(arena, options, "javax.net.ssl.trustStore");
+        config->truststore.password =
+            jaas_find_property(arena, options, "javax.net.ssl.trustStorePassword");
+    }
+    return e;
+}
+
+enum err client_tls_open(tls_config_lookup lookup, const void *ctx, struct net_tls **out,
+                         struct err_text *text)
+{
+    struct arena arena = {0};
+    struct tls_config config;
+    enum err e = read_config(lookup, ctx, &arena, &config, text);
+    e = e != ERR_NONE ? e : net_tls_open(&config, read_store, &config, out, text);
+    arena_free(&arena);
+    return e;
+}
+
+static void set_blob(CURL *request, CURLoption option, const struct bytes *pem)
+{
+    struct curl_blob blob = {pem->data, pem->size, CURL_BLOB_COPY};
+    curl_easy_setopt(request, option, pem->size > 0 ? &blob : NULL);
+}
+
+enum err client_tls_apply(tls_config_lookup lookup, const void *ctx, CURL *request,
+                          struct err_text *text)
+{
+    struct arena arena = {0};
+    struct tls_config config;
+    struct net_tls *tls = NULL;
+    struct bytes trusted = {0};
+    struct bytes identity = {0};
+    enum err e = read_config(lookup, ctx, &arena, &config, text);
+    bool has_truststore = config.truststore.path != NULL || config.truststore.pem != NULL;
+    if (e == ERR_NONE &&
+        (has_truststore || config.keystore.path != NULL || config.keystore.pem != NULL)) {
+        e = net_tls_open(&config, read_store, &config, &tls, text);
+    }
+    if (tls != NULL) {
+        net_tls_export_pem(tls, has_truststore ? &trusted : NULL, &identity);
+    }
+    if (has_truststore) {
+        curl_easy_setopt(request, CURLOPT_CAINFO, NULL);
+        curl_easy_setopt(request, CURLOPT_CAPATH, NULL);
+    }
+    set_blob(request, CURLOPT_CAINFO_BLOB, &trusted);
+    set_blob(request, CURLOPT_SSLCERT_BLOB, &identity);
+    set_blob(request, CURLOPT_SSLKEY_BLOB, &identity);
+    curl_easy_setopt(request, CURLOPT_SSL_VERIFYHOST, config.verify_host_name ? 2L : 0L);
+    curl_easy_setopt(
+        request, CURLOPT_SSLVERSION,
+        (long)(config.enable_tls12 ? CURL_SSLVERSION_TLSv1_2 : CURL_SSLVERSION_TLSv1_3));
+    file_wipe((char *)identity.data, identity.size);
+    bytes_free(&trusted);
+    net_tls_free(tls);
+    arena_free(&arena);
+    return e;
+}
