@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "common/base/assert.h"
+#include "console/cluster/identify_contexts.h"
 #include "console/actions/action_executor.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
@@ -158,6 +159,7 @@ static bool open_action(struct runner *p)
 {
     struct target target = target_for_cluster(&p->options->target, p->model->cluster_id);
     struct action_spec *spec = p->spec;
+    identify_contexts_remember(&target, p->model->cluster_id);
     if (target.read_only && !p->options->dry_run) {
         err_set(&p->start_error,
                 "this console is read-only, because read.only is set for cluster %.60s in "

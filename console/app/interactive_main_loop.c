@@ -18,6 +18,7 @@
 #include "console/model/clock.h"
 #include "console/actions/action_executor.h"
 #include "console/cluster/admin_client.h"
+#include "console/cluster/identify_contexts.h"
 #include "console/cluster/poller.h"
 #include "console/app/record_session.h"
 #include "console/ui/action_dialog.h"
@@ -195,6 +196,9 @@ static void apply_restrictions(struct app *app, const char *cluster_id)
 static void on_snapshot(void *ctx, const struct model *m)
 {
     struct app *app = ctx;
+    if (app->ui.model == NULL || app->ui.model->cluster_id == NULL) {
+        identify_contexts_remember(&app->target, m->cluster_id);
+    }
     apply_restrictions(app, m->cluster_id);
     app->ui.now_ms = clock_ms();
     ui_show(&app->ui, m);

@@ -8,6 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/cluster/identify_contexts.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
@@ -369,6 +370,7 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     uv_run(&o.loop, UV_RUN_DEFAULT);
     uv_loop_close(&o.loop);
     format_poll_error(&o, options, why);
+    identify_contexts_remember(&options->target, o.model == NULL ? NULL : o.model->cluster_id);
     *m = o.model;
     return 0;
 }

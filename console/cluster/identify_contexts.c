@@ -1,11 +1,19 @@
 #include "console/cluster/identify_contexts.h"
 
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 #include <uv.h>
 
+#include "common/base/config.h"
 #include "common/base/mem.h"
 #include "common/wire/messages.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
+#include "console/cluster/config/read_file.h"
+#include "console/model/state_directory.h"
 
 struct lookup {
     struct target target;
@@ -16,6 +24,63 @@ struct lookup {
     uv_loop_t *loop;
     int *pending;
 };
+
+/* Returns the path of the file that holds the context's addresses, a line break and its id. */
+static char *id_path(const struct target *t, struct arena *arena)
+{
+    char folder[STATE_PATH_BYTES];
+    char *name = arena_strdup(arena, t->context);
+    for (char *c = name; *c != '\0'; c++) {
+        *c = isalnum((unsigned char)*c) || *c == '-' ? *c : '_';
+    }
+    return state_directory(folder) ? arena_printf(arena, "%s/cluster-ids/%s", folder, name) : NULL;
+}
+
+/* Returns a copy of the last known id, or NULL if it was not read from the present addresses. */
+static char *recall_id(const struct target *t)
+{
+    struct arena arena = {0};
+    struct err_text unused;
+    const char *path = t->bootstrap == NULL ? NULL : id_path(t, &arena);
+    char *data = NULL;
+    char *id = NULL;
+    size_t size = 0;
+    if (path != NULL && file_read(path, &data, &size, &unused) == ERR_NONE) {
+        const char *addresses = arena_printf(&arena, "%s\n", t->bootstrap);
+        size_t skipped = strlen(addresses);
+        id = size > skipped && memcmp(data, addresses, skipped) == 0 ? mem_strdup(data + skipped)
+                                                                     : NULL;
+    }
+    mem_free(data);
+    arena_free(&arena);
+    return id;
+}
+
+/* A failure needs no report here: without a stored id, identify_contexts() warns and restricts. */
+void identify_contexts_remember(const struct target *t, const char *cluster_id)
+{
+    if (cluster_id == NULL || !t->address_from_context ||
+        !(t->is_protected || settings_bool(t->settings, "read.only"))) {
+        return;
+    }
+    struct arena arena = {0};
+    char *known = recall_id(t);
+    char *path = id_path(t, &arena);
+    if (path != NULL && (known == NULL || strcmp(known, cluster_id) != 0)) {
+        for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+            mkdir(arena_printf(&arena, "%.*s", (int)(slash - path), path), 0700);
+        }
+        const char *temporary = arena_printf(&arena, "%s.%d", path, (int)getpid());
+        FILE *out = fopen(temporary, "we");
+        bool is_written = out != NULL && fprintf(out, "%s\n%s", t->bootstrap, cluster_id) > 0;
+        if (out == NULL || fclose(out) != 0 || !is_written || rename(temporary, path) != 0) {
+            unlink(temporary);
+            unlink(path);
+        }
+    }
+    mem_free(known);
+    arena_free(&arena);
+}
 
 static void on_metadata(void *ctx, const struct client_result *result)
 {
@@ -55,10 +120,30 @@ static char *finish_lookup(struct lookup *l)
 {
     const char *id = l->client == NULL ? NULL : admin_client_cluster_id(l->client);
     char *copy = id == NULL ? NULL : mem_strdup(id);
+    identify_contexts_remember(&l->target, id);
     if (l->client != NULL) {
         admin_client_free(l->client);
     }
     return copy;
+}
+
+static void assume_identity(struct target *t, struct context *c, struct context_restriction *r,
+                            const struct lookup *l)
+{
+    struct err_text notice;
+    r->cluster_id = recall_id(&l->target);
+    if (r->cluster_id != NULL) {
+        err_set(&notice,
+                "cannot ask context %s for its cluster id (%.200s), so its last known id is used",
+                r->context, l->error.text);
+    } else {
+        target_restrict(t, r);
+        err_set(&notice,
+                "cannot check whether this is the cluster of context %s (%.200s), so it is %s "
+                "too; set cluster.id in that context, or give this cluster a context of its own",
+                r->context, l->error.text, r->read_only ? "read-only" : "protected");
+    }
+    context_add_notice(t, c, notice.text);
 }
 
 void identify_contexts(struct target *t, struct context *c)
@@ -84,12 +169,7 @@ void identify_contexts(struct target *t, struct context *c)
         struct context_restriction *r = &c->restrictions[i];
         r->cluster_id = r->cluster_id != NULL ? r->cluster_id : finish_lookup(&lookups[i]);
         if (r->cluster_id == NULL) {
-            struct err_text notice;
-            err_set(&notice,
-                    "cannot check whether this is the cluster of context %s (%.200s); set "
-                    "cluster.id in that context",
-                    r->context, lookups[i].error.text);
-            context_add_notice(t, c, notice.text);
+            assume_identity(t, c, r, &lookups[i]);
         }
     }
     uv_run(&loop, UV_RUN_DEFAULT);

@@ -151,7 +151,17 @@ class CommandLine(unittest.TestCase):
         configure(unreachable, 'cluster.id = another', 'read.only = true')
         self.assertNotIn('cannot check', self.barnabas('topic create allowed 1'))
         configure('bootstrap.servers = 127.0.0.1:1', 'read.only = true')
-        self.assertIn('cannot check whether this is the cluster of context prod', self.barnabas('topic create warned 1'))
+        self.assertIn('cannot check whether this is the cluster of context prod', self.barnabas('topic create never 1', 1))
+
+        # Any use of the context stores its id, which then decides while the context is unreachable.
+        configure(*other_address, 'read.only = true')
+        shutil.rmtree(self.home + '/barnabas/cluster-ids')
+        subprocess.run([cluster_fixture.BARNABAS, '-c', 'prod', '--timeout', '1m', 'topic', 'list'], env=self.env, check=True, capture_output=True)
+        configure(unreachable, 'map = prod.invalid:9092=127.0.0.1:1', 'read.only = true')
+        self.assertRegex(self.barnabas('topic create never 1', 1), '(?s)its last known id is used.*is read-only')
+        with open(self.home + '/barnabas/cluster-ids/prod', 'w') as file:
+            file.write('prod.invalid:9092\nanother')
+        self.assertIn('its last known id is used', self.barnabas('topic create elsewhere 1'))
 
     def complete(self, line):
         script = 'source <("$0" completion bash); COMP_LINE=$1 COMP_POINT=${#1}; _barnabas "$0"; echo "${COMPREPLY[*]}"'

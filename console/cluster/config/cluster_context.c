@@ -178,7 +178,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
     return ERR_NONE;
 }
 
-static void restrict_target(struct target *t, const struct context_restriction *r)
+void target_restrict(struct target *t, const struct context_restriction *r)
 {
     t->context = t->context_is_inferred ? r->context : t->context;
     t->read_only = t->read_only || r->read_only;
@@ -191,7 +191,7 @@ struct target target_for_cluster(const struct target *t, const char *cluster_id)
     for (int i = 0; cluster_id != NULL && i < t->restriction_count; i++) {
         const struct context_restriction *r = &t->restrictions[i];
         if (r->cluster_id != NULL && strcmp(r->cluster_id, cluster_id) == 0) {
-            restrict_target(&restricted, r);
+            target_restrict(&restricted, r);
         }
     }
     return restricted;
@@ -214,7 +214,7 @@ static enum err inherit_restrictions(struct target *t, struct context *c, const 
     bool is_selected = !t->context_is_inferred && strcmp(t->context, name) == 0;
     bool applies = e == ERR_NONE && (r.read_only || r.is_protected) && !is_selected;
     if (applies && addresses != NULL && client_address_lists_overlap(addresses, t->bootstrap)) {
-        restrict_target(t, &r);
+        target_restrict(t, &r);
         if (t->context_is_inferred) {
             memcpy(c->name, other.name, sizeof c->name);
             t->context = c->name;

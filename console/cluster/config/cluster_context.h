@@ -75,6 +75,8 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
 /* Returns `t` with the restrictions of every context whose cluster has the id `cluster_id`, which
  * may be NULL. Call it when the id is known, and before any change. */
 struct target target_for_cluster(const struct target *t, const char *cluster_id);
+/* Applies the restrictions of another context to `t`, which then borrows from `r`. */
+void target_restrict(struct target *t, const struct context_restriction *r);
 /* Appends a warning to t->notice. */
 void context_add_notice(struct target *t, struct context *c, const char *notice);
 /* Frees the loaded settings. Call this even if context_apply() failed. */

@@ -40,6 +40,7 @@ static enum err start(uv_loop_t *loop, struct options *o, struct err_text *text)
         return e;
     }
     o->target.bootstrap = mock_bootstrap;
+    o->target.address_from_context = false;
     o->no_history = true;
     return mock_start(loop, mock_path, 0, &mock, mock_bootstrap, text);
 }
