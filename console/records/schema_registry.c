@@ -7,6 +7,8 @@
 #include "common/base/assert.h"
 #include "common/base/config.h"
 #include "common/base/mem.h"
+#include "console/records/avro_json.h"
+#include "console/cluster/config/client_tls.h"
 #include "console/cluster/config/http_request.h"
 
 enum {
@@ -65,6 +67,13 @@ static bool apply_setting(CURL *request, CURLoption option, const struct setting
     return value != NULL && curl_easy_setopt(request, option, value) == CURLE_OK;
 }
 
+static const char *find_tls_setting(const void *settings, const char *name)
+{
+    char prefixed[100];
+    snprintf(prefixed, sizeof prefixed, "schema.registry.%s", name);
+    return tls_config_find_setting(settings, prefixed);
+}
+
 struct schema_registry *schema_registry_new(const struct settings *settings, int64_t timeout_ms)
 {
     if (settings == NULL || settings_list(settings, "schema.registry.url").count == 0) {
@@ -72,9 +81,11 @@ struct schema_registry *schema_registry_new(const struct settings *settings, int
     }
     struct schema_registry *r = mem_zalloc(sizeof *r);
     r->urls = settings_list(settings, "schema.registry.url");
-    CURL *request = r->request = http_request_new(
-        settings, settings_string(settings, "schema.registry.ssl.truststore.location"),
-        (long)timeout_ms);
+    CURL *request = r->request = http_request_new(settings, (long)timeout_ms);
+    if (client_tls_apply(find_tls_setting, settings, request, &r->failure) != ERR_NONE) {
+        err_wrap(&r->failure, "schema registry");
+        r->retry_at_ms = INT64_MAX;
+    }
     r->multi = curl_multi_init();
     ASSERT(r->multi != NULL);
     curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);

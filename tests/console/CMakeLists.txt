@@ -12,6 +12,9 @@ add_test(NAME console_command_line COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURR
 set_tests_properties(console_command_line PROPERTIES TIMEOUT 300
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
+add_test(NAME console_client_properties COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_client_properties.py)
+set_tests_properties(console_client_properties PROPERTIES TIMEOUT 300 ENVIRONMENT "BARNABAS=$<TARGET_FILE:barnabas>")
+
 add_test(NAME console_screens COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_golden_screens.py)
 set_tests_properties(console_screens PROPERTIES TIMEOUT 300 ENVIRONMENT "CONSOLE_DRIVER=$<TARGET_FILE:console_driver>")
 

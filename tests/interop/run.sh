@@ -192,6 +192,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try consumer-protocol "$CACHE/python/bin/python" -B $HERE/consumer_protocol.py ${LONG:+--kafka}
     [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try console-properties env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_client_properties.py
     [ -z "$HAVE_JAVA" ] || try console-acls env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_security.py
     [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try console-clients env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_clients.py
     [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py

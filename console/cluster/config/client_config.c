@@ -134,8 +134,7 @@ const struct setting_def client_config_defs[] = {
     ROW("schema.registry.url", SETTING_LIST, NULL, NULL, 0,
         "http or https addresses of the schema registry with which to decode records"),
     ROW("schema.registry.ssl.truststore.location", SETTING_STRING, NULL, NULL, 0,
-        "CA certificates for the schema registry, in PEM format; defaults to the system trust "
-        "store"),
+        "CA certificates for the schema registry; defaults to the system trust store"),
     ROW("basic.auth.user.info", SETTING_PASSWORD, NULL, NULL, 0,
         "USER:PASSWORD for the schema registry"),
     ROW("bearer.auth.token", SETTING_PASSWORD, NULL, NULL, 0,
