@@ -127,8 +127,9 @@ static char *finish_lookup(struct lookup *l)
     return copy;
 }
 
-static void assume_identity(struct target *t, struct context *c, struct context_restriction *r,
-                            const struct lookup *l)
+/* `is_recognized` is true if the target has an address of another restricted context. */
+static void assume_identity(struct target *t, struct context *c, bool is_recognized,
+                            struct context_restriction *r, const struct lookup *l)
 {
     struct err_text notice;
     r->cluster_id = recall_id(&l->target);
@@ -136,11 +137,13 @@ static void assume_identity(struct target *t, struct context *c, struct context_
         err_set(&notice,
                 "cannot ask context %s for its cluster id (%.200s), so its last known id is used",
                 r->context, l->error.text);
+    } else if (is_recognized) {
+        return;
     } else {
         target_restrict(t, r);
         err_set(&notice,
                 "cannot check whether this is the cluster of context %s (%.200s), so it is %s "
-                "too; set cluster.id in that context, or give this cluster a context of its own",
+                "too; set cluster.id in that context, or select this cluster with -c",
                 r->context, l->error.text, r->read_only ? "read-only" : "protected");
     }
     context_add_notice(t, c, notice.text);
@@ -150,6 +153,7 @@ void identify_contexts(struct target *t, struct context *c)
 {
     uv_loop_t loop;
     int pending = 0;
+    bool is_recognized = t->context_is_inferred && t->context != NULL;
     if (c->restriction_count == 0) {
         return;
     }
@@ -169,7 +173,7 @@ void identify_contexts(struct target *t, struct context *c)
         struct context_restriction *r = &c->restrictions[i];
         r->cluster_id = r->cluster_id != NULL ? r->cluster_id : finish_lookup(&lookups[i]);
         if (r->cluster_id == NULL) {
-            assume_identity(t, c, r, &lookups[i]);
+            assume_identity(t, c, is_recognized, r, &lookups[i]);
         }
     }
     uv_run(&loop, UV_RUN_DEFAULT);

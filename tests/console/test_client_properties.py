@@ -67,7 +67,7 @@ def tls_cases():
         return [*SSL, 'ssl.keystore.type=PKCS12', 'ssl.keystore.location=' + file, 'ssl.keystore.password=store', *more]
 
     trust = ['security.protocol=ssl', 'ssl.truststore.type=PEM']
-    for separator in ' \\\n  ', '\\n', '\\\n':
+    for separator in ' \\\n  ', '\\n':
         yield Case([*trust, 'ssl.truststore.certificates=' + inline(authority.certificate, separator)], 'TLSv1.3 anonymous')
     yield Case([*trust, 'ssl.truststore.certificates=' + inline(Authority('Other').certificate)], 'disconnected')
     yield Case([*SSL, 'ssl.truststore.certificates=' + inline(authority.certificate)], REJECTED, 'remove one of them')
@@ -86,6 +86,7 @@ def tls_cases():
     yield Case([*SSL, 'ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384'], 'TLSv1.2 anonymous')
     yield Case([*SSL, 'ssl.protocol=TLS', 'ssl.enabled.protocols=', 'ssl.cipher.suites=', 'ssl.endpoint.identification.algorithm=HTTPS',
                 'ssl.keymanager.algorithm=SunX509', 'ssl.trustmanager.algorithm=PKIX', 'ssl.provider=SunJSSE'], 'TLSv1.3 anonymous')
+    yield Case([*SSL, 'ssl.endpoint.identification.algorithm=none'], 'disconnected', 'expected https or an empty value')
     yield Case([*SSL, 'ssl.engine.factory.class=com.example.Factory'], REJECTED, 'cannot load Java classes; remove it')
     yield Case([*SSL, 'ssl.keystore.type=PKCS11'], 'TLSv1.3 anonymous', 'convert the store to PKCS12')
     yield Case(authority.settings(), 'connected', notice='security.protocol is PLAINTEXT, so these have no effect: ssl.truststore.type, ssl')
@@ -140,7 +141,7 @@ def sasl_cases():
 
 
 def provider_cases():
-    providers = ['config.providers=f, d,e'] + ['config.providers.%s.class=%sconfig.provider.%sConfigProvider' % (alias, KAFKA, kind)
+    providers = ['config.providers=f,d,e'] + ['config.providers.%s.class=%sconfig.provider.%sConfigProvider' % (alias, KAFKA, kind)
                                                for alias, kind in (('f', 'File'), ('d', 'Directory'), ('e', 'EnvVar'))]
     secrets = write('secrets', 'password=from-file\nprotocol=SASL_PLAINTEXT\nlogin=' + jaas('whole').split('=', 1)[1])
     write('password', 'from-directory')

@@ -131,8 +131,9 @@ static void test_setting_precedence(void **state)
     assert_string_equal(settings_string(c.settings, "sasl.mechanism"), "SCRAM-SHA-512");
     assert_string_equal(settings_string(c.settings, "socks5"), "here:1");
     assert_int_equal(settings_list(c.settings, "map").count, 2);
-    assert_non_null(strstr(o.notice, "a.properties: ignored properties: acks, socks5, "
-                                     "security.protocl (did you mean security.protocol?)"));
+    assert_non_null(
+        strstr(o.notice, "a.properties: ignored properties: socks5 (set it in console.ini), acks, "
+                         "security.protocl (did you mean security.protocol?)"));
     context_free(&c);
     o = (struct target){.context = "prod",
                         .bootstrap = "b:1",
@@ -210,9 +211,6 @@ static void test_invalid_settings_are_named(void **state)
     assert_null(
         OPTIONS(ERR_NOT_FOUND, "security.protocol", "SSL", "ssl.truststore.location", "/none"));
     assert_error_contains("ssl.truststore.location: cannot read /none: No such file");
-    assert_null(OPTIONS(ERR_INVALID, "security.protocol", "SSL",
-                        "ssl.endpoint.identification.algorithm", "ldaps"));
-    assert_error_contains("expected https or an empty value");
     assert_null(OPTIONS(ERR_NOT_FOUND, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism",
                         "PLAIN", "sasl.jaas.config", user, "password.file", "/none"));
     assert_error_contains("/none");
