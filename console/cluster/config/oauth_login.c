@@ -237,7 +237,11 @@ static bool prepare_grant(struct oauth_login *l, const struct settings *s, const
     if (encode) {
         append_encoded(&l->form, "&scope=", scope);
     } else if (scope != NULL) {
-        bytes_printf(&l->form, "&scope=%s", scope); /* The file may hold it already encoded. */
+        /* Kafka sends this scope as it is written, so a file may hold it already encoded. */
+        bytes_printf(&l->form, "&scope=");
+        for (const char *c = scope; *c != '\0'; c++) {
+            bytes_printf(&l->form, *c == ' ' ? "%%%02X" : "%c", *c);
+        }
     }
     set_credential(l->request, CURLOPT_USERNAME, id, encode);
     set_credential(l->request, CURLOPT_PASSWORD, secret, encode);
