@@ -41,8 +41,8 @@ void field_set_number(const struct field *f, void *at, int64_t value)
 static void prepare(struct field_table *t)
 {
     for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
-        ASSERT(f - t->rows < 64);
-        t->deep_rows |= (uint64_t)(f->kind >= FIELD_LOCAL) << (f - t->rows);
+        ASSERT(t->row_count < 64);
+        t->deep_rows |= (uint64_t)(f->kind >= FIELD_LOCAL) << t->row_count++;
         const void *child = f->of == NULL ? NULL : fields_initial(f->of);
         for (int i = 0; i < f->length; i++) {
             void *at = (char *)t->initial + f->offset + i * f->size;

@@ -55,7 +55,8 @@ struct field_table {
     size_t size;
     void *initial;            /* Read it with fields_initial(). */
     const struct field *rows; /* In the order of a recording. The last is FIELD_END. */
-    bool is_prepared;
+    bool is_prepared;         /* fields_initial() has set the next two. */
+    size_t row_count;
     uint64_t deep_rows; /* One bit for each row from FIELD_LOCAL on. */
 };
 

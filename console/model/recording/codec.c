@@ -313,6 +313,15 @@ static void get_value(struct codec *c, const struct field_table *t, const struct
     }
 }
 
+/* Returns the FIELD_END row if the tag is unknown. Most tables list their tags in order. */
+static const struct field *find_row(const struct field_table *t, uint64_t tag)
+{
+    const struct field *f = &t->rows[tag - 1 < t->row_count ? tag - 1 : 0];
+    for (f = f->tag == tag ? f : t->rows; f->kind != FIELD_END && f->tag != tag; f++) {
+    }
+    return f;
+}
+
 /* Skips the struct if `t` is NULL. */
 static void get_struct(struct codec *c, const struct field_table *t, void *object)
 {
@@ -324,10 +333,7 @@ static void get_struct(struct codec *c, const struct field_table *t, void *objec
     c->partition = t == &partition_fields ? object : c->partition;
     while ((key = get_varint(c, UINT32_MAX)) != 0) {
         enum wire_type type = (enum wire_type)(key % WIRE_TYPES);
-        const struct field *f = t == NULL ? &end : t->rows;
-        while (f->kind != FIELD_END && f->tag != key / WIRE_TYPES) {
-            f++;
-        }
+        const struct field *f = t == NULL ? &end : find_row(t, key / WIRE_TYPES);
         if (key < WIRE_TYPES || (f->kind != FIELD_END && wire_type_of(f) != type)) {
             c->failed = true;
             break;
