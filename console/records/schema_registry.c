@@ -7,7 +7,6 @@
 #include "common/base/assert.h"
 #include "common/base/config.h"
 #include "common/base/mem.h"
-#include "console/records/avro_json.h"
 #include "console/cluster/config/client_tls.h"
 #include "console/cluster/config/http_request.h"
 

@@ -92,6 +92,15 @@ class ConsoleOnAMock(unittest.TestCase):
             subprocess.run([BARNABAS, '-b', mock.bootstrap, 'topic', 'list'], capture_output=True, check=True)
             self.assertEqual(mock.counts()['ListGroups'], len(SMALL['brokers']))
 
+    def test_field_tags_keep_their_meaning(self):
+        """The file is a recording of SMALL from the first version that had field tags."""
+        path = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'tagged_format.tape')
+        groups, partitions = (json.loads(subprocess.check_output([BARNABAS, '--replay', path, *command.split(), '--format', 'json']))
+                              for command in ('group list --details', 'partition list'))
+        self.assertEqual({g['group']: sum(o['lag'] for o in g['offsets']) for g in groups}, {'modern': 0, 'readers': 15})
+        self.assertEqual([(p['leader'], p['high_watermark'], p['replicas'][2]['size_bytes']) for p in partitions],
+                         [(leader, 1033, 103300) for leader in (1, 2, 3)])
+
     def test_recording_without_field_tags_is_refused(self):
         path = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'original_format.tape')
         done = subprocess.run([BARNABAS, '--replay', path, 'group', 'list'], capture_output=True, text=True)
