@@ -74,18 +74,20 @@ static void decode_integer(struct decoder *d, const struct avro_type *type)
     }
 }
 
-/* Confluent's serializers write a top-level byte array without its length, but a top-level decimal
- * with it unless the application passes its bytes. */
-static int64_t read_size_of_bytes(struct decoder *d, const struct avro_type *type, int depth)
+/* Confluent's serializers write a top-level byte array without its length, and other writers with
+ * it. A decimal that can be read both ways is shown as bytes, rather than as a wrong number. */
+static void decode_top_level_bytes(struct decoder *d, const struct avro_type *type)
 {
+    static const struct avro_type plain = {.kind = AVRO_BYTES};
     struct wire_in rest = d->in;
     int64_t size = wire_get_varint(&rest);
-    if (depth == 0 &&
-        (type->logical == AVRO_PLAIN || size <= 0 || (uint64_t)size != wire_in_left(&rest))) {
-        return (int64_t)wire_in_left(&d->in);
+    bool has_length = size > 0 && (uint64_t)size == wire_in_left(&rest);
+    if (has_length && type->logical == AVRO_BIG_DECIMAL) {
+        d->in = rest;
+    } else if (has_length) {
+        type = &plain;
     }
-    d->in = rest;
-    return size;
+    decode_binary(d, type, (int64_t)wire_in_left(&d->in));
 }
 
 static void decode(struct decoder *d, const struct avro_type *type, int depth);
@@ -165,7 +167,7 @@ static void decode(struct decoder *d, const struct avro_type *type, int depth)
         put_string(d, read_bytes(d, wire_get_varint(&d->in)));
         break;
     case AVRO_BYTES:
-        decode_binary(d, type, read_size_of_bytes(d, type, depth));
+        decode_binary(d, type, wire_get_varint(&d->in));
         break;
     case AVRO_FIXED:
         decode_binary(d, type, type->count);
@@ -192,7 +194,11 @@ enum err avro_json_decode(const struct avro_schema *schema, struct wire_bytes da
                         .out = out,
                         .max_output_bytes = limit < MAX_OUTPUT_BYTES ? limit : MAX_OUTPUT_BYTES};
     out->size = 0;
-    decode(&d, schema->root, 0);
+    if (schema->root->kind == AVRO_BYTES) {
+        decode_top_level_bytes(&d, schema->root);
+    } else {
+        decode(&d, schema->root, 0);
+    }
     if (d.in.error != ERR_NONE) {
         err_set(error, "%s", err_name(d.in.error));
         if (d.failed_field != NULL) {

@@ -145,6 +145,44 @@ class Schemas(unittest.TestCase):
                               'at': datetime.datetime(2024, 2, 29, 13, 45, 0, 250001, datetime.timezone.utc)})
         self.assertEqual([dict(value, at=datetime.datetime.fromisoformat(value['at'])) for value in self.shown()], self.expected)
 
+    def test_avro_logical_types(self):
+        """Each type is tested alone, in a union and in an array. fastavro lacks the types that only the unit test covers."""
+        rng, utc = random.Random(1), datetime.timezone.utc
+        decimal.getcontext().prec = 38
+
+        def moment(unit):
+            microseconds = rng.choice((-1, rng.randrange(-2 * 10 ** 15, 2 * 10 ** 17))) // unit * unit
+            return datetime.datetime(1970, 1, 1, tzinfo=utc) + datetime.timedelta(microseconds=microseconds)
+
+        def amount():
+            return decimal.Decimal(rng.choice((-1, 1)) * rng.randrange(10 ** rng.randrange(39))).scaleb(-10)
+        digits, iso = dict(precision=38, scale=10), datetime.datetime.fromisoformat
+        kinds = [('decimal', dict(digits, type='bytes'), amount, decimal.Decimal),
+                 ('decimal', dict(digits, type='fixed', name='Money', size=16), amount, decimal.Decimal),
+                 ('uuid', dict(type='string'), lambda: uuid.UUID(int=rng.getrandbits(128)), uuid.UUID),
+                 ('date', dict(type='int'), lambda: moment(1).date(), datetime.date.fromisoformat),
+                 ('time-millis', dict(type='int'), lambda: moment(1000).time(), datetime.time.fromisoformat),
+                 ('time-micros', dict(type='long'), lambda: moment(1).time(), datetime.time.fromisoformat),
+                 ('timestamp-millis', dict(type='long'), lambda: moment(1000), iso),
+                 ('timestamp-micros', dict(type='long'), lambda: moment(1), iso),
+                 ('local-timestamp-millis', dict(type='long'), lambda: moment(1000).replace(tzinfo=None), iso),
+                 ('local-timestamp-micros', dict(type='long'), lambda: moment(1).replace(tzinfo=None), iso)]
+        parsers = []
+        for i, (name, kind, generate, parse) in enumerate(kinds):
+            kind = dict(kind, logicalType=name)
+            again = kind.get('name', kind)
+            record = {'type': 'record', 'name': 'R', 'fields': [
+                {'name': 'a', 'type': kind}, {'name': 'b', 'type': ['null', again]}, {'name': 'c', 'type': {'type': 'array', 'items': again}}]}
+            for schema in [record] + [kind] * (kind['type'] != 'bytes'):  # The serializer fails on a top-level decimal.
+                conf = {'subject.name.strategy': lambda context, _, subject='%s-%d-%s' % (self.topic, i, schema['type']): subject}
+                serializer, deserializer = AvroSerializer(self.registry, json.dumps(schema), conf=conf), AvroDeserializer(self.registry)
+                for _ in range(20):
+                    self.produce(serializer, deserializer, generate() if schema is kind else dict(a=generate(), b=generate(), c=[generate()]))
+                    parsers.append(parse)
+        for shown, expected, parse in zip(self.shown(), self.expected, parsers, strict=True):
+            self.assertEqual(dict(a=parse(shown['a']), b=parse(shown['b']), c=[parse(shown['c'][0])]) if isinstance(shown, dict)
+                             else parse(shown), expected)
+
     def test_avro_primitives(self):
         for kind, value in ('string', 'é'), ('long', -1), ('bytes', b'\0\xff'):
             conf = {'subject.name.strategy': lambda context, name: self.topic + kind}

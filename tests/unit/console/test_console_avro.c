@@ -55,13 +55,14 @@ static void test_logical_types(void **state)
 {
     (void)state;
     static const char *const cases[][3] = {
-        {DECIMAL("'precision':9,'scale':2"), "0407c6", "19.90"},
+        {DECIMAL("'precision':9,'scale':2"), "0407c6", "'0x0407c6'"},
+        {"[" DECIMAL("'precision':9,'scale':2") "]", "000407c6", "19.90"},
         {DECIMAL("'precision':9,'scale':2"), "07c6", "19.90"},
-        {DECIMAL("'precision':9,'scale':2"), "02ff", "-0.01"},
-        {DECIMAL("'precision':9,'scale':2"), "0200", "0.00"},
-        {DECIMAL("'precision':9,'scale':2"), "0263", "0.99"},
-        {DECIMAL("'precision':9"), "0280", "-128"},
-        {DECIMAL("'precision':500,'scale':400"), "0207", "7e-400"},
+        {DECIMAL("'precision':9,'scale':2"), "ff", "-0.01"},
+        {DECIMAL("'precision':9,'scale':2"), "00", "0.00"},
+        {DECIMAL("'precision':9,'scale':2"), "63", "0.99"},
+        {DECIMAL("'precision':9"), "80", "-128"},
+        {DECIMAL("'precision':500,'scale':400"), "07", "7e-400"},
         {FIXED(16, "'decimal','precision':38,'scale':10"), "b4c4b357a5793b85f675ddc000000001",
          "-9999999999999999999999999999.9999999999"},
         {LOGICAL("bytes", "big-decimal"), "080404d206", "1.234"},
