@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/records/format.h"
 #include "console/records/jq_worker.h"
@@ -21,10 +22,12 @@ struct jq_filter {
     const char *topic;
     pid_t worker; /* 0 if there is none. */
     int socket_fd;
-    bool has_answered;    /* The worker has answered a request. */
-    struct bytes request; /* Empty between records. */
+    bool has_answered; /* The worker has answered a request. */
+    struct bytes requests;
+    size_t answered_bytes; /* The requests whose results have been returned. */
     size_t sent_bytes;
-    struct bytes response;
+    struct bytes responses;
+    size_t parsed_bytes;
 };
 
 struct jq_filter *jq_filter_new(const char *expression, const char *topic)
@@ -61,7 +64,8 @@ static bool start_worker(struct jq_filter *f)
     f->worker = pid;
     f->socket_fd = fds[0];
     f->has_answered = false;
-    f->sent_bytes = f->response.size = 0;
+    f->sent_bytes = f->answered_bytes;
+    f->parsed_bytes = f->responses.size = 0;
     return true;
 }
 
@@ -83,8 +87,8 @@ void jq_filter_free(struct jq_filter *f)
         if (f->worker != 0) {
             stop_worker(f);
         }
-        bytes_free(&f->request);
-        bytes_free(&f->response);
+        bytes_free(&f->requests);
+        bytes_free(&f->responses);
         mem_free(f);
     }
 }
@@ -125,13 +129,15 @@ static void add_metadata(struct bytes *out, const char *topic, const struct mess
 }
 
 /* `m` is NULL for a request that only compiles the expression. */
-static void build_request(struct jq_filter *f, const struct message *m)
+void jq_filter_submit(struct jq_filter *f, const struct message *m)
 {
     struct jq_request header = {.sizes = {-1, -1, -1}, .is_json = {true}};
-    bytes_extend(&f->request, sizeof header);
+    struct bytes *out = &f->requests;
+    size_t start = out->size;
+    bytes_extend(out, sizeof header);
     if (m != NULL) {
-        add_metadata(&f->request, f->topic, m);
-        header.sizes[JQ_PART_METADATA] = (int32_t)(f->request.size - sizeof header);
+        add_metadata(out, f->topic, m);
+        header.sizes[JQ_PART_METADATA] = (int32_t)(out->size - start - sizeof header);
     }
     for (int part = JQ_PART_KEY; m != NULL && part <= JQ_PART_VALUE; part++) {
         const struct message_field *field = part == JQ_PART_KEY ? &m->key : &m->value;
@@ -139,26 +145,38 @@ static void build_request(struct jq_filter *f, const struct message *m)
         header.sizes[part] = content.size;
         header.is_json[part] = field->decoded.size > 0;
         if (content.size > 0) {
-            bytes_append(&f->request, content.data, (size_t)content.size);
+            bytes_append(out, content.data, (size_t)content.size);
         }
     }
-    memcpy(f->request.data, &header, sizeof header);
-    f->sent_bytes = f->response.size = 0;
+    memcpy(out->data + start, &header, sizeof header);
+}
+
+static void drop_oldest_request(struct jq_filter *f)
+{
+    struct jq_request header;
+    memcpy(&header, f->requests.data + f->answered_bytes, sizeof header);
+    f->answered_bytes += sizeof header + jq_worker_body_bytes(&header);
+    if (f->answered_bytes == f->requests.size) {
+        f->answered_bytes = f->sent_bytes = f->requests.size = 0;
+    }
 }
 
 /* Returns false if more of the response is needed. */
-static bool parse_response(const struct jq_filter *f, struct jq_result *result)
+static bool parse_response(struct jq_filter *f, struct jq_result *result)
 {
     struct jq_response header;
-    if (f->response.size < sizeof header) {
+    size_t available = f->responses.size - f->parsed_bytes;
+    if (available < sizeof header) {
         return false;
     }
-    memcpy(&header, f->response.data, sizeof header);
-    const uint8_t *body = f->response.data + sizeof header;
-    if (f->response.size - sizeof header <
-        (size_t)header.projection_size + (size_t)header.reason_size) {
+    memcpy(&header, f->responses.data + f->parsed_bytes, sizeof header);
+    const uint8_t *body = f->responses.data + f->parsed_bytes + sizeof header;
+    size_t size = sizeof header + (size_t)header.projection_size + (size_t)header.reason_size;
+    if (available < size) {
         return false;
     }
+    f->parsed_bytes += size;
+    f->has_answered = true;
     result->outcome = (enum jq_outcome)header.outcome;
     result->is_inexact = header.is_inexact != 0;
     result->projection = (struct wire_bytes){body, header.projection_size};
@@ -167,19 +185,26 @@ static bool parse_response(const struct jq_filter *f, struct jq_result *result)
     return true;
 }
 
-/* Sends or receives what it can without waiting. Returns the result of that system call. */
-static ssize_t transfer(struct jq_filter *f)
+/* A failure is ignored here. The worker's last responses must be read before its end is noticed. */
+static void send_requests(struct jq_filter *f)
 {
-    if (f->sent_bytes < f->request.size) {
-        ssize_t size = send(f->socket_fd, f->request.data + f->sent_bytes,
-                            f->request.size - f->sent_bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
-        f->sent_bytes += size > 0 ? (size_t)size : 0;
-        return size;
+    ssize_t size = send(f->socket_fd, f->requests.data + f->sent_bytes,
+                        f->requests.size - f->sent_bytes, MSG_DONTWAIT | MSG_NOSIGNAL);
+    f->sent_bytes += size > 0 ? (size_t)size : 0;
+}
+
+/* Returns false if the worker has ended. */
+static bool receive_responses(struct jq_filter *f)
+{
+    struct bytes *in = &f->responses;
+    if (f->parsed_bytes > 0) {
+        in->size -= f->parsed_bytes;
+        memmove(in->data, in->data + f->parsed_bytes, in->size);
+        f->parsed_bytes = 0;
     }
-    ssize_t size =
-        recv(f->socket_fd, bytes_extend(&f->response, READ_BYTES), READ_BYTES, MSG_DONTWAIT);
-    f->response.size -= READ_BYTES - (size > 0 ? (size_t)size : 0);
-    return size;
+    ssize_t size = recv(f->socket_fd, bytes_extend(in, READ_BYTES), READ_BYTES, MSG_DONTWAIT);
+    in->size -= READ_BYTES - (size > 0 ? (size_t)size : 0);
+    return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
 static void handle_exit(struct jq_filter *f, struct jq_result *result)
@@ -203,30 +228,30 @@ static void handle_exit(struct jq_filter *f, struct jq_result *result)
     }
 }
 
-void jq_filter_apply(struct jq_filter *f, const struct message *m, struct jq_result *result)
+void jq_filter_next(struct jq_filter *f, struct jq_result *result)
 {
+    ASSERT(f->answered_bytes < f->requests.size);
     result->outcome = JQ_PENDING;
     result->is_inexact = false;
-    if (f->request.size == 0) {
-        build_request(f, m);
-    }
     if (f->worker == 0 && !start_worker(f)) {
         result->outcome = JQ_ABORTED;
         err_set(&result->reason, "cannot start a process for the expression: %s", strerror(errno));
     }
     while (f->worker != 0 && !parse_response(f, result)) {
-        struct pollfd ready = {f->socket_fd, f->sent_bytes < f->request.size ? POLLOUT : POLLIN, 0};
-        if (f->sent_bytes > 0 && poll(&ready, 1, WAIT_MS) <= 0) {
+        struct pollfd ready = {f->socket_fd,
+                               f->sent_bytes < f->requests.size ? POLLIN | POLLOUT : POLLIN, 0};
+        if (poll(&ready, 1, WAIT_MS) <= 0) {
             return;
         }
-        ssize_t size = transfer(f);
-        if (size == 0 || (size < 0 && errno != EAGAIN && errno != EINTR)) {
+        if ((ready.revents & POLLOUT) != 0) {
+            send_requests(f);
+        }
+        if (!receive_responses(f)) {
             handle_exit(f, result);
         }
     }
     if (result->outcome != JQ_PENDING) {
-        f->has_answered = true;
-        f->request.size = 0;
+        drop_oldest_request(f);
     }
 }
 
@@ -234,8 +259,9 @@ bool jq_filter_check(const char *expression, struct err_text *error)
 {
     struct jq_filter *f = jq_filter_new(expression, NULL);
     struct jq_result result;
+    jq_filter_submit(f, NULL);
     do {
-        jq_filter_apply(f, NULL, &result);
+        jq_filter_next(f, &result);
     } while (result.outcome == JQ_PENDING);
     jq_filter_free(f);
     err_set(error, "invalid jq expression: %s", result.reason.text);

@@ -12,7 +12,7 @@
 #include "console/records/message.h"
 
 enum jq_outcome {
-    JQ_PENDING,    /* Repeat the same call shortly. */
+    JQ_PENDING,    /* Repeat the call. */
     JQ_NO_MATCH,   /* The expression had no output. */
     JQ_MATCH,      /* Its only output was the record. */
     JQ_PROJECTION, /* It had other output. */
@@ -36,6 +36,9 @@ bool jq_filter_check(const char *expression, struct err_text *error);
 struct jq_filter *jq_filter_new(const char *expression, const char *topic);
 /* Ends the process, even in the middle of a record. Accepts NULL. */
 void jq_filter_free(struct jq_filter *f);
-void jq_filter_apply(struct jq_filter *f, const struct message *m, struct jq_result *result);
+/* Queues a copy of the record. The caller limits how many records await their results. */
+void jq_filter_submit(struct jq_filter *f, const struct message *m);
+/* Gives the result for the oldest record that has not had one. There must be such a record. */
+void jq_filter_next(struct jq_filter *f, struct jq_result *result);
 
 #endif

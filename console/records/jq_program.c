@@ -69,6 +69,16 @@ static void on_debug(void *ctx, jv text)
     jv_free(text);
 }
 
+static bool names_environment(const char *expression)
+{
+    for (const char *at = expression; (at = strchr(at, '$')) != NULL; at++) {
+        if (strncmp(at + 1 + strspn(at + 1, " \t\n"), "ENV", 3) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct jq_program *jq_program_compile(const char *expression, struct err_text *error)
 {
     struct bytes text = {0};
@@ -76,7 +86,7 @@ struct jq_program *jq_program_compile(const char *expression, struct err_text *e
     error->text[0] = '\0';
     jq_set_error_cb(jq, on_compile_error, error);
     bytes_printf(&text, "%s%s", prelude, expression);
-    if (strstr(expression, "$ENV") != NULL) {
+    if (names_environment(expression)) {
         err_set(error, "$ENV is not available");
     } else if (expression[strspn(expression, " \t\n")] == '\0') {
         err_set(error, "it is empty");
@@ -99,6 +109,20 @@ static jv parse_json(struct wire_bytes text)
     return jv_parse_sized((const char *)text.data, text.size);
 }
 
+/* Returns true if libjq has refused JSON that may be valid. It must not pass for plain text. */
+static bool exceeds_parser(jv parsed)
+{
+    if (jv_is_valid(parsed)) {
+        return false;
+    }
+    jv message = jv_invalid_get_msg(jv_copy(parsed));
+    const char *text = jv_get_kind(message) == JV_KIND_STRING ? jv_string_value(message) : "";
+    bool exceeds = strncmp(text, "Exceeds depth limit", 19) == 0 ||
+                   strncmp(text, "Invalid \\uXXXX\\uXXXX surrogate", 30) == 0;
+    jv_free(message);
+    return exceeds;
+}
+
 /* Raw text counts as JSON only if it is an object or an array, so that the key 007 stays intact. */
 static void parse_part(struct record_parts *r, int part)
 {
@@ -117,8 +141,8 @@ static void parse_part(struct record_parts *r, int part)
         return;
     }
     jv parsed = parse_json(text);
-    r->is_json[part] =
-        jv_get_kind(parsed) == JV_KIND_OBJECT || jv_get_kind(parsed) == JV_KIND_ARRAY;
+    r->is_json[part] = jv_get_kind(parsed) == JV_KIND_OBJECT ||
+                       jv_get_kind(parsed) == JV_KIND_ARRAY || exceeds_parser(parsed);
     r->formats[part] = r->is_json[part] ? "json" : "text";
     r->values[part] =
         r->is_json[part] ? jv_copy(parsed) : jv_string_sized((const char *)text.data, text.size);
@@ -296,6 +320,11 @@ void jq_program_run(struct jq_program *p, const struct jq_request *request, cons
         parse_part(&r, part);
         if (!jv_is_valid(r.values[part])) {
             describe_error(jv_copy(r.values[part]), &result->reason);
+            char *quotation = strstr(result->reason.text, " (while parsing");
+            if (quotation != NULL) {
+                *quotation = '\0';
+            }
+            err_wrap(&result->reason, "cannot parse the %s", part == JQ_PART_KEY ? "key" : "value");
             result->outcome = JQ_ERROR;
         }
     }

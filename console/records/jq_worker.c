@@ -1,8 +1,8 @@
 #include "console/records/jq_worker.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -47,7 +47,7 @@ static void isolate(int socket_fd)
     const char *zone = getenv("TZ");
     zone = zone == NULL ? NULL : strdup(zone);
     if (setsid() < 0 || dup2(socket_fd, SOCKET_FD) < 0 || clearenv() != 0 ||
-        (zone != NULL && setenv("TZ", zone, 1) != 0)) {
+        setenv("TZ", zone != NULL ? zone : ":/etc/localtime", 1) != 0) {
         _exit(EXIT_FAILURE);
     }
     closefrom(SOCKET_FD + 1);
@@ -78,20 +78,24 @@ static void set_limits(void)
     }
 }
 
-/* Reads or writes all bytes, or ends the process because the console has gone. */
-static void transfer(uint8_t *data, size_t size, bool writes)
+size_t jq_worker_body_bytes(const struct jq_request *request)
 {
-    while (size > 0) {
-        ssize_t done = writes ? write(SOCKET_FD, data, size) : read(SOCKET_FD, data, size);
-        if (done > 0) {
-            data += done;
-            size -= (size_t)done;
-        } else if (done == 0 || errno != EINTR) {
-            _exit(EXIT_SUCCESS);
-        }
+    size_t size = 0;
+    for (int part = 0; part < JQ_PART_COUNT; part++) {
+        size += request->sizes[part] > 0 ? (size_t)request->sizes[part] : 0;
+    }
+    return size;
+}
+
+/* Ends the process if the console has gone. */
+static void receive(FILE *in, void *data, size_t size)
+{
+    if (in == NULL || fread(data, 1, size, in) != size) {
+        _exit(EXIT_SUCCESS);
     }
 }
 
+/* Each response is written at once, so that the console knows which record ended the process. */
 static void respond(const struct jq_result *result, struct bytes *buffer)
 {
     struct jq_response header = {(int32_t)result->outcome, result->is_inexact,
@@ -102,7 +106,13 @@ static void respond(const struct jq_result *result, struct bytes *buffer)
         bytes_append(buffer, result->projection.data, (size_t)header.projection_size);
     }
     bytes_append(buffer, result->reason.text, (size_t)header.reason_size);
-    transfer(buffer->data, buffer->size, true);
+    for (size_t at = 0; at < buffer->size;) {
+        ssize_t size = write(SOCKET_FD, buffer->data + at, buffer->size - at);
+        if (size <= 0) {
+            _exit(EXIT_SUCCESS);
+        }
+        at += (size_t)size;
+    }
 }
 
 _Noreturn void jq_worker_run(int socket_fd, const char *expression)
@@ -111,17 +121,15 @@ _Noreturn void jq_worker_run(int socket_fd, const char *expression)
     struct jq_result result = {0};
     isolate(socket_fd);
     set_limits();
+    FILE *in = fdopen(SOCKET_FD, "r");
     struct jq_program *program = jq_program_compile(expression, &result.reason);
     for (;;) {
         struct jq_request request;
-        size_t size = 0;
-        transfer((uint8_t *)&request, sizeof request, false);
-        for (int part = 0; part < JQ_PART_COUNT; part++) {
-            size += request.sizes[part] > 0 ? (size_t)request.sizes[part] : 0;
-        }
+        receive(in, &request, sizeof request);
+        size_t size = jq_worker_body_bytes(&request);
         allow_cpu_time(size);
         buffer.size = 0;
-        transfer(bytes_extend(&buffer, size + 1), size, false);
+        receive(in, bytes_extend(&buffer, size + 1), size);
         result.outcome = program == NULL ? JQ_ERROR : JQ_NO_MATCH;
         if (program != NULL && request.sizes[JQ_PART_METADATA] >= 0) {
             jq_program_run(program, &request, buffer.data, &result);

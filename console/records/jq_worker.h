@@ -31,6 +31,8 @@ struct jq_response {
     int32_t reason_size;
 };
 
+/* Returns the size of the parts that follow the request. */
+size_t jq_worker_body_bytes(const struct jq_request *request);
 /* Call this right after fork(), with all signals blocked. It closes all other descriptors. */
 _Noreturn void jq_worker_run(int socket_fd, const char *expression);
 

@@ -5,189 +5,7 @@
 #include "common/base/mem.h"
 #include "console/records/record_decoder.h"
 
-enum { STEP_NS = 10 * 1000 * 1000, RECORDS_PER_CLOCK_READ = 64 };
-
-/* An expression that exceeds its limits on every record would take a second for each. */
-enum { MAX_JQ_ABORTS = 3 };
-
-static void note_reason(struct scanner *s, enum scan_warning kind, const struct err_text *reason,
-                        bool hides_matches)
-{
-    struct scan_tally *t = &s->tallies[kind];
-    if (t->reason.text[0] == '\0' || (hides_matches && !t->hides_matches)) {
-        err_set(&t->reason, "%s (first at partition %d, offset %" PRId64 ")", reason->text,
-                (int)s->message.partition, s->message.offset);
-        t->hides_matches = hides_matches;
-    }
-}
-
-/* Returns false while the field's schema is being fetched. */
-static bool decode_field(struct scanner *s, struct message *m, enum message_part part,
-                         bool is_searched, bool *failed)
-{
-    struct err_text error;
-    enum err e = record_decoder_decode(s->decoder, m, part, (int64_t)uv_now(s->idle.loop), &error);
-    if (e != ERR_NONE && e != ERR_BUSY) {
-        *failed = true;
-        /* A key that names no registered schema is often just a binary number. */
-        bool is_ordinary = e == ERR_NOT_FOUND && part == MESSAGE_KEY;
-        note_reason(s, SCAN_UNDECODED, &error,
-                    e == ERR_UNREACHABLE || ((is_searched || s->jq != NULL) && !is_ordinary));
-    }
-    return e != ERR_BUSY;
-}
-
-/* Decodes the value only if it is searched or shown. Returns false while a schema is awaited. */
-static bool decode_message(struct scanner *s, struct message *m)
-{
-    bool searches_text = query_has_term(s->query, TERM_TEXT);
-    bool searches_key = searches_text || query_has_term(s->query, TERM_KEY);
-    bool searches_value = searches_text || query_has_term(s->query, TERM_VALUE);
-    bool failed = false;
-    if (!decode_field(s, m, MESSAGE_KEY, searches_key, &failed) ||
-        ((searches_value || query_matches(s->query, m)) &&
-         !decode_field(s, m, MESSAGE_VALUE, searches_value, &failed))) {
-        return false;
-    }
-    s->tallies[SCAN_UNDECODED].records += failed;
-    return true;
-}
-
-/* Returns true if the expression has output for the record. */
-static bool apply_jq(struct scanner *s, struct message *m)
-{
-    struct jq_result result;
-    jq_filter_apply(s->jq, m, &result);
-    s->awaits_jq = result.outcome == JQ_PENDING;
-    if (s->awaits_jq) {
-        return false;
-    }
-    bool failed = result.outcome == JQ_ERROR || result.outcome == JQ_ABORTED;
-    if (failed || result.is_inexact) {
-        enum scan_warning kind = failed ? SCAN_JQ_FAILED : SCAN_JQ_INEXACT;
-        s->tallies[kind].records++;
-        note_reason(s, kind, &result.reason, true);
-    }
-    s->jq_aborts = result.outcome == JQ_ABORTED ? s->jq_aborts + 1 : 0;
-    if (s->jq_aborts == MAX_JQ_ABORTS) {
-        err_set(&s->error, "stopped after %d records in a row: %s", MAX_JQ_ABORTS,
-                result.reason.text);
-        s->failed = true;
-    }
-    if (result.outcome == JQ_PROJECTION) {
-        m->projection = result.projection;
-    }
-    return result.outcome == JQ_MATCH || result.outcome == JQ_PROJECTION;
-}
-
-/* Continues with a record that is in the range and meets the terms. */
-static void filter_message(struct scanner *s)
-{
-    struct message *m = &s->message;
-    bool is_omitted = query_omits(s->query, m);
-    if (s->jq != NULL && !is_omitted && !apply_jq(s, m)) {
-        return;
-    }
-    s->counts.aborted += m->status == MESSAGE_ABORTED;
-    s->counts.uncommitted += m->status == MESSAGE_UNCOMMITTED;
-    if (!is_omitted) {
-        s->counts.matches++;
-        s->events->record(s->ctx, m);
-    }
-}
-
-/* Returns true if s->message has been read, but its evaluation has not ended. */
-static bool is_waiting(const struct scanner *s)
-{
-    return s->awaits_schema || s->awaits_jq;
-}
-
-static void evaluate_message(struct scanner *s)
-{
-    struct message *m = &s->message;
-    if (m->is_marker) {
-        s->events->record(s->ctx, m);
-        return;
-    }
-    bool in_range = query_covers_time(s->query, m->timestamp_ms);
-    s->awaits_schema = in_range && !s->query->skips_decoding && !decode_message(s, m);
-    if (s->awaits_schema) {
-        return;
-    }
-    s->counts.records++;
-    if (in_range && query_matches(s->query, m)) {
-        filter_message(s);
-    }
-}
-
-/* Like process_partition(), while the search for the partition's last records goes on. Unreadable
- * offsets are reported later, if they turn out to be in the range. */
-static bool count_records(struct scanner *s, struct scan_partition *p, struct batch_reader *reader,
-                          uint64_t deadline_ns)
-{
-    struct message m;
-    struct err_text error;
-    for (unsigned i = 1; i % RECORDS_PER_CLOCK_READ != 0 || uv_hrtime() <= deadline_ns; i++) {
-        enum batch_read read = batch_reader_next(reader, &m, &error);
-        p->next = reader->next_offset;
-        if (read == BATCH_READ_FAILED) {
-            scan_partition_fail(s, p, false, error.text);
-            return true;
-        }
-        if (read == BATCH_READ_END) {
-            if (p->next >= p->end) {
-                tail_search_end_window(&p->tail);
-                scan_partition_continue_search(s->query, p);
-            }
-            return true;
-        }
-        if (read == BATCH_READ_RECORD && !m.is_marker && !query_omits(s->query, &m) &&
-            !tail_search_add(&p->tail, m.offset)) {
-            scan_partition_continue_search(s->query, p);
-            return true;
-        }
-        i = read == BATCH_READ_RECORD ? i : RECORDS_PER_CLOCK_READ - 1;
-    }
-    return false;
-}
-
-/* Processes one partition's part of a response. Returns false if it stopped before the end. */
-static bool process_partition(struct scanner *s, struct batch_reader *reader, uint64_t deadline_ns)
-{
-    struct scan_partition *p = scanner_partition(s, reader->partition);
-    struct err_text error;
-    if (!p->has_range) {
-        return count_records(s, p, reader, deadline_ns);
-    }
-    for (unsigned i = 1; !s->paused && !s->failed; i++) {
-        enum batch_read read =
-            is_waiting(s) ? BATCH_READ_RECORD : batch_reader_next(reader, &s->message, &error);
-        if (s->awaits_jq) {
-            filter_message(s);
-        } else if (read == BATCH_READ_RECORD) {
-            evaluate_message(s);
-        } else if (read == BATCH_READ_SKIPPED) {
-            scan_partition_add_gap(p, error.text);
-        } else if (read == BATCH_READ_FAILED) {
-            scan_partition_fail(s, p, false, error.text);
-            return true;
-        } else if (read == BATCH_READ_END) {
-            return true;
-        }
-        if (is_waiting(s)) {
-            break;
-        }
-        p->next = reader->next_offset;
-        if (p->next >= p->end && !s->query->follow) {
-            p->phase = SCAN_ENDED;
-        }
-        if ((read != BATCH_READ_RECORD || s->jq != NULL || i % RECORDS_PER_CLOCK_READ == 0) &&
-            uv_hrtime() > deadline_ns) {
-            break;
-        }
-    }
-    return false;
-}
+enum { STEP_NS = 10 * 1000 * 1000 };
 
 /* Works on the oldest response. Returns false if there is none. */
 static bool process_response(struct scanner *s)
@@ -203,7 +21,8 @@ static bool process_response(struct scanner *s)
         return false;
     }
     uint64_t deadline_ns = uv_hrtime() + STEP_NS;
-    while (request->reader_count > 0 && process_partition(s, request->readers, deadline_ns)) {
+    while (request->reader_count > 0 &&
+           scanner_process_partition(s, request->readers, deadline_ns)) {
         batch_reader_free(request->readers++);
         request->reader_count--;
     }
@@ -376,6 +195,7 @@ void scanner_free(struct scanner *s)
         return;
     }
     jq_filter_free(s->jq);
+    scan_queue_clear(&s->queue);
     topic_client_free(&s->client);
     LIST_FOREACH(node, &s->requests) {
         scan_request_free(CONTAINER_OF(node, struct scan_request, link));

@@ -1,5 +1,5 @@
-/* State shared by scanner.c, which processes records, and scanner_requests.c, which fetches them.
- */
+/* State shared by scanner.c, scanner_requests.c, which fetches records, and scanner_records.c,
+ * which evaluates them. */
 #ifndef CONSOLE_RECORDS_SCANNER_INTERNAL_H
 #define CONSOLE_RECORDS_SCANNER_INTERNAL_H
 
@@ -12,7 +12,7 @@
 #include "console/records/tail_search.h"
 #include "console/records/topic_client.h"
 
-enum { SCAN_POLL_MS = 250, SCAN_MIN_FETCH_BYTES = 256 << 10 };
+enum { SCAN_POLL_MS = 250, SCAN_MIN_FETCH_BYTES = 256 << 10, SCAN_QUEUE_RECORDS = 1024 };
 
 /* The request that a partition needs next. */
 enum scan_phase {
@@ -67,6 +67,19 @@ struct scan_request {
     bool has_batches; /* A partition of the response had records. */
 };
 
+/* Consecutive records of one partition that await their jq results. The queue is filled and then
+ * drained, because an exchange with the jq process for each record would be slow. */
+struct scan_queue {
+    struct scan_queued {
+        struct message *message; /* A copy, or NULL if the record does not meet the terms. */
+        int64_t offset;
+    } items[SCAN_QUEUE_RECORDS];
+    int count;
+    int delivered;
+    size_t bytes;
+    bool is_draining;
+};
+
 struct scanner {
     uv_idle_t idle;
     uv_timer_t timer;
@@ -93,8 +106,8 @@ struct scanner {
     bool awaits_schema; /* `message` has been read but not yet evaluated. */
     struct record_decoder *decoder;
     struct jq_filter *jq; /* NULL if the query has no expression. */
-    bool awaits_jq;       /* `message` has met the terms, and the expression is running on it. */
-    int jq_aborts;        /* The consecutive records on which the expression was aborted. */
+    struct scan_queue queue;
+    int jq_aborts; /* The consecutive records on which the expression was aborted. */
     struct scan_tally {
         int64_t records;
         /* The first reason, but one that may hide a match replaces one that cannot. */
@@ -107,6 +120,11 @@ struct scanner {
 /* Schedules a step for the next iteration of the event loop. */
 void scanner_wake(struct scanner *s);
 void scanner_send_requests(struct scanner *s);
+/* Processes one partition's part of a response, until uv_hrtime() passes `deadline_ns`. Returns
+ * false if it stopped before the end. */
+bool scanner_process_partition(struct scanner *s, struct batch_reader *reader,
+                               uint64_t deadline_ns);
+void scan_queue_clear(struct scan_queue *q);
 /* Returns NULL if the query does not select partition `id`. */
 struct scan_partition *scanner_partition(struct scanner *s, int32_t id);
 void scan_request_free(struct scan_request *request);

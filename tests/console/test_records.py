@@ -74,6 +74,8 @@ class Records(RecordsTest):
                                ('-p 0 --from -1', ['v10999']), ('-p 0 --limit 2', ['v0', 'v1'])):
             self.assertEqual(self.values(*args.split()), expected, args)
         self.assertRegex(self.stderr, 'stopped at --limit.*offsets 0 to 1; partition 0 only')
+        self.assertEqual(self.consume('-p', '0', '--value', '0', '--jq', '.offset', '--limit', '400'), [i for i in range(11000) if '0' in str(i)][:400])
+        self.assertRegex(self.stderr, '400 matches in 1,705 records.*offsets 0 to 1704;')
         self.assertEqual(self.barnabas('topic', 'tail', self.topic + ':0', 'earliest', '--format', 'csv').count('\n'), 11001)
         first, second, cancelled, found = self.screens(':messages %s-0 earliest' % self.topic, 'n', 'x', '/k7468')
         self.assertRegex(first, r'Paused: .*offsets 0 to 1999\n.* 18%.*n: next page')

@@ -8,19 +8,13 @@
 #include "console/model/text_format.h"
 #include "console/records/jq_filter.h"
 
-static struct message with_value(const char *value)
-{
-    return (struct message){.key.raw = message_text_bytes(NULL),
-                            .value.raw = message_text_bytes(value)};
-}
-
 /* `expected` is "match", "no match", the projection or the error, followed by any warning. */
-static void assert_applied(struct jq_filter *f, struct message m, const char *expected)
+static void assert_next(struct jq_filter *f, const char *expected)
 {
     struct jq_result result;
     char text[TEXT_MAX] = "";
     do {
-        jq_filter_apply(f, &m, &result);
+        jq_filter_next(f, &result);
     } while (result.outcome == JQ_PENDING);
     if (result.outcome == JQ_PROJECTION) {
         text_add(text, "%.*s", (int)result.projection.size, (const char *)result.projection.data);
@@ -41,7 +35,11 @@ static void assert_results(const char *const cases[])
 {
     struct jq_filter *f = jq_filter_new(cases[0], "orders");
     for (int i = 1; cases[i] != NULL; i += 2) {
-        assert_applied(f, with_value(cases[i]), cases[i + 1]);
+        jq_filter_submit(f, &(struct message){.key.raw = message_text_bytes(NULL),
+                                              .value.raw = message_text_bytes(cases[i])});
+    }
+    for (int i = 1; cases[i] != NULL; i += 2) {
+        assert_next(f, cases[i + 1]);
     }
     jq_filter_free(f);
 }
@@ -64,8 +62,8 @@ static void test_input_object(void **state)
                         .headers = headers,
                         .header_count = 4};
     struct jq_filter *f = jq_filter_new("[.]", "orders");
-    assert_applied(f, m,
-                   "[{\"topic\":\"orders\",\"partition\":2,\"offset\":9223372036854775807,"
+    jq_filter_submit(f, &m);
+    assert_next(f, "[{\"topic\":\"orders\",\"partition\":2,\"offset\":9223372036854775807,"
                    "\"timestamp\":null,\"transaction\":\"aborted\","
                    "\"headers\":{\"a\":[\"1\",null,\"3\"],\"b\":\"0x01\"},\"key\":\"007\","
                    "\"value\":1,\"decoded\":{\"key\":\"text\",\"value\":\"schema\"}}]");
@@ -81,6 +79,9 @@ static void test_filters_projections_and_errors(void **state)
     EXPECT("select(.value[] > 1)", "[1]", "no match", "[2,3]", "match", "text",
            "Cannot iterate over string (\"text\")", "[2]", "match");
     EXPECT(".value[]", "[1,\"a\\nb\",null]", "1\n\"a\\nb\"\nnull", "[]", "no match");
+    EXPECT(
+        ".value.a?", "[\"\\ud83d\"]",
+        "cannot parse the value: Invalid \\uXXXX\\uXXXX surrogate pair escape at line 1, column 9");
     EXPECT("1, error({a: 1})", "", "{\"a\":1}");
 }
 
@@ -141,7 +142,7 @@ static void test_a_limit_fails_only_its_record(void **state)
     memset(large, 'x', sizeof large - 1);
     EXPECT("if .value == \"time\" then until(false; .) elif .value == \"ok\" then 1 "
            "else .value as $v | [range(64) | $v + tostring] | length end",
-           "time", "the expression exceeded its 1 s of CPU time", large,
+           "ok", "1", "time", "the expression exceeded its 1 s of CPU time", large,
            "the expression exceeded its 512 MiB of memory", "ok", "1");
     EXPECT(".value", large, "the expression exceeded its 16 MiB of output");
 }
