@@ -63,7 +63,7 @@ static const struct command commands[] = {
     {"cluster what-if", "",
      "show what the failure of a rack or of some nodes would affect, and the moves that would "
      "prevent it; exits with 0 (nothing), 2 (something) or 3 (unknown)",
-     .run = what_if_run, .prompt = prompt_commands_what_if, .prepare = what_if_prepare,
+     .run = what_if_run, .prompt = prompt_options_what_if, .prepare = what_if_prepare,
      .is_check = true, .options = "rack broker commands", .example = "--rack eu-west-1a"},
     {"cluster restart", "",
      "restart the nodes one at a time, each when it is safe, with its leaders moved away and back",

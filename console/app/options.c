@@ -157,8 +157,9 @@ static const struct option_row rows[] = {
      FIELD(wait_healthy)},
     {"details", 0, NULL, "also describe each listed object", FIELD(details)},
     {"broker", 0, "BROKER[,...]", "the brokers, or dedicated controllers, to include",
-     FIELD(brokers)},
-    {"rack", 0, "RACK", "include the brokers with this broker.rack", FIELD(rack)},
+     FIELD(brokers), .at_prompt = true},
+    {"rack", 0, "RACK", "include the brokers with this broker.rack", FIELD(rack),
+     .at_prompt = true},
     {"exec", 0, "COMMAND",
      "the shell command that restarts a node, with {host} or {id} for the node; without it, the "
      "console asks you to restart each one",

@@ -2,6 +2,7 @@
 
 #include "console/app/topic_consume.h"
 #include "console/ui/action_dialog.h"
+#include "console/ui/prompt_commands.h"
 #include "console/ui/record_commands.h"
 
 static void show_error(struct ui *ui, const struct err_text *why)
@@ -16,6 +17,17 @@ void prompt_options_run_action(struct ui *ui, const struct command_call *call)
     struct err_text why;
     if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
         action_dialog_run_command(ui, o.command, o.words, o.word_count);
+    } else {
+        show_error(ui, &why);
+    }
+}
+
+void prompt_options_what_if(struct ui *ui, const struct command_call *call)
+{
+    struct options o;
+    struct err_text why;
+    if (options_parse_prompt(call, &o, &why) == ERR_NONE) {
+        prompt_commands_what_if(ui, o.rack, o.brokers);
     } else {
         show_error(ui, &why);
     }

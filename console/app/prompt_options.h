@@ -9,5 +9,6 @@
 void prompt_options_run_action(struct ui *ui, const struct command_call *call);
 /* Opens the records that "topic consume" would print. */
 void prompt_options_consume(struct ui *ui, const struct command_call *call);
+void prompt_options_what_if(struct ui *ui, const struct command_call *call);
 
 #endif

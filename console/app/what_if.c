@@ -93,6 +93,9 @@ static void print_summary(const struct outage_report *r, const char *prefix)
         printf("%s%s\n", prefix, text_sanitize(line, safe));
         line[0] = '\0';
     }
+    for (int i = 0; i < r->note_count; i++) {
+        printf("%s%s\n", prefix, text_sanitize(r->notes[i], safe));
+    }
 }
 
 static void print_table(const struct outage_report *r, const char *options, struct arena *arena)
@@ -104,7 +107,7 @@ static void print_table(const struct outage_report *r, const char *options, stru
     print_clients("group", r->groups, r->group_count, outage_group_text);
     print_clients("transaction", r->transactions, r->transaction_count, outage_transaction_text);
     if (r->move_count > 0) {
-        printf("\nThese moves protect %d of the %d partitions:\n", r->move_count,
+        printf("\nMoves that remove the risk (%d of %d partitions):\n", r->move_count,
                r->partition_count);
         print_moves(r, options, MAX_ROWS, arena);
         print_omitted(r->move_count, "--commands");
@@ -114,7 +117,7 @@ static void print_table(const struct outage_report *r, const char *options, stru
 static void print_commands(const struct outage_report *r, const char *options, struct arena *arena)
 {
     print_summary(r, "# ");
-    printf("# These moves protect %d of the %d partitions.\nset -e\n", r->move_count,
+    printf("# Moves that remove the risk (%d of %d partitions):\nset -e\n", r->move_count,
            r->partition_count);
     print_moves(r, options, r->move_count, arena);
 }

@@ -270,8 +270,6 @@ struct outage_report outage_report_of(const struct outage *o, struct arena *aren
     r.verdict = outage_judge(o, &r.impact);
     list_partitions(&r, arena);
     outage_plan_moves(&r, arena);
-    note_other_nodes(&r, arena);
-    note_unlisted_partitions(&r, arena);
     const char *doubt = outage_find_doubt(o, &r.impact);
     if (doubt != NULL) {
         r.is_complete = false;
@@ -282,6 +280,8 @@ struct outage_report outage_report_of(const struct outage *o, struct arena *aren
         list_transactions(&r, arena);
         note_unread_clients(&r, arena);
     }
+    note_other_nodes(&r, arena);
+    note_unlisted_partitions(&r, arena);
     return r;
 }
 
@@ -317,7 +317,7 @@ static void add_quorum(const struct outage_report *r, char out[TEXT_MAX])
 
 bool outage_report_line(const struct outage_report *r, int index, char out[TEXT_MAX])
 {
-    enum { VERDICT, PARTITIONS, QUORUM, CLIENTS, FIRST_NOTE };
+    enum { VERDICT, PARTITIONS, QUORUM, CLIENTS };
     if (index == VERDICT) {
         add_verdict(r, out);
     } else if (index == PARTITIONS) {
@@ -331,10 +331,8 @@ bool outage_report_line(const struct outage_report *r, int index, char out[TEXT_
     } else if (index == CLIENTS) {
         text_add(out, "Affected: %d group%s, %d transactional id%s", r->group_count,
                  plural(r->group_count), r->transaction_count, plural(r->transaction_count));
-    } else if (index - FIRST_NOTE < r->note_count) {
-        text_add(out, "%s", r->notes[index - FIRST_NOTE]);
     }
-    return index - FIRST_NOTE < r->note_count;
+    return index < OUTAGE_SUMMARY_LINES;
 }
 
 static void add_client_text(const struct outage_client_risk *risk, const char *commit,

@@ -31,7 +31,7 @@ struct outage_client_risk {
     enum outage_effect worst; /* The worst effect on those. */
 };
 
-enum { OUTAGE_MAX_NOTES = 8 };
+enum { OUTAGE_SUMMARY_LINES = 4, OUTAGE_MAX_NOTES = 8 };
 
 struct outage_report {
     struct outage outage;
@@ -44,7 +44,8 @@ struct outage_report {
     int group_count;
     struct outage_client_risk *transactions;
     int transaction_count;
-    /* What the lists leave out. A note may contain unsanitized text from the cluster. */
+    /* What the lists leave out, unread data first. A note may contain unsanitized text from the
+     * cluster. */
     const char *notes[OUTAGE_MAX_NOTES];
     int note_count;
     bool is_complete; /* False if the lists may lack something that could not be read. */
@@ -59,7 +60,7 @@ enum err outage_select(const struct model *m, const char *rack, const char *ids,
 /* The report is allocated in `arena`, and points into the snapshot and o->nodes. */
 struct outage_report outage_report_of(const struct outage *o, struct arena *arena);
 
-/* Appends line `index` of the summary, which ends with the notes, to `out`. Returns false if there
+/* Appends line `index` of the summary to `out`. Returns false if there
  * is no such line. The text is not sanitized. */
 bool outage_report_line(const struct outage_report *r, int index, char out[TEXT_MAX]);
 /* Appends the consequences for a group or transactional id, such as "cannot commit offsets". */

@@ -94,24 +94,11 @@ void prompt_commands_show_urp(struct ui *ui, const struct command_call *call)
                                               .reason = MODEL_REASON_OUT_OF_SYNC});
 }
 
-void prompt_commands_what_if(struct ui *ui, const struct command_call *call)
+void prompt_commands_what_if(struct ui *ui, const char *rack, const char *nodes)
 {
-    struct view_target to = {.id = VIEW_WHAT_IF, .broker = MODEL_NO_BROKER};
-    bool is_valid = call->count > 0 && call->count % 2 == 0;
-    for (int i = 0; is_valid && i < call->count; i += 2) {
-        const char **value = strcmp(call->words[i], "--rack") == 0     ? &to.rack
-                             : strcmp(call->words[i], "--broker") == 0 ? &to.nodes
-                                                                       : NULL;
-        is_valid = value != NULL && *value == NULL;
-        if (is_valid) {
-            *value = call->words[i + 1];
-        }
-    }
-    if (is_valid) {
-        view_stack_push(ui, &to);
-    } else {
-        ui_set_message(ui, STYLE_WARNING, "usage: cluster what-if [--rack RACK] [--broker ID,...]");
-    }
+    view_stack_push(
+        ui, &(struct view_target){
+                .id = VIEW_WHAT_IF, .rack = rack, .nodes = nodes, .broker = MODEL_NO_BROKER});
 }
 
 void prompt_commands_toggle_internal(struct ui *ui, const struct command_call *call)

@@ -65,7 +65,7 @@ class Traffic:
 
 
 class Restart(unittest.TestCase):
-    def start(self, layout, partitions=6):
+    def start(self, layout, partitions=6, replicas=3):
         self.cluster = rack_fixture.start(self, layout, *SETTINGS)
         self.restarted, self.leading, self.console = [], [], None
         self.on_command = self.restart_node
@@ -79,8 +79,8 @@ class Restart(unittest.TestCase):
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
         self.command = ['cluster', 'restart', '--exec', '%s {host} %d "{id}"' % (shlex.join([sys.executable, '-c', ASK]), server.server_address[1])]
-        run(self.cluster, 'topic', 'create', 'orders', str(partitions), '3')
-        self.cluster.wait_in_sync('orders', partitions, 3)
+        run(self.cluster, 'topic', 'create', 'orders', str(partitions), str(replicas))
+        self.cluster.wait_in_sync('orders', partitions, replicas)
 
     def assignments(self):
         return {(row['topic'], row['partition']): (row['leader'], [r['broker'] for r in row['replicas']]) for row in self.cluster.console('partitions')}
@@ -180,7 +180,19 @@ class Restart(unittest.TestCase):
         result = run(self.cluster, *self.command, '--broker', '1,2,3,5', '--format', 'json')
         self.assertEqual(self.restarted, [5, *sorted({1, 2, 3} - {active}), active])
         self.assertTrue(all(node['verified'] for node in result['nodes']))
+        self.on_command = lambda node_id: 0
+        unreachable = '%s=127.0.0.1:%d' % (self.cluster.broker(1).controller_address, cluster_fixture.free_ports(1)[0])
+        self.assertIn('1 controller could not be verified', run(self.cluster, *self.command, '--broker', '1', '--map', unreachable))
         traffic.verify()
+
+    @variant
+    def test_a_single_node_with_standard_apis(self):
+        self.start([(COMBINED, None)], replicas=1)
+        self.assertIn('quorum would lose its majority', run(self.cluster, *self.command, status=1))
+        self.on_command = lambda node_id: self.restart_node(node_id, lambda: self.read_until('waiting for the command'))
+        self.spawn(*self.command, '--allow-outage', '--standard-apis')
+        self.assertEqual(self.console.wait(300), 0)
+        self.assertIn('restarted; version with metadata.version', self.console.stdout.read())
 
     @variant
     def test_failures(self):

@@ -59,8 +59,7 @@ class Guide(unittest.TestCase):
         """Runs a step on a node, and returns the output."""
         output = ''
         for program, *args in guide_steps.commands(PAGE, heading, number, {
-                **dict(changes), '/var/tmp': self.cluster.root, '/etc/barnabas': node.root, '$CLUSTER_ID': self.cluster_id,
-                '--broker 1': '--broker %d' % node.node_id}):
+                **dict(changes), '/var/tmp': self.cluster.root, '/etc/barnabas': node.root, '$CLUSTER_ID': self.cluster_id}):
             if program == 'install':
                 os.makedirs(node.data)
             elif program == 'systemctl':
@@ -74,7 +73,7 @@ class Guide(unittest.TestCase):
                 self.assertEqual(done.returncode, status, output)
             else:
                 self.assertEqual(program, 'barnabas')
-                output += self.cluster.command(*args, '--interval', '0.5')
+                output += self.cluster.command(*args)
         return output
 
     def wait_for_voters(self):

@@ -127,7 +127,15 @@ static bool head(const struct view *v, int index, struct cell *line)
                       : r->verdict.safety == OUTAGE_UNSAFE ? STYLE_CRITICAL
                                                            : STYLE_WARNING;
     }
-    return outage_report_line(r, index, line->text);
+    if (outage_report_line(r, index, line->text)) {
+        return true;
+    }
+    /* The notes share one line, so that a small screen has room for the table. */
+    for (int i = 0; index == OUTAGE_SUMMARY_LINES && i < r->note_count; i++) {
+        text_add(line->text, "%s%s", i == 0 ? "" : " ", r->notes[i]);
+    }
+    line->style = r->is_complete ? STYLE_NORMAL : STYLE_WARNING;
+    return line->text[0] != '\0';
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
@@ -154,7 +162,8 @@ static bool suggest_move(const struct row *row, char out[TEXT_MAX])
     if (p == NULL || p->replica_count == 0) {
         return false;
     }
-    text_add(out, "partition reassign %s-%d ", row->id.name, (int)row->id.number);
+    text_add(out, "partition reassign %s%s-%d ", row->id.name[0] == '-' ? "-- " : "", row->id.name,
+             (int)row->id.number);
     outage_ids_text(p->replicas, p->replica_count, out);
     return true;
 }

@@ -121,6 +121,21 @@ static void test_whether_a_broker_may_be_restarted(void **state)
     assert_true(shows("no: 1 at min"));
 }
 
+static void test_what_if_for_marked_brokers_or_a_rack(void **state)
+{
+    (void)state;
+    ui_show(&ui, model);
+    keys("2jF");
+    assert_true(shows("Not safe if node 2 fails"));
+    assert_true(shows("under-min-isr"));
+    keys("2g  F");
+    assert_true(shows("Not safe if nodes 1,2 fail"));
+    keys(":cluster what-if --rack a\n");
+    assert_true(shows("if node 1 fails"));
+    keys(":cluster what-if --rack b\n");
+    assert_true(shows("the racks are a"));
+}
+
 static void test_unresponsive_broker_is_not_up(void **state)
 {
     (void)state;
@@ -225,6 +240,7 @@ static int run(const char *name)
         cmocka_unit_test(test_impact_of_stopping_a_voter),
         cmocka_unit_test(test_unresponsive_brokers_do_not_count),
         cmocka_unit_test_setup_teardown(test_whether_a_broker_may_be_restarted, start, stop),
+        cmocka_unit_test_setup_teardown(test_what_if_for_marked_brokers_or_a_rack, start, stop),
         cmocka_unit_test_setup_teardown(test_unresponsive_broker_is_not_up, start, stop),
         cmocka_unit_test_setup_teardown(test_unresponsive_leader_is_not_ok, start, stop),
         cmocka_unit_test_setup_teardown(test_unresponsive_coordinator_makes_group_stale, start,
