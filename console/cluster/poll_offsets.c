@@ -50,8 +50,7 @@ static void on_offsets_for_time(struct call *c, const void *response)
     apply_offsets_for_time(c->poll->draft, c->at_ms, response);
 }
 
-/* Sends ListOffsets by timestamp if the user is resetting a group's offsets to a point in time
- * (scope.at_ms). */
+/* Sends ListOffsets by timestamp if the scope has one. */
 static void request_offsets_for_time(struct poll *p, const struct list_offsets_builder *b)
 {
     for (size_t i = 0; p->scope.at_ms != 0 && i < b->count; i++) {
@@ -92,6 +91,20 @@ static void select_in_turn(struct poll *p, struct rotation *rotation, size_t cou
     mem_free(costs);
 }
 
+static void select_named(struct poll *p, const struct poll_name *name)
+{
+    const struct model_topic *t = model_find_topic(p->draft, name->name);
+    uint8_t sample =
+        MARK_WATERMARKS | (poll_part_in_scope(p, MODEL_OFFSETS) ? MARK_REPLICAS : 0);
+    for (int i = 0; t != NULL && i < t->partition_count; i++) {
+        const struct model_partition *part = &t->partitions[i];
+        if (name->number == POLL_ALL_PARTITIONS || name->number == part->partition) {
+            *mark_of(p, part) |= (model_partition_is_reported(part) ? 0 : sample) |
+                                 (p->scope.at_ms != 0 ? MARK_TIMESTAMP : 0);
+        }
+    }
+}
+
 void poll_select_partitions(struct poll *p)
 {
     struct offset_sampling *s = &p->sampling;
@@ -104,18 +117,13 @@ void poll_select_partitions(struct poll *p)
         count += (size_t)m->topics[i].partition_count;
     }
     s->marks = mem_zalloc(count + 1);
-    if (!poll_part_in_scope(p, MODEL_OFFSETS)) {
-        return;
-    }
     for (int i = 0; i < p->scope.partition_count; i++) {
-        const struct poll_name *n = &p->scope.partitions[i];
-        const struct model_partition *part = model_find_partition(m, n->name, (int32_t)n->number);
-        if (part != NULL && !model_partition_is_reported(part)) {
-            *mark_of(p, part) |= MARK_REPLICAS | MARK_WATERMARKS;
-        }
+        select_named(p, &p->scope.partitions[i]);
     }
-    select_in_turn(p, &s->active, count, true);
-    select_in_turn(p, &s->all, count, false);
+    if (poll_part_in_scope(p, MODEL_OFFSETS)) {
+        select_in_turn(p, &s->active, count, true);
+        select_in_turn(p, &s->all, count, false);
+    }
 }
 
 void offset_sampling_free(struct offset_sampling *s)

@@ -91,8 +91,7 @@ struct poll_scope {
     int partition_count;
     struct poll_name *groups;
     int group_count;
-    /* For an offset reset to a point in time: the timestamp to look up in the groups' partitions.
-     * Otherwise 0. */
+    /* A timestamp to look up in those partitions and in those that the groups consume, or 0. */
     int64_t at_ms;
     /* The topics and brokers whose configs to fetch. A broker has an empty name and its id in
      * `number`. */
@@ -110,6 +109,7 @@ struct poll_scope {
     bool standard_apis;       /* Treat every broker as Apache Kafka: send no DescribeStatistics. */
     bool ignore_certificates; /* Their expiry does not affect the health. */
 };
+enum { POLL_ALL_PARTITIONS = -1 }; /* As a partition index, it names the whole topic. */
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
 void poll_scope_add_group(struct poll_scope *w, const char *group);
 void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker);
