@@ -323,6 +323,7 @@ static json_t *members_of(const struct model_group *g)
             json_array_append_new(assigned, a);
         }
         set(o, "member_id", json_text_encode(mb->member_id));
+        set(o, "instance_id", json_text_encode(mb->instance_id));
         set(o, "client_id", json_text_encode(mb->client_id));
         set(o, "host", json_text_encode(mb->host));
         set(o, "epoch", model_group_is_consumer(g) ? json_integer(mb->epoch) : json_null());
@@ -466,6 +467,11 @@ static json_t *quorum(const struct model *m, const struct view_target *target)
         const struct model_voter *v = &m->quorum.nodes[i];
         json_t *n = json_object();
         set(n, "node", json_integer(v->node));
+        char id[UUID_TEXT_BYTES];
+        set(n, "directory_id",
+            json_text_encode(uuid_is_zero(&v->directory_id) ? NULL
+                                                            : uuid_format(&v->directory_id, id)));
+        set(n, "endpoints", json_text_encode(v->endpoints));
         set(n, "log_end_offset", number_of(v->end_offset));
         set(n, "lag", number_of(v->lag));
         set(n, "last_fetch_ms", number_of(v->last_fetch_ms));
@@ -533,7 +539,11 @@ static json_t *configs(const struct model *m, const struct view_target *target)
     json_t *list = json_array();
     for (int i = 0; i < m->settings_count; i++) {
         const struct model_settings *all = &m->settings[i];
-        bool other = target->topic != NULL
+        bool other = (all->group != NULL) != (target->group != NULL) ||
+                             all->loggers != (target->id == VIEW_LOGGERS)
+                         ? true
+                     : target->group != NULL ? strcmp(all->group, target->group) != 0
+                     : target->topic != NULL
                          ? all->topic == NULL || strcmp(all->topic, target->topic) != 0
                          : target->broker != MODEL_NO_BROKER && all->broker != target->broker;
         for (int j = 0; j < all->count && !other; j++) {
@@ -541,6 +551,7 @@ static json_t *configs(const struct model *m, const struct view_target *target)
             json_t *o = json_object();
             set(o, "topic", json_text_encode(m->settings[i].topic));
             set(o, "broker", broker_of(m->settings[i].broker));
+            set(o, "group", json_text_encode(all->group));
             set(o, "name", json_text_encode(s->name));
             set(o, "value", json_text_encode(s->value));
             set(o, "fallback", json_text_encode(s->fallback));
@@ -549,6 +560,19 @@ static json_t *configs(const struct model *m, const struct view_target *target)
             set(o, "read_only", json_boolean(s->read_only));
             json_array_append_new(list, o);
         }
+    }
+    return list;
+}
+
+static json_t *features(const struct model *m, const struct view_target *target)
+{
+    (void)target;
+    json_t *list = json_array();
+    for (int i = 0; i < m->feature_count; i++) {
+        const struct model_feature *f = &m->features[i];
+        json_array_append_new(
+            list, json_pack("{s:o, s:i, s:i, s:i}", "name", json_text_encode(f->name), "level",
+                            f->level, "min_level", f->min_level, "max_level", f->max_level));
     }
     return list;
 }
@@ -664,6 +688,8 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         [VIEW_EVENTS] = events,
         [VIEW_REASSIGNMENTS] = reassignments,
         [VIEW_CONFIGS] = configs,
+        [VIEW_LOGGERS] = configs,
+        [VIEW_FEATURES] = features,
         [VIEW_LOG_DIRS] = log_dirs,
         [VIEW_DIR_REPLICAS] = dir_replicas,
         [VIEW_DAMAGE] = damage,

@@ -16,21 +16,33 @@ static void add_rows(const struct ui *ui, int rows, struct poll_scope *scope)
     }
 }
 
+void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_target *view)
+{
+    scope->topic_settings = view->id == VIEW_TOPICS;
+    scope->broker_settings = view->id == VIEW_REASSIGNMENTS;
+    scope->features = view->id == VIEW_FEATURES;
+    if (view->id == VIEW_LOGGERS) {
+        poll_scope_add_loggers(scope, view->broker);
+    } else if (view->id == VIEW_CONFIGS && view->group != NULL) {
+        poll_scope_add_group_settings(scope, view->group);
+    } else if (view->id == VIEW_CONFIGS) {
+        poll_scope_add_settings(scope, view->topic, view->broker);
+    }
+}
+
 struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
 {
     const struct view *v = ui_view(ui);
     struct poll_scope scope = {.parts = v->ops->parts | POLL_MONITORED_PARTS};
-    bool scoped = v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER;
     scope.restart_safety = v->id == VIEW_BROKERS || v->id == VIEW_WHAT_IF;
-    scope.topic_settings = v->id == VIEW_TOPICS;
     add_rows(ui, rows, &scope);
     if (v->scope.group != NULL) {
         poll_scope_add_group(&scope, v->scope.group);
     }
-    if (v->id == VIEW_CONFIGS && scoped) {
-        poll_scope_add_settings(&scope, v->scope.topic, v->scope.broker);
-    }
-    scope.broker_settings = v->id == VIEW_REASSIGNMENTS || (v->id == VIEW_CONFIGS && !scoped);
+    poll_scope_add_view_settings(&scope, &(struct view_target){.id = v->id,
+                                                               .topic = v->scope.topic,
+                                                               .group = v->scope.group,
+                                                               .broker = v->scope.broker});
     if (v->id == VIEW_DIR_REPLICAS) {
         scope.dir_contents[scope.dir_contents_count++] = v->scope.broker;
     }

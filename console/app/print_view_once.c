@@ -16,6 +16,7 @@
 #include "console/model/damage.h"
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"
+#include "console/app/poll_priorities.h"
 #include "console/model/freshness.h"
 #include "console/model/group_progress.h"
 #include "console/ui/views/command_target.h"
@@ -424,6 +425,10 @@ static int print_snapshot(const struct options *o, const struct model *m,
     if (target->id == VIEW_TRANSACTIONS && m->parts[MODEL_TRANSACTIONS].state != MODEL_READ) {
         return 3;
     }
+    if ((target->id == VIEW_CONFIGS || target->id == VIEW_LOGGERS || target->id == VIEW_FEATURES) &&
+        m->parts[MODEL_SETTINGS].state != MODEL_READ) {
+        return 3;
+    }
     char gap[TEXT_MAX] = "";
     if (target->id == VIEW_CLIENTS && o->format != FORMAT_TABLE && clients_describe_gap(m, gap)) {
         fprintf(stderr, "barnabas: the output is incomplete. %s\n", gap);
@@ -513,12 +518,9 @@ int print_view_run(const struct options *options)
     if (target.id == VIEW_BROKERS && options->sample_ms > 0) {
         scope.parts |= 1u << MODEL_OFFSETS; /* For Apache Kafka's estimated traffic. */
     }
-    scope.topic_settings = target.id == VIEW_TOPICS;
-    scope.broker_settings = target.id == VIEW_REASSIGNMENTS;
-    if ((target.id == VIEW_CONFIGS && options->word_count > 0) || describes_topic(options)) {
+    poll_scope_add_view_settings(&scope, &target);
+    if (describes_topic(options)) {
         poll_scope_add_settings(&scope, target.topic, target.broker);
-    } else if (target.id == VIEW_CONFIGS) {
-        scope.broker_settings = true;
     }
     int load_status = options->replay != NULL
                           ? load_last_snapshot(options, &m)

@@ -2,13 +2,13 @@
  * metadata and offsets. */
 #include <stdio.h>
 
+#include "common/wire/kafka_error.h"
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
 
 enum { TOPICS_PER_REQUEST = 500 };
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 }; /* ConfigResource.Type */
 
 static void on_configs(struct call *c, const void *response)
 {
@@ -34,7 +34,7 @@ static void send_configs(struct poll *p, int first, int count)
     r->resources.count = count;
     for (int i = 0; i < count; i++) {
         const char *name = arena_strdup(&c->arena, p->draft->topics[first + i].name);
-        r->resources.items[i].resource_type = RESOURCE_TOPIC;
+        r->resources.items[i].resource_type = CONFIG_RESOURCE_TOPIC;
         r->resources.items[i].resource_name = wire_str(name);
         r->resources.items[i].configuration_keys.items = keys;
         r->resources.items[i].configuration_keys.count = p->scope.topic_settings ? -1 : KEY_COUNT;
@@ -123,7 +123,7 @@ static void send_broker_settings(struct poll *p, int32_t broker)
     snprintf(id, sizeof id, "%d", (int)broker);
     struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
     struct describe_configs_request *r = new_settings(c, 1);
-    add_resource(c, r, RESOURCE_BROKER, id);
+    add_resource(c, r, CONFIG_RESOURCE_BROKER, id);
     poll_call_send(c, 1);
 }
 
@@ -140,7 +140,7 @@ static void send_inherited_settings(struct poll *p)
         if (model_broker_responds(p->draft, id) && !poll_has_overdue_call(p, id)) {
             struct call *c =
                 poll_call_new(p, id, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_inherited_settings);
-            add_resource(c, new_settings(c, 1), RESOURCE_BROKER,
+            add_resource(c, new_settings(c, 1), CONFIG_RESOURCE_BROKER,
                          arena_printf(&c->arena, "%d", (int)id));
             c->optional = true;
             poll_call_send(c, 1);
@@ -158,28 +158,81 @@ void poll_request_static_voters(struct poll *p, int32_t broker)
 {
     struct call *c =
         poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_static_voters);
-    add_resource(c, new_settings(c, 1), RESOURCE_BROKER,
+    add_resource(c, new_settings(c, 1), CONFIG_RESOURCE_BROKER,
                  arena_printf(&c->arena, "%d", (int)broker));
     c->optional = true;
     poll_call_send(c, 1);
 }
 
+static bool wants_topic_settings(const struct poll *p, const struct model_topic *t)
+{
+    bool wanted = false;
+    for (int i = 0; i < p->scope.setting_count && !wanted; i++) {
+        wanted = model_topic_matches(t, p->scope.settings[i].name);
+    }
+    return wanted;
+}
+
 static void send_topic_settings(struct poll *p)
 {
-    struct call *c =
-        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
-    struct describe_configs_request *r = new_settings(c, p->scope.setting_count);
-    for (int i = 0; i < p->scope.setting_count; i++) {
-        if (p->scope.settings[i].name[0] != '\0') {
-            add_resource(c, r, RESOURCE_TOPIC, p->scope.settings[i].name);
+    struct call *c = NULL;
+    for (int i = 0, count = 0; i < p->draft->topic_count && count < POLL_MAX_TOPIC_SETTINGS; i++) {
+        if (!wants_topic_settings(p, &p->draft->topics[i])) {
+            continue;
+        }
+        if (c == NULL) {
+            c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
+            new_settings(c, TOPICS_PER_REQUEST);
+        }
+        add_resource(c, c->request, CONFIG_RESOURCE_TOPIC, p->draft->topics[i].name);
+        if (++count % TOPICS_PER_REQUEST == 0) {
+            poll_call_send(c, 1);
+            c = NULL;
         }
     }
+    if (c != NULL) {
+        poll_call_send(c, 1);
+    }
+}
+
+/* Requests the configs of a group, or the log levels of a broker. */
+static void send_other_settings(struct poll *p, const struct poll_name *n)
+{
+    bool is_group = n->number == MODEL_NO_BROKER;
+    struct call *c = poll_call_new(p, is_group ? ANY_BROKER : (int32_t)n->number,
+                                   WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
+    add_resource(c, new_settings(c, 1), is_group ? CONFIG_RESOURCE_GROUP : CONFIG_RESOURCE_LOGGERS,
+                 is_group ? n->name : arena_printf(&c->arena, "%d", (int)n->number));
     poll_call_send(c, 1);
+}
+
+static void on_features(struct call *c, const void *response)
+{
+    const struct api_versions_response *r = response;
+    if (r->error_code == KAFKA_NONE) {
+        apply_features(c->poll->draft, r, c->sent_ms);
+    }
+    apply_part_status(c->poll->draft, MODEL_SETTINGS, "ApiVersions", r->error_code, clock_ms());
+}
+
+static void send_features(struct poll *p)
+{
+    struct call *c = poll_call_new(p, ANY_BROKER, WIRE_API_VERSIONS, MODEL_SETTINGS, on_features);
+    struct api_versions_request *r = c->request;
+    r->client_software_name = wire_str("barnabas");
+    r->client_software_version = wire_str(BARNABAS_VERSION);
+    poll_call_send(c, 3);
 }
 
 void poll_request_settings(struct poll *p)
 {
     int topics = 0;
+    for (int i = 0; i < p->scope.other_setting_count; i++) {
+        send_other_settings(p, &p->scope.other_settings[i]);
+    }
+    if (p->scope.features) {
+        send_features(p);
+    }
     if (!is_due(p, &p->settings_read_ms, p->is_refresh ? 0 : POLL_SETTINGS_EVERY_MS)) {
         return;
     }

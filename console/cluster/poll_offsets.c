@@ -94,8 +94,7 @@ static void select_in_turn(struct poll *p, struct rotation *rotation, size_t cou
 static void select_named(struct poll *p, const struct poll_name *name)
 {
     const struct model_topic *t = model_find_topic(p->draft, name->name);
-    uint8_t sample =
-        MARK_WATERMARKS | (poll_part_in_scope(p, MODEL_OFFSETS) ? MARK_REPLICAS : 0);
+    uint8_t sample = MARK_WATERMARKS | (poll_part_in_scope(p, MODEL_OFFSETS) ? MARK_REPLICAS : 0);
     for (int i = 0; t != NULL && i < t->partition_count; i++) {
         const struct model_partition *part = &t->partitions[i];
         if (name->number == POLL_ALL_PARTITIONS || name->number == part->partition) {

@@ -36,6 +36,16 @@ void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t br
     add_name(&w->settings, &w->setting_count, name, broker);
 }
 
+void poll_scope_add_group_settings(struct poll_scope *w, const char *group)
+{
+    add_name(&w->other_settings, &w->other_setting_count, group, MODEL_NO_BROKER);
+}
+
+void poll_scope_add_loggers(struct poll_scope *w, int32_t broker)
+{
+    add_name(&w->other_settings, &w->other_setting_count, "", broker);
+}
+
 static void free_names(struct poll_name *names, int count)
 {
     for (int i = 0; i < count; i++) {
@@ -46,6 +56,7 @@ static void free_names(struct poll_name *names, int count)
 
 void poll_scope_free(struct poll_scope *w)
 {
+    free_names(w->other_settings, w->other_setting_count);
     free_names(w->settings, w->setting_count);
     free_names(w->partitions, w->partition_count);
     free_names(w->groups, w->group_count);

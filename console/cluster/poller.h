@@ -56,6 +56,7 @@ enum {
     POLL_CONFIGS_EVERY_MS = 60000,
     POLL_LOG_DIRS_EVERY_MS = 30000,
     POLL_SETTINGS_EVERY_MS = 10000,
+    POLL_MAX_TOPIC_SETTINGS = 2000, /* The topics whose complete configs one poll reads. */
     /* Above this size, metadata, configs and log directories are not read while the brokers report
      * no change, except once in POLL_UNCHANGED_EVERY_MS. */
     POLL_SMALL_PARTITIONS = 200,
@@ -94,9 +95,13 @@ struct poll_scope {
     /* A timestamp to look up in those partitions and in those that the groups consume, or 0. */
     int64_t at_ms;
     /* The topics and brokers whose configs to fetch. A broker has an empty name and its id in
-     * `number`. */
+     * `number`. A topic name may be a pattern (model_topic_matches()). */
     struct poll_name *settings;
     int setting_count;
+    /* The groups whose configs to fetch, and the brokers whose log levels to fetch, likewise. */
+    struct poll_name *other_settings;
+    int other_setting_count;
+    bool features;        /* With MODEL_SETTINGS, also poll the feature levels. */
     bool broker_settings; /* Poll the configs of every broker. */
     /* The brokers whose log directories are read often and with all their replicas: one for the
      * view, and one for the action. */
@@ -113,6 +118,8 @@ enum { POLL_ALL_PARTITIONS = -1 }; /* As a partition index, it names the whole t
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
 void poll_scope_add_group(struct poll_scope *w, const char *group);
 void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker);
+void poll_scope_add_group_settings(struct poll_scope *w, const char *group);
+void poll_scope_add_loggers(struct poll_scope *w, int32_t broker);
 void poll_scope_free(struct poll_scope *w);
 
 struct poll_events {

@@ -167,10 +167,21 @@ static struct field_table setting_fields = TABLE(
 #define OWNER struct model_settings
 static struct field_table setting_list_fields = TABLE(
     {0, AT(topic), FIELD_TEXT},
+    {0, AT(group), FIELD_TEXT},
+    {0, AT(loggers), FIELD_FLAG},
     {0, AT(broker), FIELD_NUMBER},
     {0, AT(error), FIELD_TEXT},
     {0, AT(read_ms), FIELD_TIME},
     {0, LIST(settings, count), .of = &setting_fields},
+);
+#undef OWNER
+
+#define OWNER struct model_feature
+static struct field_table feature_fields = TABLE(
+    {0, AT(name), FIELD_NAME},
+    {0, AT(level), FIELD_NUMBER},
+    {0, AT(min_level), FIELD_NUMBER},
+    {0, AT(max_level), FIELD_NUMBER},
 );
 #undef OWNER
 
@@ -258,6 +269,7 @@ static struct field_table member_fields = TABLE(
     {4, LIST(partitions, partition_count), .of = &assigned_fields},
     {5, AT(epoch), FIELD_NUMBER},
     {6, AT(reconciling), FIELD_FLAG},
+    {0, AT(instance_id), FIELD_TEXT},
 );
 #undef OWNER
 
@@ -334,6 +346,8 @@ static struct field_table voter_fields = TABLE(
     {3, AT(end_offset), FIELD_NUMBER},
     {4, AT(last_fetch_ms), FIELD_TIME_OR_SENTINEL},
     {5, AT(last_caught_ms), FIELD_TIME_OR_SENTINEL},
+    {0, AT(directory_id), FIELD_BYTES},
+    {0, AT(endpoints), FIELD_TEXT},
     {0, AT(lag), FIELD_NUMBER},
     {0, AT(host), FIELD_TEXT},
     {0, AT(port), FIELD_NUMBER},
@@ -546,6 +560,8 @@ struct field_table model_fields = TABLE(
     {0, AT(unreachable_error), FIELD_TEXT},
     {0, AT(mute_error), FIELD_TEXT},
     {0, LIST(settings, settings_count), .of = &setting_list_fields},
+    {0, LIST(features, feature_count), .of = &feature_fields},
+    {0, AT(features_read_ms), FIELD_TIME},
     {0, AT(request_rate_milli), FIELD_NUMBER, MODEL_UNKNOWN},
     {0, AT(settings_capacity), FIELD_LOCAL},
     {0, AT(refs), FIELD_LOCAL, 1},

@@ -1,5 +1,6 @@
 #include "console/model/model.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -262,6 +263,11 @@ struct model_topic *model_find_topic(const struct model *m, const char *name)
     return t != NULL ? t : find(&key, m->topics, m->topic_count, sizeof key, by_topic);
 }
 
+bool model_topic_matches(const struct model_topic *t, const char *pattern)
+{
+    return strcmp(pattern, t->name) == 0 || (!t->internal && fnmatch(pattern, t->name, 0) == 0);
+}
+
 bool model_topic_is_internal(const struct model *m, const char *name)
 {
     const struct model_topic *t = model_find_topic(m, name);
@@ -311,14 +317,35 @@ struct model_group *model_find_group(const struct model *m, const char *group)
     return find(&key, m->groups, m->group_count, sizeof key, by_group);
 }
 
-struct model_settings *model_find_settings(const struct model *m, const char *topic, int32_t broker)
+static bool same_name(const char *a, const char *b)
+{
+    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+struct model_settings *model_find_settings_of(const struct model *m,
+                                              const struct model_settings *key)
 {
     for (int i = 0; i < m->settings_count; i++) {
         struct model_settings *s = &m->settings[i];
-        bool same = topic == NULL ? s->topic == NULL && s->broker == broker
-                                  : s->topic != NULL && strcmp(s->topic, topic) == 0;
-        if (same) {
+        if (same_name(s->topic, key->topic) && same_name(s->group, key->group) &&
+            s->loggers == key->loggers &&
+            (key->topic != NULL || key->group != NULL || s->broker == key->broker)) {
             return s;
+        }
+    }
+    return NULL;
+}
+
+struct model_settings *model_find_settings(const struct model *m, const char *topic, int32_t broker)
+{
+    return model_find_settings_of(m, &(struct model_settings){.topic = topic, .broker = broker});
+}
+
+const struct model_feature *model_find_feature(const struct model *m, const char *name)
+{
+    for (int i = 0; i < m->feature_count; i++) {
+        if (strcmp(m->features[i].name, name) == 0) {
+            return &m->features[i];
         }
     }
     return NULL;

@@ -307,8 +307,9 @@ struct model_member {
     const char *host;
     struct model_assigned *partitions;
     int partition_count;
-    int32_t epoch;    /* The member epoch (KIP-848), or 0. */
-    bool reconciling; /* The member has not reached its target assignment (KIP-848). */
+    int32_t epoch;           /* The member epoch (KIP-848), or 0. */
+    bool reconciling;        /* The member has not reached its target assignment (KIP-848). */
+    const char *instance_id; /* The group.instance.id of a static member, or NULL. Not recorded. */
 };
 
 /* What follows a group's committed offset in the log. Offsets are not records: consumers never
@@ -400,6 +401,10 @@ struct model_voter {
     int64_t last_caught_ms; /* When the node was last caught up, or MODEL_UNKNOWN. */
     const char *host;       /* Of a voter's first listener; NULL before DescribeQuorum v2. */
     int32_t port;
+    /* The id of the node's metadata directory, which is zero in a static quorum (KIP-853), and a
+     * voter's listeners as "NAME://HOST:PORT,...", or NULL. They are not recorded. */
+    struct uuid directory_id;
+    const char *endpoints;
 };
 
 struct model_quorum {
@@ -421,7 +426,15 @@ enum model_health {
     MODEL_HEALTH_CRITICAL
 };
 
-/* One config entry of a topic or broker. */
+/* The wire values of Kafka's ConfigResource.Type. */
+enum config_resource {
+    CONFIG_RESOURCE_TOPIC = 2,
+    CONFIG_RESOURCE_BROKER = 4,
+    CONFIG_RESOURCE_LOGGERS = 8,
+    CONFIG_RESOURCE_GROUP = 32
+};
+
+/* One config entry of a topic, broker or group, or the level of one logger. */
 struct model_setting {
     const char *name;
     const char *value;    /* NULL if the config is unset or sensitive. */
@@ -435,12 +448,22 @@ struct model_setting {
 };
 
 struct model_settings {
-    const char *topic; /* NULL for broker configs. */
-    int32_t broker;    /* MODEL_NO_BROKER for topic configs. */
+    const char *topic; /* NULL unless these are a topic's configs. */
+    const char *group; /* NULL unless these are a group's configs. */
+    int32_t broker;    /* MODEL_NO_BROKER for a topic or a group. */
+    bool loggers;      /* These are the broker's log levels (KIP-412) instead of its configs. */
     const char *error; /* Why the configs could not be read, or NULL. */
     int64_t read_ms;
     struct model_setting *settings; /* Sorted by name. */
     int count;
+};
+
+/* A feature (KIP-584), as one broker reports it. */
+struct model_feature {
+    const char *name;
+    int32_t level; /* The cluster's finalized level; 0 if the feature is disabled. */
+    int32_t min_level;
+    int32_t max_level;
 };
 
 /* A change detected between two consecutive cluster snapshots. */
@@ -517,6 +540,10 @@ struct model {
     int settings_count;
     /* The allocated length of `settings`, or 0 if it has no spare capacity. */
     int settings_capacity;
+    /* The features, sorted by name, if poll_scope.features has asked for them. Not recorded. */
+    struct model_feature *features;
+    int feature_count;
+    int64_t features_read_ms; /* When the request for them was sent, or 0. */
     int64_t rate_milli; /* Cluster-wide produce rate, in thousandths of a record per second. */
     /* How long the poller takes to sample every partition and group, or 0 if each poll does. */
     int64_t sweep_ms;
@@ -587,6 +614,9 @@ const char *model_progress_name(enum model_progress progress);
 /* Returns Metadata's IsInternal flag, or false for an unknown topic. Any client may create a topic
  * whose name starts with two underscores, so the name does not tell. */
 bool model_topic_is_internal(const struct model *m, const char *name);
+/* Returns true if `pattern` is the topic's name, or a shell pattern such as "orders.*" that matches
+ * it. Only its exact name selects an internal topic. */
+bool model_topic_matches(const struct model_topic *t, const char *pattern);
 /* Returns a display name such as "up", "slow", "fenced" or "missing". */
 const char *model_broker_state(const struct model_broker *b);
 struct model_broker *model_find_broker(const struct model *m, int32_t id);
@@ -605,6 +635,10 @@ struct model_replica *model_find_replica(const struct model_partition *p, int32_
  * yet. */
 struct model_settings *model_find_settings(const struct model *m, const char *topic,
                                            int32_t broker);
+/* Returns the configs of the same resource as `key`, or NULL. */
+struct model_settings *model_find_settings_of(const struct model *m,
+                                              const struct model_settings *key);
+const struct model_feature *model_find_feature(const struct model *m, const char *name);
 struct model_setting *model_find_setting(const struct model_settings *s, const char *name);
 struct model_group *model_find_group(const struct model *m, const char *group);
 /* Returns the group's offset entry for a partition, or NULL. Only the first `count` entries are

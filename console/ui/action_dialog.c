@@ -320,11 +320,14 @@ void action_dialog_edit_config(struct ui *ui)
     const struct table *t = &v->table;
     const struct row *cursor = selected_row(ui);
     const struct model_settings *s =
-        ui_displayed_model(ui) == NULL
+        v->model == NULL || (v->scope.topic == NULL && v->scope.group == NULL &&
+                             v->scope.broker == MODEL_NO_BROKER)
             ? NULL
-            : model_find_settings(ui_displayed_model(ui), v->scope.topic, v->scope.broker);
+            : view_find_settings(v);
     int count = 0;
-    if (v->scope.topic == NULL) {
+    if (v->scope.group != NULL) {
+        snprintf(command, sizeof command, "group alter-config %s", v->scope.group);
+    } else if (v->scope.topic == NULL) {
         snprintf(command, sizeof command, "broker alter-config %d", (int)v->scope.broker);
     } else {
         snprintf(command, sizeof command, "topic alter-config %s", v->scope.topic);

@@ -2,12 +2,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/text_format.h"
 
 bool is_authorization_error(int16_t error_code)
 {
@@ -607,6 +609,7 @@ static void read_node(struct model_voter *v, bool voter,
 {
     v->node = from->replica_id;
     v->voter = voter;
+    v->directory_id = from->replica_directory_id;
     v->end_offset = model_or_unknown(from->log_end_offset);
     v->last_fetch_ms = model_or_unknown(from->last_fetch_timestamp);
     v->last_caught_ms = model_or_unknown(from->last_caught_up_timestamp);
@@ -644,17 +647,51 @@ static void read_quorum(struct model *draft, const struct describe_quorum_respon
     model_sort(draft);
 }
 
-static void read_voter_addresses(struct model *draft, const struct describe_quorum_response *r)
+static void read_endpoints(struct model *draft, const struct describe_quorum_response_node *from)
 {
-    for (int i = 0; i < draft->quorum.node_count && draft->quorum.nodes[i].voter; i++) {
+    char list[TEXT_MAX] = "";
+    for (int32_t i = 0; i < from->listeners.count; i++) {
+        const struct describe_quorum_response_listener *l = &from->listeners.items[i];
+        bool is_ipv6 = l->host.size > 0 && memchr(l->host.data, ':', (size_t)l->host.size) != NULL;
+        text_add(list, is_ipv6 ? "%s%.*s://[%.*s]:%d" : "%s%.*s://%.*s:%d", i == 0 ? "" : ",",
+                 (int)l->name.size, l->name.data, (int)l->host.size, l->host.data, (int)l->port);
+    }
+    for (int i = 0; i < draft->quorum.node_count && list[0] != '\0'; i++) {
         struct model_voter *v = &draft->quorum.nodes[i];
-        for (int32_t j = 0; j < r->nodes.count && v->host == NULL; j++) {
-            if (r->nodes.items[j].node_id == v->node && r->nodes.items[j].listeners.count > 0) {
-                v->host = wire_str_dup(&draft->arena, r->nodes.items[j].listeners.items[0].host);
-                v->port = r->nodes.items[j].listeners.items[0].port;
+        if (v->voter && v->node == from->node_id && v->endpoints == NULL) {
+            v->endpoints = arena_strdup(&draft->arena, list);
+            v->host = wire_str_dup(&draft->arena, from->listeners.items[0].host);
+            v->port = from->listeners.items[0].port;
+        }
+    }
+}
+
+static int compare_features(const void *a, const void *b)
+{
+    return strcmp(((const struct model_feature *)a)->name, ((const struct model_feature *)b)->name);
+}
+
+void apply_features(struct model *draft, const struct api_versions_response *r, int64_t sent_ms)
+{
+    enum { MAX_FEATURES = 256 };
+    int count = MIN(MAX(r->supported_features.count, 0), MAX_FEATURES);
+    draft->features = arena_array(&draft->arena, (size_t)count + 1, sizeof *draft->features);
+    draft->feature_count = count;
+    draft->features_read_ms = sent_ms;
+    for (int i = 0; i < count; i++) {
+        const struct api_versions_response_supported_feature *from =
+            &r->supported_features.items[i];
+        struct model_feature *to = &draft->features[i];
+        *to = (struct model_feature){.name = wire_str_dup(&draft->arena, from->name),
+                                     .min_level = from->min_version,
+                                     .max_level = from->max_version};
+        for (int32_t j = 0; j < r->finalized_features.count; j++) {
+            if (wire_str_is(r->finalized_features.items[j].name, to->name)) {
+                to->level = r->finalized_features.items[j].max_version_level;
             }
         }
     }
+    qsort(draft->features, (size_t)count, sizeof *draft->features, compare_features);
 }
 
 void apply_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms)
@@ -667,7 +704,9 @@ void apply_quorum(struct model *draft, const struct describe_quorum_response *r,
     }
     if (error == KAFKA_NONE) {
         read_quorum(draft, &r->topics.items[0].partitions.items[0]);
-        read_voter_addresses(draft, r);
+        for (int32_t i = 0; i < r->nodes.count; i++) {
+            read_endpoints(draft, &r->nodes.items[i]);
+        }
     }
     if (error != KAFKA_REQUEST_TIMED_OUT && error != KAFKA_NOT_LEADER_OR_FOLLOWER &&
         error != KAFKA_NOT_CONTROLLER) {

@@ -89,9 +89,9 @@ void apply_static_voters(struct model *draft, const struct describe_configs_resp
     }
 }
 
-/* The wire values of Kafka's ConfigResource.Type and ConfigEntry.ConfigSource. */
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+/* The wire values of Kafka's ConfigEntry.ConfigSource. */
 enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_CLUSTER = 3, SOURCE_FILE = 4 };
+enum { SOURCE_LOGGER = 6, SOURCE_GROUP = 8 };
 
 static const char *source_name(int8_t source)
 {
@@ -124,17 +124,19 @@ static const char *convert_synonym(struct model *draft, struct wire_str name,
 
 /* Copies one DescribeConfigs entry. Its synonyms are in precedence order, so the first one from a
  * different source is the value that would apply if the current one were removed. */
-static void read_setting(struct model *draft, struct model_setting *to, bool is_topic,
+static void read_setting(struct model *draft, struct model_setting *to, bool is_broker,
                          const struct describe_configs_response_config *from)
 {
     to->name = wire_str_dup(&draft->arena, from->name);
     to->value = from->is_sensitive ? NULL : wire_str_dup(&draft->arena, from->value);
     to->source = source_name(from->config_source);
-    to->set = is_topic ? from->config_source == SOURCE_TOPIC
-                       : from->config_source >= SOURCE_BROKER && from->config_source <= SOURCE_FILE;
+    to->set = is_broker
+                  ? from->config_source >= SOURCE_BROKER && from->config_source <= SOURCE_FILE
+                  : from->config_source == SOURCE_TOPIC || from->config_source == SOURCE_GROUP ||
+                        from->config_source == SOURCE_LOGGER;
     to->sensitive = from->is_sensitive;
     to->read_only = from->read_only;
-    for (int32_t i = 0; !is_topic && i < from->synonyms.count; i++) {
+    for (int32_t i = 0; is_broker && i < from->synonyms.count; i++) {
         const struct describe_configs_response_synonym *synonym = &from->synonyms.items[i];
         if (synonym->source == SOURCE_CLUSTER && wire_str_is(synonym->name, to->name)) {
             to->cluster_value = wire_str_dup(&draft->arena, synonym->value);
@@ -149,10 +151,10 @@ static void read_setting(struct model *draft, struct model_setting *to, bool is_
     }
 }
 
-/* Returns the config list of a topic or broker, creating it if necessary. */
-static struct model_settings *settings_of(struct model *draft, const char *topic, int32_t broker)
+/* Returns the config list of the resource that `key` names, creating it if necessary. */
+static struct model_settings *settings_of(struct model *draft, const struct model_settings *key)
 {
-    struct model_settings *known = model_find_settings(draft, topic, broker);
+    struct model_settings *known = model_find_settings_of(draft, key);
     if (known != NULL) {
         return known;
     }
@@ -167,7 +169,7 @@ static struct model_settings *settings_of(struct model *draft, const char *topic
         draft->settings = grown;
     }
     known = &draft->settings[draft->settings_count++];
-    *known = (struct model_settings){.topic = topic, .broker = broker};
+    *known = *key;
     return known;
 }
 
@@ -175,12 +177,22 @@ static void read_resource(struct model *draft, const struct describe_configs_res
                           int64_t now_ms)
 {
     const char *name = wire_str_dup(&draft->arena, from->resource_name);
-    bool is_topic = from->resource_type == RESOURCE_TOPIC;
-    if (name == NULL || (!is_topic && from->resource_type != RESOURCE_BROKER)) {
+    struct model_settings key = {.broker = MODEL_NO_BROKER,
+                                 .loggers = from->resource_type == CONFIG_RESOURCE_LOGGERS};
+    bool is_broker = from->resource_type == CONFIG_RESOURCE_BROKER;
+    if (name == NULL) {
         return;
     }
-    int32_t broker = is_topic ? MODEL_NO_BROKER : (int32_t)strtol(name, NULL, 10);
-    struct model_settings *s = settings_of(draft, is_topic ? name : NULL, broker);
+    if (from->resource_type == CONFIG_RESOURCE_TOPIC) {
+        key.topic = name;
+    } else if (from->resource_type == CONFIG_RESOURCE_GROUP) {
+        key.group = name;
+    } else if (is_broker || key.loggers) {
+        key.broker = (int32_t)strtol(name, NULL, 10);
+    } else {
+        return;
+    }
+    struct model_settings *s = settings_of(draft, &key);
     if (from->error_code != KAFKA_NONE) {
         s->error = arena_printf(&draft->arena, "DescribeConfigs %s: %s", name,
                                 kafka_error_name(from->error_code));
@@ -193,7 +205,7 @@ static void read_resource(struct model *draft, const struct describe_configs_res
     s->count = 0;
     for (int32_t i = 0; i < count; i++) {
         if (from->configs.items[i].name.size > 0) {
-            read_setting(draft, &s->settings[s->count++], is_topic, &from->configs.items[i]);
+            read_setting(draft, &s->settings[s->count++], is_broker, &from->configs.items[i]);
         }
     }
     model_sort_settings(s);
@@ -233,7 +245,8 @@ static void complete_fallbacks(struct model *draft)
     const struct model_settings *broker = NULL;
     for (int i = 0; i < draft->settings_count; i++) {
         const struct model_settings *s = &draft->settings[i];
-        if (s->topic == NULL && s->count > 0 && (broker == NULL || s->read_ms > broker->read_ms)) {
+        if (s->broker != MODEL_NO_BROKER && !s->loggers && s->count > 0 &&
+            (broker == NULL || s->read_ms > broker->read_ms)) {
             broker = s;
         }
     }
@@ -290,7 +303,7 @@ void apply_topic_overrides(struct model *draft, const struct describe_configs_re
         for (int32_t j = 0; j < from->configs.count; j++) {
             const struct describe_configs_response_config *c = &from->configs.items[j];
             if (c->config_source == SOURCE_TOPIC && c->name.size > 0) {
-                read_setting(draft, &s->settings[s->count++], true, c);
+                read_setting(draft, &s->settings[s->count++], false, c);
             }
         }
         model_sort_settings(s);

@@ -298,7 +298,8 @@ static void read_members(struct model *draft, struct model_group *g,
     size_t size = 0;
     for (int i = 0; i < count && size < draft->max_bytes; i++) {
         const struct describe_groups_response_member *m = &from->members.items[i];
-        size += sizeof *g->members + (size_t)m->member_id.size + (size_t)m->client_id.size;
+        size += sizeof *g->members + (size_t)m->member_id.size + (size_t)m->client_id.size +
+                (size_t)(m->group_instance_id.size + 1);
         if (consumers) {
             size += decode_assignment(m->member_assignment, &assignments[i], &scratch,
                                       draft->max_bytes);
@@ -311,6 +312,7 @@ static void read_members(struct model *draft, struct model_group *g,
         for (int i = 0; i < count; i++) {
             const struct describe_groups_response_member *m = &from->members.items[i];
             g->members[i].member_id = text_of(draft, m->member_id);
+            g->members[i].instance_id = wire_str_dup(&draft->arena, m->group_instance_id);
             g->members[i].client_id = text_of(draft, m->client_id);
             g->members[i].host = text_of(draft, m->client_host);
             read_assignment(draft, &g->members[i], &assignments[i]);
@@ -382,6 +384,7 @@ static void read_consumer(struct model *draft, struct model_member *to,
     int32_t count = count_partitions(&from->assignment);
     *to = (struct model_member){
         .member_id = text_of(draft, from->member_id),
+        .instance_id = wire_str_dup(&draft->arena, from->instance_id),
         .client_id = text_of(draft, from->client_id),
         .host = text_of(draft, from->client_host),
         .epoch = from->member_epoch,

@@ -80,6 +80,7 @@ void apply_committed_records(struct model *draft, const struct fetch_request *re
 /* Applies a ListPartitionReassignments response that covers all topics. */
 void apply_reassignments(struct model *draft, const struct list_partition_reassignments_response *r,
                          int64_t now_ms);
+void apply_features(struct model *draft, const struct api_versions_response *r, int64_t sent_ms);
 void apply_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms);
 
 /* Accumulates the ListGroups responses of all brokers. Zero-initialize it. */

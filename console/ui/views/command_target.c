@@ -47,7 +47,9 @@ bool command_target_exists(const struct view_target *target, const struct model 
         err_set(text, "topic %.249s: %s", target->topic, t == NULL ? "not found" : t->error);
         return false;
     }
-    if (target->group != NULL && model_find_group(m, target->group) == NULL) {
+    /* A group may have configs before its first member joins. */
+    if (target->group != NULL && target->id != VIEW_CONFIGS &&
+        model_find_group(m, target->group) == NULL) {
         bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
         err_set(text, "group %.255s: %s", target->group,
                 listed ? "not found" : "not all groups could be listed");

@@ -1,4 +1,5 @@
-/* The configs view: the settings of one topic or broker, or a comparison across all brokers. */
+/* The configs view: the settings of one topic, broker or group, or a comparison across all brokers.
+ * The loggers view shows a broker's log levels, which Kafka also treats as settings. */
 #include <string.h>
 
 #include "common/base/mem.h"
@@ -118,24 +119,28 @@ static bool is_per_broker(const char *name)
     return false;
 }
 
-static const struct model_settings *find_settings(const struct view *v)
+static bool compares_brokers(const struct view *v)
+{
+    return v->scope.topic == NULL && v->scope.group == NULL && v->scope.broker == MODEL_NO_BROKER;
+}
+
+const struct model_settings *view_find_settings(const struct view *v)
 {
     const struct model *m = v->model;
-    if (v->scope.topic != NULL || v->scope.broker != MODEL_NO_BROKER) {
-        return model_find_settings(m, v->scope.topic, v->scope.broker);
-    }
-    for (int i = 0; i < m->settings_count; i++) {
-        if (m->settings[i].topic == NULL && m->settings[i].count > 0) {
-            return &m->settings[i];
+    struct model_settings key = {v->scope.topic, v->scope.group, v->scope.broker,
+                                 .loggers = v->id == VIEW_LOGGERS};
+    for (int i = 0; compares_brokers(v) && i < m->settings_count; i++) {
+        const struct model_settings *s = &m->settings[i];
+        if (s->broker != MODEL_NO_BROKER && !s->loggers && s->count > 0) {
+            return s;
         }
     }
-    return NULL;
+    return model_find_settings_of(m, &key);
 }
 
 static void load(struct view *v)
 {
-    const struct model_settings *s = find_settings(v);
-    bool all_brokers = v->scope.topic == NULL && v->scope.broker == MODEL_NO_BROKER;
+    const struct model_settings *s = view_find_settings(v);
     if (s == NULL) {
         return;
     }
@@ -145,7 +150,7 @@ static void load(struct view *v)
         lines[i].setting = &s->settings[i];
         lines[i].of_topic = s->topic != NULL;
         lines[i].per_broker = is_per_broker(s->settings[i].name);
-        if (all_brokers) {
+        if (compares_brokers(v)) {
             compare_brokers(v->model, s->settings[i].name, &lines[i]);
         }
         table_add(&v->table, (struct row){{s->settings[i].name, 0}, &lines[i], v->model});
@@ -162,7 +167,7 @@ static bool has_problem(const struct row *row)
 
 static bool header_line(const struct view *v, int index, struct cell *line)
 {
-    const struct model_settings *s = find_settings(v);
+    const struct model_settings *s = view_find_settings(v);
     if (index > 0 || (s != NULL && s->error == NULL && s->read_ms != 0)) {
         return false;
     }
@@ -178,5 +183,19 @@ const struct view_ops view_configs = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,
     .load = load,
     .has_problem = has_problem,
+    .head = header_line,
+};
+
+static const struct column logger_columns[] = {
+    {"logger", 20, 100, TEXT_LEFT, 0, name_value},
+    {"level", 5, 0, TEXT_LEFT, 0, value_value},
+};
+
+const struct view_ops view_loggers = {
+    .name = "loggers",
+    .columns = logger_columns,
+    .column_count = sizeof logger_columns / sizeof *logger_columns,
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,
+    .load = load,
     .head = header_line,
 };

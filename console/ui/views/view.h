@@ -47,6 +47,8 @@ enum view_id {
     VIEW_WHAT_IF,      /* What the loss of a rack or of some nodes would affect. */
     VIEW_CHANGES,      /* The past changes in the journal. */
     VIEW_CHANGE,       /* The objects of one of them. */
+    VIEW_LOGGERS,      /* One broker's log levels. */
+    VIEW_FEATURES,
     VIEW_HELP,
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
@@ -214,6 +216,8 @@ extern const struct view_ops view_quorum;
 extern const struct view_ops view_events;
 extern const struct view_ops view_reassignments;
 extern const struct view_ops view_configs;
+extern const struct view_ops view_loggers;
+extern const struct view_ops view_features;
 extern const struct view_ops view_log_dirs;
 extern const struct view_ops view_dir_replicas;
 extern const struct view_ops view_damage;
@@ -296,5 +300,7 @@ enum style view_fault_style(enum model_fault fault);
 /* Handles Enter on a table row that names a topic, by opening the list of that topic's
  * partitions. */
 bool view_open_topic(const struct view *v, const struct row *row, struct view_target *to);
+/* Returns the settings that a configs or loggers view shows, or NULL. v->model must be set. */
+const struct model_settings *view_find_settings(const struct view *v);
 
 #endif

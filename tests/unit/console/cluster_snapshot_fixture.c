@@ -70,8 +70,10 @@ static void add_groups(struct model *m)
     g[0].offsets_state = MODEL_READ;
     g[0].members = arena_array(&m->arena, 2, sizeof *g[0].members);
     g[0].member_count = 2;
-    g[0].members[0] = (struct model_member){"m-1", "rdkafka", "/127.0.0.1", assigned, 2, 0, false};
-    g[0].members[1] = (struct model_member){"m-2", "rdkafka", "/127.0.0.1", NULL, 0, 0, false};
+    g[0].members[0] =
+        (struct model_member){"m-1", "rdkafka", "/127.0.0.1", assigned, 2, 0, .reconciling = false};
+    g[0].members[1] =
+        (struct model_member){"m-2", "rdkafka", "/127.0.0.1", NULL, 0, 0, .reconciling = false};
     g[0].offsets = arena_array(&m->arena, 3, sizeof *g[0].offsets);
     g[0].offset_count = 3;
     static const int64_t committed[] = {60, MODEL_NONE, 5};
@@ -137,10 +139,15 @@ static void add_settings(struct model *m)
         {"retention.ms", "3600000", "604800000", NULL, "cluster", false, false, false}};
     m->settings = arena_array(&m->arena, 3, sizeof *m->settings);
     m->settings_count = 3;
-    m->settings[0] = (struct model_settings){NULL, 1, NULL, FIXTURE_NOW_MS, broker_settings[0], 4};
-    m->settings[1] = (struct model_settings){NULL, 2, NULL, FIXTURE_NOW_MS, broker_settings[1], 4};
-    m->settings[2] =
-        (struct model_settings){"orders", MODEL_NO_BROKER, NULL, FIXTURE_NOW_MS, topic_settings, 2};
+    m->settings[0] = (struct model_settings){
+        .broker = 1, .read_ms = FIXTURE_NOW_MS, .settings = broker_settings[0], .count = 4};
+    m->settings[1] = (struct model_settings){
+        .broker = 2, .read_ms = FIXTURE_NOW_MS, .settings = broker_settings[1], .count = 4};
+    m->settings[2] = (struct model_settings){.topic = "orders",
+                                             .broker = MODEL_NO_BROKER,
+                                             .read_ms = FIXTURE_NOW_MS,
+                                             .settings = topic_settings,
+                                             .count = 2};
 }
 
 const struct model *fixture_model(void)
