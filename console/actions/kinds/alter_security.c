@@ -101,16 +101,12 @@ static bool add_undo_rows(struct action_plan *plan, const struct action_spec *sp
         struct security_entry e;
         if (!security_parse_name(&plan->arena, original->topic, &e) ||
             (e.kind == SECURITY_USER && original->from_text != NULL) || e.kind != kind_of(spec)) {
-            err_set(text, "cannot restore %.300s; use Kafka's tools", original->topic);
+            err_set(text, "the journal's entry for %.300s cannot be restored", original->topic);
             return false;
         }
-        if (original->skip_reason != NULL) {
-            continue;
-        }
-        const struct action_row *row = add_row(plan, m, &e, original->from_text);
-        if (row->skip_reason == NULL && !action_same_text(row->from_text, original->to_text)) {
-            err_set(text, "%.300s has changed again since action %s", e.name, spec->entry->id);
-            return false;
+        const struct security_entry *now = security_find(m->security.entries[e.kind], &e);
+        if (undo_restores_text(plan, original, now == NULL ? NULL : now->value)) {
+            add_row(plan, m, &e, original->from_text);
         }
     }
     return true;
