@@ -206,8 +206,9 @@ static const struct command commands[] = {
      .options = "wait", .example = "billing"},
     {"group reset", "GROUP TO [TOPIC[-PARTITION]]",
      "reset a group's committed offsets. TO is earliest, latest, an offset, a shift (+N or -N), a "
-     "time such as 14:30 or 2h (ago), @FILE to read offsets from a CSV file, or none to delete the "
-     "offsets",
+     "time such as 14:30 or 2h (ago), current (latest where there is no commit), @FILE to read "
+     "offsets from a CSV file, or none to delete the offsets. With a topic, the reset covers all "
+     "its partitions, or those in TOPIC:0,1,2, and the group may be new",
      .action = &action_reset, .formats = "csv", .prepare = options_require_dry_run_for_csv,
      .example = "billing 2h orders"},
     {"group delete", "GROUP", "delete an empty group and its committed offsets",

@@ -190,14 +190,15 @@ void poll_request_watermarks(struct poll *p)
             select_consumed(p, g);
         }
     }
-    collect(p, MARK_TIMESTAMP, true, &b);
-    request_offsets_for_time(p, &b);
-    list_offsets_builder_free(&b);
     collect(p, MARK_WATERMARKS, true, &b);
     request_offsets(p, &b, OFFSET_LOG_START);
     /* In this order, only an open transaction leaves the last stable offset the lower of the two.
      */
     request_offsets(p, &b, OFFSET_HIGH_WATERMARK);
     request_offsets(p, &b, OFFSET_STABLE);
+    list_offsets_builder_free(&b);
+    /* If this later lookup finds no record, all records below the high watermark are older. */
+    collect(p, MARK_TIMESTAMP, true, &b);
+    request_offsets_for_time(p, &b);
     list_offsets_builder_free(&b);
 }

@@ -97,7 +97,7 @@ static bool reject_multiple_marks(struct ui *ui, const char *what)
 static void add_marks(const struct ui *ui, struct action_spec *spec)
 {
     const struct view *v = ui_view(ui);
-    spec->marks = arena_array(&spec->arena, marked_count(ui), sizeof *spec->marks);
+    spec->marks = arena_array(&spec->arena, marked_count(ui) + 1, sizeof *spec->marks);
     for (size_t i = 0; i < v->table.row_count; i++) {
         const struct row *row = &v->table.rows[i];
         if (is_marked(ui, row)) {
@@ -370,11 +370,11 @@ static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_
 }
 
 /* Copies the id of the selected consumer group to `name`, or shows an error and returns false. Sets
- * *of_rows to true if the user has marked individual partitions of that group. */
+ * *of_rows to true if the view's rows are partitions of that group. */
 static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows)
 {
     const char *group = selected_group(ui);
-    *of_rows = ui_view(ui)->scope.group != NULL && marked_count(ui) > 0;
+    *of_rows = ui_view(ui)->scope.group != NULL;
     if (!*of_rows && reject_multiple_marks(ui, "select only one group to reset offsets")) {
         return false;
     }
@@ -386,7 +386,7 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
     if (snprintf(name, PROMPT_MAX_BYTES, "%s", group) >= PROMPT_MAX_BYTES) {
         /* Reject a group id that does not fit: once truncated, it could match a different group. */
         ui_set_message(ui, STYLE_WARNING,
-                       "the group id exceeds %d bytes; use kafka-consumer-groups.sh",
+                       "the group id exceeds %d bytes; run barnabas group reset in a shell",
                        PROMPT_MAX_BYTES - 1);
         return false;
     }

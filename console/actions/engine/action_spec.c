@@ -134,7 +134,6 @@ bool action_spec_split_topic(struct action_spec *spec, const struct model *m)
 static void poll_offsets(struct poll_scope *scope, const char *topic, int32_t partition)
 {
     if (partition >= 0) {
-        scope->parts |= 1u << MODEL_OFFSETS;
         poll_scope_add_partition(scope, topic, partition);
     }
 }

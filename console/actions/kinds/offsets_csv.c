@@ -2,12 +2,48 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/mem.h"
 #include "console/model/text_format.h"
 
 enum { LINE_BYTES = 512 };
+
+static int compare_partitions(const struct partition_offset *x, const struct partition_offset *y)
+{
+    int order = strcmp(x->topic, y->topic);
+    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+/* Compares pointers into one array, whose order breaks ties. */
+static int compare_entries(const void *a, const void *b)
+{
+    const struct partition_offset *x = *(const struct partition_offset *const *)a;
+    const struct partition_offset *y = *(const struct partition_offset *const *)b;
+    int order = compare_partitions(x, y);
+    return order != 0 ? order : (x > y) - (x < y);
+}
+
+void offset_list_sort(struct offset_list *list)
+{
+    struct arena scratch = {0};
+    size_t count = (size_t)list->count;
+    struct partition_offset *copy = arena_array(&scratch, count + 1, sizeof *copy);
+    const struct partition_offset **order = arena_array(&scratch, count + 1, sizeof(void *));
+    for (size_t i = 0; i < count; i++) {
+        copy[i] = list->items[i];
+        order[i] = &copy[i];
+    }
+    qsort(order, count, sizeof(void *), compare_entries);
+    list->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (i + 1 == count || compare_partitions(order[i], order[i + 1]) != 0) {
+            list->items[list->count++] = *order[i];
+        }
+    }
+    arena_free(&scratch);
+}
 
 static bool read_line(const char *line, char topic[ACTION_TOPIC_BYTES], int32_t *partition,
                       int64_t *offset)

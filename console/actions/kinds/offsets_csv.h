@@ -18,6 +18,8 @@ struct offset_list {
     int count;
 };
 
+/* Sorts by topic and partition. Of several entries for one partition, the last one stays. */
+void offset_list_sort(struct offset_list *list);
 /* Reads the CSV file at `path` into `arena`. Returns ERR_INVALID if the file is unreadable,
  * malformed or empty. */
 enum err offsets_csv_read(const char *path, struct arena *arena, struct offset_list *out,

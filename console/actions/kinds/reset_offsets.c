@@ -1,8 +1,10 @@
 /* Resets a consumer group's committed offsets (KIP-122). As in kafka-consumer-groups.sh, the group
- * must be inactive, and targets are clamped to the range of the log. */
+ * must be inactive or new, and targets are clamped to the range of the log. A named topic is reset
+ * in all its partitions; without a topic, only the existing commits are. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
@@ -11,11 +13,12 @@
 
 #define USAGE                                                                                      \
     "expected a reset target: earliest, latest, an offset, +N, -N, " TIME_FORMAT_USAGE             \
-    ", @FILE or none; then optionally TOPIC or TOPIC-PARTITION"
+    ", current, @FILE or none; then optionally TOPIC, TOPIC-PARTITION or TOPIC:0,1,2"
 
 enum {
     BY_NAME_MAX = 9, /* The last OffsetCommit version that identifies topics by name. */
-    NO_GENERATION = -1
+    NO_GENERATION = -1,
+    COORDINATOR_RETRY_MS = 100
 };
 
 enum reset_target {
@@ -23,6 +26,7 @@ enum reset_target {
     TO_LATEST,
     TO_OFFSET,
     TO_SHIFT,
+    TO_CURRENT, /* Commits the latest offset only where there is none. */
     TO_TIME,    /* The first record at or after a timestamp. */
     TO_NOTHING, /* The committed offsets are deleted. */
     TO_LIST     /* The offsets of a CSV file, or those from before the reset that is undone. */
@@ -46,8 +50,8 @@ static bool parse_number(const char *word, int64_t *out)
 
 static bool parse_target(struct reset *reset, const char *word, int64_t now_ms)
 {
-    if (strcmp(word, "none") == 0) {
-        reset->target = TO_NOTHING;
+    if (strcmp(word, "none") == 0 || strcmp(word, "current") == 0) {
+        reset->target = word[0] == 'n' ? TO_NOTHING : TO_CURRENT;
         return true;
     }
     if (strcmp(word, "earliest") == 0 || strcmp(word, "latest") == 0) {
@@ -59,23 +63,28 @@ static bool parse_target(struct reset *reset, const char *word, int64_t now_ms)
         return true;
     }
     reset->target = TO_TIME;
-    return time_parse(word, now_ms, &reset->value);
+    bool is_time = time_parse(word, now_ms, &reset->value);
+    reset->value = MAX(reset->value, 1); /* A poll takes 0 for "no timestamp". */
+    return is_time;
 }
 
-static bool parse_scope(struct action_spec *spec, char *word)
+/* Parses TOPIC or TOPIC:0,1,2. The partitions become the spec's marks. */
+static bool parse_scope(struct action_spec *spec, char *word, struct err_text *text)
 {
-    int64_t number = -1;
-    char *colon = strrchr(word, ':'); /* Topic names cannot contain a colon. */
-    if (colon != NULL) {
-        *colon = '\0';
-        if (colon[1] < '0' || colon[1] > '9' || !parse_number(colon + 1, &number) ||
-            number > INT32_MAX) {
+    const char *topic = strsep(&word, ":"); /* Topic names cannot contain a colon. */
+    if (word != NULL) {
+        spec->marks = arena_array(&spec->arena, strlen(word) + 1, sizeof *spec->marks);
+    }
+    while (word != NULL) {
+        struct action_mark *mark = &spec->marks[spec->mark_count++];
+        mark->topic = topic;
+        if (action_parse_number(strsep(&word, ","), "", 0, INT32_MAX, &mark->number, text) !=
+            ERR_NONE) {
             return false;
         }
     }
-    spec->partition = (int32_t)number;
-    return word[0] != '\0' &&
-           snprintf(spec->topic, sizeof spec->topic, "%s", word) < (int)sizeof spec->topic;
+    spec->partition = spec->mark_count == 1 ? spec->marks[0].number : -1;
+    return action_spec_set_topic(spec, topic, text) == ERR_NONE;
 }
 
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
@@ -88,7 +97,7 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
     }
     reset->target = TO_LIST;
     if ((!is_file && !parse_target(reset, args[1], spec->now_ms)) ||
-        (count > 2 && !parse_scope(spec, arena_strdup(&spec->arena, args[2])))) {
+        (count > 2 && !parse_scope(spec, arena_strdup(&spec->arena, args[2]), text))) {
         err_set(text, "%s", USAGE);
         return ERR_INVALID;
     }
@@ -97,25 +106,21 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
-    (void)text;
-    action_spec_split_topic(spec, m);
+    if (spec->mark_count == 0) {
+        action_spec_split_topic(spec, m);
+    }
+    if (spec->topic[0] != '\0' && model_find_topic(m, spec->topic) == NULL) {
+        err_set(text, "topic %s does not exist", spec->topic);
+        return ERR_NOT_FOUND;
+    }
     return ERR_NONE;
 }
 
 static enum err undo(struct action_spec *spec, struct err_text *text)
 {
-    struct reset *reset = spec->data;
     (void)text;
-    reset->target = TO_LIST;
-    reset->list.items =
-        arena_array(&spec->arena, (size_t)spec->entry->row_count + 1, sizeof *reset->list.items);
-    for (int i = 0; i < spec->entry->row_count; i++) {
-        const struct action_row *row = &spec->entry->rows[i];
-        if (model_known(row->before) && row->before != row->after) {
-            reset->list.items[reset->list.count++] =
-                (struct partition_offset){row->topic, row->partition, row->before};
-        }
-    }
+    ((struct reset *)spec->data)->target = TO_LIST;
+    spec->topic[0] = '\0'; /* The journal's rows say what to restore. */
     return ERR_NONE;
 }
 
@@ -124,8 +129,10 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     const struct reset *reset = spec->data;
     action_poll_group(spec, scope);
     for (int i = 0; i < reset->list.count; i++) {
-        scope->parts |= 1u << MODEL_OFFSETS;
         poll_scope_add_partition(scope, reset->list.items[i].topic, reset->list.items[i].partition);
+    }
+    if (spec->topic[0] != '\0') {
+        poll_scope_add_partition(scope, spec->topic, spec->partition);
     }
     scope->at_ms = reset->target == TO_TIME ? reset->value : 0;
 }
@@ -145,6 +152,9 @@ static void target_text(const struct action_spec *spec, char out[TEXT_MAX])
     case TO_LIST:
         text_add(out, "the offsets %s%s", spec->undo ? "from before action " : "in the file",
                  spec->undo ? spec->entry->id : "");
+        break;
+    case TO_CURRENT:
+        text_add(out, "the committed offset, or the latest offset where there is none");
         break;
     case TO_EARLIEST:
         text_add(out, "the earliest offset");
@@ -169,17 +179,6 @@ static int64_t clamp(int64_t offset, int64_t start, int64_t end)
     return offset > end ? end : offset;
 }
 
-static const struct action_row *find_row(const struct action_row *rows, int count,
-                                         const struct model_offset *o)
-{
-    for (int i = 0; i < count; i++) {
-        if (rows[i].partition == o->partition && strcmp(rows[i].topic, o->topic) == 0) {
-            return &rows[i];
-        }
-    }
-    return NULL;
-}
-
 /* Any member of a group can commit the largest offset. */
 static int64_t shift(int64_t offset, int64_t by)
 {
@@ -187,143 +186,210 @@ static int64_t shift(int64_t offset, int64_t by)
     return __builtin_add_overflow(offset, by, &sum) ? (by < 0 ? 0 : INT64_MAX) : sum;
 }
 
-/* Returns the offset to commit for partition `p`, MODEL_NONE if the committed offset is to be
- * deleted, or MODEL_UNKNOWN if the offsets needed to compute it have not been fetched. */
-static int64_t target_of(const struct action_spec *spec, const struct model_partition *p,
-                         const struct model_offset *o, int64_t listed)
+/* Returns the offset to commit for partition `p`, or MODEL_UNKNOWN if the offsets needed to compute
+ * it have not been fetched. */
+static int64_t target_of(const struct reset *reset, const struct model_partition *p,
+                         int64_t committed, int64_t listed)
 {
-    const struct reset *reset = spec->data;
-    int64_t committed = o->committed;
     int64_t start = p->log_start_offset;
     int64_t end = p->high_watermark;
-    if (reset->target == TO_NOTHING) {
-        return MODEL_NONE;
-    }
-    if (!model_known(start) || !model_known(end)) {
-        return MODEL_UNKNOWN;
-    }
     switch (reset->target) {
     case TO_TIME:
         return p->found_for_ms != reset->value ? MODEL_UNKNOWN
                : p->found_offset == MODEL_NONE ? end
                : !model_known(p->found_offset) ? MODEL_UNKNOWN
                                                : clamp(p->found_offset, start, end);
-    case TO_NOTHING:
-        return MODEL_NONE;
     case TO_LIST:
         return clamp(listed, start, end);
     case TO_EARLIEST:
         return start;
     case TO_LATEST:
         return end;
+    case TO_CURRENT:
+        return model_known(committed) ? committed : end;
     case TO_OFFSET:
         return clamp(reset->value, start, end);
     case TO_SHIFT:
-        return model_known(committed) ? clamp(shift(committed, reset->value), start, end)
-                                      : MODEL_UNKNOWN;
+        return clamp(shift(committed, reset->value), start, end);
+    case TO_NOTHING:
+        break;
     }
     UNREACHABLE("unknown offset reset target");
 }
 
-/* Returns the offset to reset to. "Earliest" and "latest" keep moving, so the offset that the
- * operator saw in the preview is reused, clamped to the log's current range. */
-static int64_t stable_target(const struct action_spec *spec, const struct model_partition *p,
-                             const struct model_offset *o, int64_t listed,
-                             const struct action_plan *previewed)
+struct planner {
+    struct action_plan *plan;
+    const struct action_spec *spec;
+    const struct model *model;
+    const struct model_group *group;
+    const struct action_plan *previewed;
+    char blocker[TEXT_MAX]; /* Why a partition prevents the reset, or empty. */
+    bool waits;             /* The log offsets of a partition have not arrived. */
+};
+
+static int64_t committed_offset(const struct model_group *g, const char *topic, int32_t partition)
 {
-    const struct action_row *row =
-        previewed == NULL ? NULL : find_row(previewed->rows, previewed->row_count, o);
-    if (row == NULL || !model_known(row->after) || !model_known(p->log_start_offset) ||
-        !model_known(p->high_watermark)) {
-        return target_of(spec, p, o, listed);
-    }
-    return clamp(row->after, p->log_start_offset, p->high_watermark);
+    const struct model_offset *o =
+        g == NULL ? NULL : model_find_offset(g, g->offset_count, topic, partition);
+    return o == NULL || !model_known(o->committed) ? MODEL_NONE : o->committed;
 }
 
-static bool is_selected(const struct action_spec *spec, const struct model_offset *o)
+/* "Earliest" and "latest" keep moving, so the offset that the operator saw in the preview is
+ * reused while it is in the log. */
+static int64_t keep_previewed(const struct planner *pl, const struct model_partition *p,
+                              int64_t target)
 {
-    const struct reset *reset = spec->data;
-    bool marked = spec->marks == NULL || reset->target == TO_LIST;
-    for (int i = 0; i < spec->mark_count && !marked; i++) {
-        marked =
-            spec->marks[i].number == o->partition && strcmp(spec->marks[i].topic, o->topic) == 0;
+    int index = pl->plan->row_count;
+    if (pl->previewed == NULL || index >= pl->previewed->row_count) {
+        return target;
     }
-    if (spec->topic[0] == '\0') {
-        return marked;
-    }
-    return strcmp(spec->topic, o->topic) == 0 &&
-           (spec->partition < 0 || spec->partition == o->partition);
+    const struct action_row *row = &pl->previewed->rows[index];
+    return row->partition == p->partition && strcmp(row->topic, p->topic->name) == 0 &&
+                   row->after >= p->log_start_offset && row->after <= p->high_watermark
+               ? row->after
+               : target;
 }
 
-/* Adds one partition to the reset plan. Returns NULL, or the reason why it cannot be reset. */
-static const char *add_row(struct action_plan *plan, const struct action_spec *spec,
-                           const struct model *m, const struct model_offset *o, int64_t listed,
-                           const struct action_plan *previewed)
+/* Returns why the partition's offset cannot be reset, or NULL. */
+static const char *find_blocker(const struct reset *reset, const struct model_partition *p,
+                                int64_t committed, bool deletes)
 {
-    const struct model_partition *p = model_find_partition(m, o->topic, o->partition);
-    int64_t after = p == NULL ? MODEL_UNKNOWN : stable_target(spec, p, o, listed, previewed);
-    const struct uuid topic_id = p == NULL ? (struct uuid){0} : p->topic->id;
+    if (p == NULL) {
+        return "does not exist";
+    }
+    if (reset->target == TO_SHIFT && committed == MODEL_NONE) {
+        return "has no committed offset to shift";
+    }
+    if (!deletes && p->leader == MODEL_NO_BROKER) {
+        return "is offline, so its log offsets are unknown";
+    }
+    return !deletes && p->high_watermark == MODEL_DENIED
+               ? "has log offsets that this user may not read"
+               : NULL;
+}
+
+/* Adds a row. For TO_LIST, to->offset is the new offset, or MODEL_NONE to delete it. */
+static void add_row(struct planner *pl, const struct partition_offset *to)
+{
+    char safe[TEXT_MAX];
+    struct action_plan *plan = pl->plan;
+    const struct reset *reset = pl->spec->data;
+    const struct model_partition *p = model_find_partition(pl->model, to->topic, to->partition);
+    int64_t committed = committed_offset(pl->group, to->topic, to->partition);
+    bool deletes = reset->target == TO_NOTHING || to->offset == MODEL_NONE;
+    const char *blocker = find_blocker(reset, p, committed, deletes);
+    int64_t after = deletes ? MODEL_NONE : MODEL_UNKNOWN;
+    if (blocker != NULL && pl->blocker[0] == '\0') {
+        text_add(pl->blocker, "%s-%d %s", text_sanitize(to->topic, safe), (int)to->partition,
+                 blocker);
+    } else if (blocker == NULL && !deletes && model_known(p->log_start_offset) &&
+               model_known(p->high_watermark)) {
+        after = keep_previewed(pl, p, target_of(reset, p, committed, to->offset));
+    }
+    pl->waits = pl->waits || after == MODEL_UNKNOWN;
+    plan->change_count += after != committed;
     plan->rows[plan->row_count++] = (struct action_row){
-        .topic = arena_strdup(&plan->arena, o->topic),
-        .topic_id = topic_id,
-        .partition = o->partition,
-        .before = o->committed,
+        .topic = arena_strdup(&plan->arena, to->topic),
+        .topic_id = p == NULL ? (struct uuid){{0}} : p->topic->id,
+        .partition = to->partition,
+        .before = committed,
         .after = after,
         .data = p == NULL ? NULL : arena_dup(&plan->arena, &p->high_watermark, sizeof(int64_t))};
-    plan->change_count += after != o->committed;
-    if (p == NULL) {
-        return "Cannot reset: one of the partitions no longer exists. Reset each remaining topic "
-               "separately.";
-    }
-    if (after != MODEL_UNKNOWN) {
-        return NULL;
-    }
-    if (p->leader == MODEL_NO_BROKER) {
-        return "Cannot reset: one of the partitions is offline, so its log offsets are unknown.";
-    }
-    plan->pending = true;
-    return "Waiting for the log start and end offsets.";
 }
 
-/* Adds the selected partitions to the offset reset plan. This includes partitions without a
- * committed offset if a CSV file or an undo lists them. Returns NULL on success, or the reason why
- * the reset cannot run. */
-static const char *add_rows(struct action_plan *plan, const struct action_spec *spec,
-                            const struct model *m, const struct model_group *g,
-                            const struct action_plan *previewed)
+static void add_undo_rows(struct planner *pl)
 {
+    const struct journal_entry *entry = pl->spec->entry;
+    pl->plan->rows =
+        arena_array(&pl->plan->arena, (size_t)entry->row_count + 1, sizeof *pl->plan->rows);
+    for (int i = 0; i < entry->row_count; i++) {
+        const struct action_row *row = &entry->rows[i];
+        const struct model_partition *p =
+            model_find_partition(pl->model, row->topic, row->partition);
+        int64_t old = model_known(row->before) ? row->before : MODEL_NONE;
+        if (p == NULL || !uuid_equal(&p->topic->id, &row->topic_id)) {
+            action_leave_out(pl->plan, row->topic, row->partition, "the topic was deleted%s",
+                             p == NULL ? "" : " and recreated");
+        } else if (!undo_restores_number(pl->plan, row,
+                                         committed_offset(pl->group, row->topic, row->partition))) {
+            continue;
+        } else if (old != MODEL_NONE && model_known(p->high_watermark) &&
+                   clamp(old, p->log_start_offset, p->high_watermark) != old) {
+            action_leave_out(pl->plan, row->topic, row->partition,
+                             "its old offset, %" PRId64 ", is outside the log", old);
+        } else {
+            add_row(pl, &(struct partition_offset){row->topic, row->partition, old});
+        }
+    }
+}
+
+/* A topic on the command line restricts a file to that topic or its named partitions. */
+static bool is_in_scope(const struct action_spec *spec, const struct partition_offset *line)
+{
+    bool is_named =
+        spec->mark_count == 0 && (spec->partition < 0 || spec->partition == line->partition);
+    for (int i = 0; i < spec->mark_count; i++) {
+        is_named = is_named || spec->marks[i].number == line->partition;
+    }
+    return spec->topic[0] == '\0' || (is_named && strcmp(spec->topic, line->topic) == 0);
+}
+
+/* Lists the partitions that the command selects, with the offsets from its file. */
+static struct offset_list select_partitions(const struct planner *pl)
+{
+    const struct action_spec *spec = pl->spec;
     const struct reset *reset = spec->data;
-    const struct partition_offset *from = reset->list.items;
-    int count = from != NULL ? reset->list.count : g->offset_count;
-    const char *why = NULL;
-    plan->rows = arena_array(&plan->arena, (size_t)count + 1, sizeof *plan->rows);
-    for (int i = 0; i < count; i++) {
-        const struct model_offset *o =
-            from != NULL ? model_find_offset(g, g->offset_count, from[i].topic, from[i].partition)
-                         : &g->offsets[i];
-        struct model_offset none = {.committed = MODEL_NONE};
-        if (o == NULL) {
-            none.topic = from[i].topic;
-            none.partition = from[i].partition;
-            o = &none;
+    const struct model_topic *t = model_find_topic(pl->model, spec->topic);
+    const struct model_group *g = pl->group;
+    int most = reset->list.count + spec->mark_count + g->offset_count +
+               (t == NULL ? 0 : t->partition_count);
+    struct offset_list list = {arena_array(&pl->plan->arena, (size_t)most + 1, sizeof *list.items),
+                               0};
+    if (reset->target == TO_LIST) {
+        for (int i = 0; i < reset->list.count; i++) {
+            if (is_in_scope(spec, &reset->list.items[i])) {
+                list.items[list.count++] = reset->list.items[i];
+            }
         }
-        if (is_selected(spec, o)) {
-            const char *blocker =
-                add_row(plan, spec, m, o, from != NULL ? from[i].offset : 0, previewed);
-            why = blocker != NULL ? blocker : why;
+    } else if (spec->mark_count > 0) {
+        for (int i = 0; i < spec->mark_count; i++) {
+            list.items[list.count] =
+                (struct partition_offset){spec->marks[i].topic, spec->marks[i].number, 0};
+            list.count += spec->marks[i].number >= 0; /* Other rows are members. */
+        }
+    } else if (spec->partition >= 0) {
+        list.items[list.count++] = (struct partition_offset){spec->topic, spec->partition, 0};
+    } else if (spec->topic[0] != '\0') {
+        for (int i = 0; t != NULL && i < t->partition_count; i++) {
+            list.items[list.count++] =
+                (struct partition_offset){t->name, t->partitions[i].partition, 0};
+        }
+    } else {
+        for (int i = 0; i < g->offset_count; i++) {
+            list.items[list.count] =
+                (struct partition_offset){g->offsets[i].topic, g->offsets[i].partition, 0};
+            list.count += model_known(g->offsets[i].committed);
         }
     }
-    return why;
+    offset_list_sort(&list);
+    return list;
 }
 
-static void validate(struct action_plan *plan, const struct model_group *g, const char *why)
+static void add_rows(struct planner *pl)
 {
+    struct offset_list list = select_partitions(pl);
+    pl->plan->rows = arena_array(&pl->plan->arena, (size_t)list.count + 1, sizeof *pl->plan->rows);
+    for (int i = 0; i < list.count; i++) {
+        add_row(pl, &list.items[i]);
+    }
+}
+
+static void validate(const struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    const struct model_group *g = pl->group;
     char *notice = plan->notice;
     char safe[TEXT_MAX];
-    /* plan->pending means that log offsets are still being fetched. There is no point in waiting
-     * for them if the reset fails anyway, so clear the flag until the checks below have passed. */
-    bool waits = plan->pending;
-    plan->pending = false;
     if (model_group_is_share(g)) {
         text_add(notice, "Cannot reset: this is a share group. Use kafka-share-groups.sh.");
     } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
@@ -337,11 +403,18 @@ static void validate(struct action_plan *plan, const struct model_group *g, cons
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
                  g->member_count, action_plural(g->member_count));
-    } else if (plan->row_count == 0) {
-        text_add(notice, "Nothing to do: the group has no committed offsets for these partitions.");
-    } else if (why != NULL) {
-        plan->pending = waits;
-        text_add(notice, "%s", why);
+    } else if (plan->row_count == 0 && !pl->spec->undo) {
+        text_add(
+            notice, "Cannot reset: %s.",
+            ((const struct reset *)pl->spec->data)->target == TO_LIST
+                ? "the file does not list these partitions"
+                : "no partition is selected, and the group has no committed offsets. Name a topic");
+    } else if (pl->blocker[0] != '\0') {
+        text_add(notice, "Cannot reset: partition %s. Name the topic or partitions to reset.",
+                 pl->blocker);
+    } else if (pl->waits) {
+        plan->pending = true;
+        text_add(notice, "Waiting for the log start and end offsets.");
     } else if (plan->change_count == 0) {
         text_add(notice, "Nothing to do: all offsets are already at the target.");
         plan->already_applied = true;
@@ -350,19 +423,44 @@ static void validate(struct action_plan *plan, const struct model_group *g, cons
     }
 }
 
-/* When undoing a reset, warns about partitions that originally had no committed offset. The undo
- * only sends OffsetCommit, so it cannot delete their offsets again. */
-static void warn_created_offsets(char notice[TEXT_MAX], const struct journal_entry *from)
+/* Names the topics that a reset of all committed offsets covers only in part. */
+static void warn_uncommitted(struct action_plan *plan, const struct model *m)
 {
-    int created = 0;
-    for (int i = 0; i < from->row_count; i++) {
-        created += !model_known(from->rows[i].before) && model_known(from->rows[i].after);
+    char topics[TEXT_MAX] = "";
+    int missing = 0;
+    for (int i = 0; i < plan->row_count; i += action_rows_of_topic(plan, i)) {
+        const struct model_topic *t = model_find_topic(m, plan->rows[i].topic);
+        int count = t == NULL ? 0 : t->partition_count - action_rows_of_topic(plan, i);
+        if (count > 0 && strlen(topics) < TEXT_MAX / 4) {
+            text_add(topics, "%s%s", missing == 0 ? "" : ", ", t->name);
+        }
+        missing += MAX(count, 0);
     }
-    if (created > 0) {
-        text_add(notice,
-                 "%s%d partition%s had no committed offset before the reset. Undo keeps such "
-                 "offsets; delete them with `group reset GROUP none TOPIC-PARTITION`.",
-                 notice[0] == '\0' ? "" : " ", created, action_plural(created));
+    if (missing > 0) {
+        char safe[TEXT_MAX];
+        text_add(action_add_notice(plan),
+                 "Not reset: %d partition%s without a committed offset. Name a topic to reset all "
+                 "its partitions: %s.",
+                 missing, action_plural(missing), text_sanitize(topics, safe));
+    }
+}
+
+static void describe_scope(const struct action_spec *spec, char out[TEXT_MAX])
+{
+    const struct reset *reset = spec->data;
+    if (reset->target == TO_LIST || (spec->mark_count > 1 && spec->topic[0] != '\0')) {
+        text_add(out, "the partitions listed below");
+    } else if (spec->topic[0] != '\0') {
+        text_sanitize(spec->topic, out);
+        if (spec->partition >= 0) {
+            text_add(out, "-%d", (int)spec->partition);
+        }
+    } else if (spec->mark_count > 0) {
+        text_add(out, "the marked partitions");
+    } else {
+        /* A view whose rows are the group's partitions passes its marks even if there are none. */
+        text_add(out, "all committed offsets%s",
+                 spec->marks != NULL ? " (to reset fewer, mark rows with Space)" : "");
     }
 }
 
@@ -370,33 +468,37 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, const struct action_plan *previewed,
                        struct err_text *text)
 {
+    static const struct model_group new_group = {.members_state = MODEL_READ,
+                                                 .offsets_state = MODEL_READ};
     char safe[TEXT_MAX];
     char word[TEXT_MAX];
     const struct reset *reset = spec->data;
-    text_add(plan->title, "Reset the offsets of group %s", text_sanitize(spec->group, safe));
     const struct model_group *g = model_find_group(m, spec->group);
-    if (g == NULL) {
+    bool is_whole = reset->target != TO_LIST && spec->topic[0] == '\0' && spec->mark_count == 0;
+    struct planner pl = {plan, spec, m, g != NULL ? g : &new_group, .previewed = previewed};
+    text_add(plan->title, "Reset the offsets of group %s", text_sanitize(spec->group, safe));
+    if (g == NULL &&
+        (is_whole || reset->target == TO_NOTHING || m->parts[MODEL_GROUPS].state != MODEL_READ)) {
         action_set_missing_group_error(m, spec->group, text);
         return false;
     }
-    text_add(action_add_detail(plan, "group"), "%s, state %s, coordinator %d", safe,
-             g->state == NULL ? "unknown" : text_sanitize(g->state, word), (int)g->coordinator);
-    char *what = action_add_detail(plan, "scope");
-    text_add(what, "%s",
-             reset->target == TO_LIST ? "the partitions listed below"
-             : spec->marks != NULL    ? "the marked partitions"
-             : spec->topic[0] == '\0' ? "all committed offsets"
-                                      : "");
-    text_add(what, "%s", spec->topic[0] == '\0' ? "" : text_sanitize(spec->topic, word));
-    if (spec->partition >= 0) {
-        text_add(what, "-%d", (int)spec->partition);
+    if (g == NULL) {
+        text_add(action_add_detail(plan, "group"), "%s, which does not exist yet", safe);
+    } else {
+        text_add(action_add_detail(plan, "group"), "%s, state %s, coordinator %d", safe,
+                 g->state == NULL ? "unknown" : text_sanitize(g->state, word), (int)g->coordinator);
     }
-    target_text(spec, word);
-    text_add(action_add_detail(plan, "to"), "%s", word);
+    describe_scope(spec, action_add_detail(plan, "scope"));
+    target_text(spec, action_add_detail(plan, "to"));
     plan->phases = 1u << ACTION_PHASE_OFFSETS;
-    validate(plan, g, add_rows(plan, spec, m, g, previewed));
-    if (spec->undo) {
-        warn_created_offsets(plan->notice, spec->entry);
+    plan->data = g == NULL ? &new_group : NULL;
+    (spec->undo ? add_undo_rows : add_rows)(&pl);
+    validate(&pl);
+    if (g == NULL && plan->possible && !spec->undo) {
+        text_add(plan->notice, "The reset creates the group; check the spelling of its id.");
+    } else if (is_whole && reset->target != TO_NOTHING &&
+               (plan->possible || plan->already_applied)) {
+        warn_uncommitted(plan, m);
     }
     return true;
 }
@@ -404,8 +506,8 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
 static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     char number[TEXT_MAX];
-    int64_t end =
-        r->data == NULL ? MODEL_UNKNOWN : *(const int64_t *)r->data; /* The high watermark. */
+    /* The data of a row is the high watermark. */
+    int64_t end = r->data == NULL ? MODEL_UNKNOWN : *(const int64_t *)r->data;
     text_add(out, "offset %s", text_number(r->before, number));
     if (r->before == r->after) {
         text_add(out, " (unchanged)");
@@ -417,53 +519,106 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
     }
 }
 
-static void kafka_command(const struct action *a, struct bytes *out)
+/* These select the rows that OffsetCommit and OffsetDelete change. */
+static bool is_commit(const struct action_row *row)
 {
+    return row->after != row->before && row->after != MODEL_NONE;
+}
+
+static bool is_deletion(const struct action_row *row)
+{
+    return row->after != row->before && row->after == MODEL_NONE;
+}
+
+static bool has_row(const struct action_plan *plan, bool (*selects)(const struct action_row *row))
+{
+    bool found = false;
+    for (int i = 0; i < plan->row_count && !found; i++) {
+        found = selects(&plan->rows[i]);
+    }
+    return found;
+}
+
+/* Appends "--topic NAME:0,1,2" for each topic that has selected rows. */
+static void add_topic_options(const struct action_plan *plan,
+                              bool (*selects)(const struct action_row *row), struct bytes *out)
+{
+    const char *last = "";
+    for (int i = 0; i < plan->row_count; i++) {
+        const struct action_row *row = &plan->rows[i];
+        if (selects(row)) {
+            bool is_new = strcmp(last, row->topic) != 0;
+            if (is_new) {
+                kafka_command_option(out, "--topic", row->topic);
+            }
+            bytes_printf(out, "%c%d", is_new ? ':' : ',', (int)row->partition);
+            last = row->topic;
+        }
+    }
+}
+
+static void add_reset_options(const struct action *a, struct bytes *out)
+{
+    static const char *const options[] = {
+        [TO_EARLIEST] = "--to-earliest", [TO_LATEST] = "--to-latest",
+        [TO_OFFSET] = "--to-offset",     [TO_SHIFT] = "--shift-by",
+        [TO_CURRENT] = "--to-current",   [TO_TIME] = "--to-datetime"};
     const struct action_spec *spec = &a->spec;
     const struct reset *reset = spec->data;
     char time[TEXT_MAX];
-    kafka_command_begin(out, a, "kafka-consumer-groups.sh");
-    kafka_command_option(out, "--group", spec->group);
-    bytes_printf(out, " %s", reset->target == TO_NOTHING ? "--delete-offsets" : "--reset-offsets");
-    if (reset->target == TO_EARLIEST || reset->target == TO_LATEST) {
-        bytes_printf(out, " --to-%s", reset->target == TO_EARLIEST ? "earliest" : "latest");
-    } else if (reset->target == TO_OFFSET || reset->target == TO_SHIFT) {
-        bytes_printf(out, " --%s %" PRId64, reset->target == TO_OFFSET ? "to-offset" : "shift-by",
-                     reset->value);
+    if (reset->target == TO_LIST) {
+        bytes_printf(out, " --from-file <(printf '%%s\\n'");
+        for (int i = 0; i < a->plan.row_count; i++) {
+            const struct action_row *row = &a->plan.rows[i];
+            if (is_commit(row)) {
+                kafka_command_option(out, "", row->topic);
+                bytes_printf(out, ",%d,%" PRId64, (int)row->partition, row->after);
+            }
+        }
+        bytes_printf(out, ")");
+        return;
+    }
+    bytes_printf(out, " %s", options[reset->target]);
+    if (reset->target == TO_OFFSET || reset->target == TO_SHIFT) {
+        bytes_printf(out, " %" PRId64, reset->value);
     } else if (reset->target == TO_TIME) {
-        kafka_command_option(out, "--to-datetime", time_format_utc(reset->value, time));
-    } else if (reset->target == TO_LIST) {
-        bytes_printf(out, " --from-file FILE");
+        kafka_command_option(out, "", time_format_utc(reset->value, time));
     }
-    if (spec->marks != NULL) {
-        bytes_printf(out, " --topic TOPIC:PARTITION ...");
-    } else if (spec->topic[0] == '\0') {
-        bytes_printf(out, " --all-topics");
-    } else {
+    if (spec->mark_count > 0 || spec->partition >= 0) {
+        add_topic_options(&a->plan, is_commit, out);
+    } else if (spec->topic[0] != '\0') {
         kafka_command_option(out, "--topic", spec->topic);
+    } else {
+        bytes_printf(out, " --all-topics");
     }
-    if (spec->partition >= 0) {
-        bytes_printf(out, ":%d", (int)spec->partition);
-    }
-    bytes_printf(out, "%s", reset->target == TO_NOTHING ? "" : " --execute");
 }
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    if (has_row(&a->plan, is_commit)) {
+        kafka_command_begin(out, a, "kafka-consumer-groups.sh");
+        kafka_command_option(out, "--group", a->spec.group);
+        bytes_printf(out, " --reset-offsets");
+        add_reset_options(a, out);
+        bytes_printf(out, " --execute");
+    }
+    if (has_row(&a->plan, is_deletion)) {
+        kafka_command_begin(out, a, "kafka-consumer-groups.sh");
+        kafka_command_option(out, "--group", a->spec.group);
+        bytes_printf(out, " --delete-offsets");
+        add_topic_options(&a->plan, is_deletion, out);
+    }
+}
+
+struct sender {
+    const char *group;
+    int attempts; /* To reach the coordinator of a new group. */
+};
 
 static void add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
                        int16_t code)
 {
     admin_request_add_result(r, topic, partition, action_map_coordinator_error(code), wire_str(""));
-}
-
-static void read_commit_response(struct admin_request *r, const void *body)
-{
-    const struct offset_commit_response *from = body;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct offset_commit_response_topic *t = &from->topics.items[i];
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            add_result(r, t->name, t->partitions.items[j].partition_index,
-                       t->partitions.items[j].error_code);
-        }
-    }
 }
 
 static void read_delete_response(struct admin_request *r, const void *body)
@@ -476,6 +631,48 @@ static void read_delete_response(struct admin_request *r, const void *body)
             add_result(r, t->name, t->partitions.items[j].partition_index,
                        t->partitions.items[j].error_code);
         }
+    }
+}
+
+static void send_delete(struct admin_request *r, const char *group, const struct action_plan *plan)
+{
+    struct offset_delete_request *q = arena_alloc(&r->arena, sizeof *q);
+    wire_defaults(&wire_offset_delete_request, q);
+    q->group_id = wire_str(group);
+    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
+    for (int i = 0; i < plan->row_count; i++) {
+        const struct action_row *row = &plan->rows[i];
+        struct offset_delete_request_topic *t =
+            q->topics.count == 0 ? NULL : &q->topics.items[q->topics.count - 1];
+        if (!is_deletion(row)) {
+            continue;
+        }
+        if (t == NULL || !wire_str_is(t->name, row->topic)) {
+            t = &q->topics.items[q->topics.count++];
+            t->name = wire_str(row->topic);
+            t->partitions.items = arena_array(&r->arena, (size_t)action_rows_of_topic(plan, i),
+                                              sizeof *t->partitions.items);
+        }
+        t->partitions.items[t->partitions.count++].partition_index = row->partition;
+    }
+    r->read_response = read_delete_response;
+    admin_request_send(r, cluster_coordinator(group), WIRE_OFFSET_DELETE, INT16_MAX, q);
+}
+
+static void read_commit_response(struct admin_request *r, const void *body)
+{
+    const struct offset_commit_response *from = body;
+    for (int32_t i = 0; i < from->topics.count; i++) {
+        const struct offset_commit_response_topic *t = &from->topics.items[i];
+        for (int32_t j = 0; j < t->partitions.count; j++) {
+            add_result(r, t->name, t->partitions.items[j].partition_index,
+                       t->partitions.items[j].error_code);
+        }
+    }
+    /* An undo may also have to delete the offsets that the reset created. */
+    if (r->result.code == KAFKA_NONE && has_row(r->plan, is_deletion)) {
+        const struct sender *sender = r->data;
+        send_delete(r, sender->group, r->plan);
     }
 }
 
@@ -508,7 +705,7 @@ static void send_commit(struct admin_request *r, const char *group, const struct
     q->member_id = wire_str("");
     q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
     for (int i = 0; i < plan->row_count; i++) {
-        if (plan->rows[i].before != plan->rows[i].after) {
+        if (is_commit(&plan->rows[i])) {
             add_commit(r, q, plan, i);
         }
     }
@@ -520,37 +717,49 @@ static void send_commit(struct admin_request *r, const char *group, const struct
     admin_client_send(r->client, cluster_coordinator(group), &request);
 }
 
-static void send_delete(struct admin_request *r, const char *group, const struct action_plan *plan)
+static void probe_coordinator(void *ctx);
+
+static void on_probe(void *ctx, const struct client_result *from)
 {
-    struct offset_delete_request *q = arena_alloc(&r->arena, sizeof *q);
-    wire_defaults(&wire_offset_delete_request, q);
-    q->group_id = wire_str(group);
-    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
-    for (int i = 0; i < plan->row_count; i++) {
-        const struct action_row *row = &plan->rows[i];
-        struct offset_delete_request_topic *t =
-            q->topics.count == 0 ? NULL : &q->topics.items[q->topics.count - 1];
-        if (row->before == row->after) {
-            continue;
-        }
-        if (t == NULL || !wire_str_is(t->name, row->topic)) {
-            t = &q->topics.items[q->topics.count++];
-            t->name = wire_str(row->topic);
-            t->partitions.items = arena_array(&r->arena, (size_t)action_rows_of_topic(plan, i),
-                                              sizeof *t->partitions.items);
-        }
-        t->partitions.items[t->partitions.count++].partition_index = row->partition;
+    struct admin_request *r = ctx;
+    struct sender *sender = r->data;
+    const struct describe_groups_response *response = from->response;
+    int16_t code = response != NULL && response->groups.count > 0
+                       ? response->groups.items[0].error_code
+                       : from->kafka_error;
+    if ((code == KAFKA_COORDINATOR_NOT_AVAILABLE || code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+         code == KAFKA_NOT_COORDINATOR) &&
+        ++sender->attempts < ADMIN_TIMEOUT_MS / COORDINATOR_RETRY_MS) {
+        admin_client_defer(r->client, COORDINATOR_RETRY_MS, probe_coordinator, r);
+    } else {
+        send_commit(r, sender->group, r->plan);
     }
-    struct client_request request = admin_request_prepare(r, WIRE_OFFSET_DELETE, q);
-    r->read_response = read_delete_response;
-    request.timeout_ms = ADMIN_TIMEOUT_MS;
-    admin_client_send(r->client, cluster_coordinator(group), &request);
 }
 
-/* Sends OffsetCommit (KIP-122) or OffsetDelete (KIP-496). */
+/* The lookup of a cluster's first group creates __consumer_offsets. The commit is never repeated,
+ * so a read-only request waits until the coordinator has loaded. */
+static void probe_coordinator(void *ctx)
+{
+    struct admin_request *r = ctx;
+    const struct sender *sender = r->data;
+    struct describe_groups_request *body = arena_alloc(&r->arena, sizeof *body);
+    *ADMIN_ARRAY(r, body->groups, 1) = wire_str(sender->group);
+    struct client_request request =
+        client_request_of(WIRE_DESCRIBE_GROUPS, body, ADMIN_TIMEOUT_MS, on_probe, r);
+    admin_client_send(r->client, cluster_coordinator(sender->group), &request);
+}
+
+/* Sends OffsetCommit (KIP-122), OffsetDelete (KIP-496), or both. */
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    (a->plan.rows[0].after == MODEL_NONE ? send_delete : send_commit)(r, a->spec.group, &a->plan);
+    struct sender sender = {.group = a->spec.group};
+    bool is_new_group = a->plan.data != NULL;
+    r->data = arena_dup(&r->arena, &sender, sizeof sender);
+    if (is_new_group) {
+        probe_coordinator(r);
+    } else {
+        (has_row(&a->plan, is_commit) ? send_commit : send_delete)(r, a->spec.group, &a->plan);
+    }
 }
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
@@ -570,17 +779,14 @@ static const char *advice(int16_t code)
     case KAFKA_UNKNOWN_MEMBER_ID:
     case KAFKA_REBALANCE_IN_PROGRESS:
     case KAFKA_ILLEGAL_GENERATION:
-        return "A consumer has joined the group. Nothing was changed; stop the consumer "
-               "and retry.";
+        return "A consumer has joined the group. Nothing was changed; stop the consumer and retry.";
     case KAFKA_GROUP_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-        return "Resetting offsets requires the READ permission on the group and its "
-               "topics.";
+        return "Resetting offsets requires the READ permission on the group and its topics.";
     case KAFKA_COORDINATOR_NOT_AVAILABLE:
     case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
     case KAFKA_NOT_COORDINATOR:
-        return "The group coordinator is unavailable or loading. Nothing was changed; try "
-               "again in "
+        return "The group coordinator is unavailable or loading. Nothing was changed; try again in "
                "a few seconds.";
     default:
         return action_common_advice(code);
@@ -591,11 +797,9 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 {
     const struct model_group *g = model_find_group(m, a->spec.group);
     int matching = 0;
-    for (int i = 0; g != NULL && i < a->plan.row_count; i++) {
+    for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
-        const struct model_offset *o =
-            model_find_offset(g, g->offset_count, row->topic, row->partition);
-        matching += o == NULL ? row->after == MODEL_NONE : o->committed == row->after;
+        matching += committed_offset(g, row->topic, row->partition) == row->after;
     }
     text_add(now, "%d of %d partition%s at the target offset", matching, a->plan.row_count,
              action_plural(a->plan.row_count));
@@ -623,5 +827,6 @@ const struct action_ops action_reset = {
     .advice = advice,
     .verify = verify,
     .undo = undo,
+    .checks_topic_ids = true,
 };
 ACTION_REGISTER(action_reset);

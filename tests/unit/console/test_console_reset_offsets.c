@@ -88,11 +88,11 @@ static void test_impossible_plan_shows_reason(void **state)
 {
     (void)state;
     struct cluster_state cases[] = {defaults, defaults, defaults, defaults, defaults};
-    static const char *const typed[] = {"earliest", "earliest", "earliest", "50 a:0", "5 x"};
+    static const char *const typed[] = {"earliest", "earliest", "earliest", "50 a:0", "5 a:9"};
     static const char *const words[] = {
         "the group has 3 active members. Stop its consumers first",
-        "Waiting for the log start and end", "one of the partitions no longer exists",
-        "all offsets are already at the target", "the group has no committed offsets"};
+        "Waiting for the log start and end", "partition a-0 does not exist",
+        "all offsets are already at the target", "partition a-9 does not exist"};
     cases[0].members = 3;
     /* Resetting a group with active members must be rejected at once, even before the log offsets
      * are known. */

@@ -135,40 +135,59 @@ static void test_reset_cannot_be_resumed(void **state)
     action_spec_free(&spec);
 }
 
-/* If a partition had no committed offset before a reset, undoing the reset leaves its new offset in
- * place and warns the user. */
-static void test_undo_keeps_created_offsets(void **state)
+static void open_undo(struct action *a, uint64_t topic_id, int64_t old_offset)
+{
+    struct action_spec spec;
+    struct err_text why;
+    const struct model *m = model_of(defaults);
+    struct journal_entry *r = journal_entry_new();
+    r->kind = "reset";
+    r->group = "readers";
+    r->cluster_id = "5L6g3nShT-eMCtK--X86sw";
+    r->reversible = true;
+    r->phases = 1u << ACTION_PHASE_OFFSETS;
+    r->rows = arena_array(&r->arena, 2, sizeof *r->rows);
+    r->row_count = 2;
+    r->rows[0] =
+        (struct action_row){"a", 0, uuid_from_number(topic_id), .before = old_offset, .after = 50};
+    r->rows[1] =
+        (struct action_row){"a", 1, uuid_from_number(topic_id), .before = MODEL_NONE, .after = 51};
+    action_free(a);
+    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
+    assert_int_equal(action_open(a, m, "x", &spec, &why), ERR_NONE);
+    model_unref(m);
+}
+
+static void test_undo_restores_and_deletes_offsets(void **state)
+{
+    (void)state;
+    struct action a = {0};
+    open_undo(&a, 1, 70);
+    assert_true(panel_contains(&a, "a-0  offset 50 -> 70"));
+    assert_true(panel_contains(&a, "a-1  offset 51 -> none"));
+    assert_true(a.plan.possible);
+    open_undo(&a, 1, 5);
+    assert_true(panel_contains(&a, "a-0  left out: its old offset, 5, is outside the log"));
+    open_undo(&a, 9, 70);
+    assert_true(panel_contains(&a, "deleted and recreated"));
+    assert_false(a.plan.possible);
+    action_free(&a);
+}
+
+/* The group's own view passes its marks even if there are none. */
+static void test_whole_group_reset_mentions_marks(void **state)
 {
     (void)state;
     struct action a = {0};
     struct action_spec spec;
     struct err_text why;
-    struct journal_entry *r = journal_entry_new();
-    r->group = "readers";
-    r->reversible = true;
-    r->phases = 1u << ACTION_PHASE_OFFSETS;
-    r->rows = arena_array(&r->arena, 2, sizeof *r->rows);
-    r->row_count = 2;
-    r->rows[0] = (struct action_row){.topic = "a", .partition = 0, .before = 70, .after = 50};
-    r->rows[1] =
-        (struct action_row){.topic = "a", .partition = 1, .before = MODEL_NONE, .after = 51};
-    assert_int_equal(action_spec_replay(&spec, r, true, &why), ERR_NONE);
     const struct model *m = model_of(defaults);
-    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
-    assert_non_null(strstr(why.text, "another cluster"));
-    r->cluster_id = m->cluster_id;
-    /* Undo must fail if the saved topic id differs, which means that the topic was recreated. */
-    r->rows[0].topic_id = uuid_from_number(9);
-    assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NOT_FOUND);
-    assert_non_null(strstr(why.text, "deleted and recreated"));
-    r->rows[0].topic_id = uuid_from_number(1);
+    assert_int_equal(parse_reset(&spec, "latest", &why), ERR_NONE);
+    spec.marks = arena_alloc(&spec.arena, sizeof *spec.marks);
     assert_int_equal(action_open(&a, m, "x", &spec, &why), ERR_NONE);
+    assert_true(panel_contains(&a, "all committed offsets (to reset fewer, mark rows with Space)"));
+    assert_int_equal(a.plan.row_count, 4);
     model_unref(m);
-    assert_true(panel_contains(&a, "a-0  offset 50 -> 70"));
-    assert_true(panel_contains(&a,
-                               "1 partition had no committed offset before the reset. Undo keeps "
-                               "such offsets; delete them with `group reset GROUP none"));
-    assert_true(a.plan.possible);
     action_free(&a);
 }
 
@@ -180,7 +199,8 @@ int main(void)
         cmocka_unit_test(test_offset_deletion),
         cmocka_unit_test(test_shift_from_the_largest_offset),
         cmocka_unit_test(test_reset_cannot_be_resumed),
-        cmocka_unit_test(test_undo_keeps_created_offsets),
+        cmocka_unit_test(test_undo_restores_and_deletes_offsets),
+        cmocka_unit_test(test_whole_group_reset_mentions_marks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
