@@ -22,12 +22,12 @@
 extern const struct action_ops action_abort_transaction, action_acl_allow, action_acl_delete,
     action_acl_deny, action_balance_bytes, action_balance_leaders, action_broker_config,
     action_cluster_config, action_cordon, action_drain, action_elect, action_empty_dir,
-    action_evacuate, action_group_delete, action_move_dir, action_quota_delete, action_quota_set,
-    action_reassign, action_reset, action_restore, action_resume, action_set_leader,
-    action_skip_damage, action_spread, action_throttle, action_topic_config, action_topic_create,
-    action_topic_delete, action_topic_grow, action_topic_replicas, action_unclean, action_uncordon,
-    action_undo, action_unregister, action_user_create, action_user_delete,
-    action_user_set_password;
+    action_evacuate, action_group_config, action_group_delete, action_log_levels, action_move_dir,
+    action_quota_delete, action_quota_set, action_reassign, action_reset, action_restore,
+    action_resume, action_set_leader, action_skip_damage, action_spread, action_throttle,
+    action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
+    action_topic_replicas, action_unclean, action_uncordon, action_undo, action_unregister,
+    action_user_create, action_user_delete, action_user_set_password;
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
@@ -113,6 +113,9 @@ static const struct command commands[] = {
      .example = "2 message.max.bytes=4MiB"},
     {"broker list-loggers", "BROKER", "show a broker's log levels", .view = &view_loggers,
      .example = "2"},
+    {"broker set-log-level", "BROKER [LOGGER=]LEVEL...",
+     "change a broker's log level until it restarts; LEVEL is ERROR, WARN, INFO or DEBUG",
+     .action = &action_log_levels, .example = "2 DEBUG"},
     {"broker evacuate", "BROKER", "move leadership off a broker without moving data",
      .action = &action_evacuate, .example = "2"},
     {"broker restore", "BROKER", "move leadership back to an evacuated broker",
@@ -149,7 +152,8 @@ static const struct command commands[] = {
     {"topic describe-config", "TOPIC", "show a topic's settings", .view = &view_configs,
      .example = "orders"},
     {"topic alter-config", "TOPIC KEY[=VALUE]...",
-     "change a topic's settings; KEY without a value removes the override",
+     "change a topic's settings; KEY without a value removes the override. TOPIC may be a quoted "
+     "pattern such as 'orders.*'",
      .action = &action_topic_config, .confirm = "TOPIC when reducing retention",
      .example = "orders retention.ms=14d segment.bytes=256MiB"},
     {"topic tail", "TOPIC[-PARTITION] [FROM]",
@@ -215,6 +219,9 @@ static const struct command commands[] = {
      .action = &action_group_delete, .confirm = "GROUP", .example = "billing --confirm billing"},
     {"group describe-config", "GROUP", "show a group's settings", .view = &view_configs,
      .example = "billing"},
+    {"group alter-config", "GROUP KEY[=VALUE]...",
+     "change a group's settings; KEY without a value removes the override",
+     .action = &action_group_config, .example = "billing consumer.session.timeout.ms=60s"},
     {"group mute", "GROUP", "stop reporting the problems of a retired group on this machine",
      .run = mute_group_run, .prompt = prompt_commands_mute, .example = "billing"},
     {"group unmute", "GROUP", "report a muted group's problems again", .run = mute_group_run_unmute,

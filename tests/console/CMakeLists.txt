@@ -85,3 +85,9 @@ foreach(name what_if cluster_restart)
   set_tests_properties(console_${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow ENVIRONMENT
     "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>;SEQUENCE_PRODUCER=$<TARGET_FILE:sequence_producer>")
 endforeach()
+
+
+# The long interoperability suite runs the other cases.
+add_test(NAME console_admin_commands COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_admin_commands.py -v Reset)
+set_tests_properties(console_admin_commands PROPERTIES TIMEOUT 300 LABELS slow
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

@@ -221,6 +221,8 @@ long_tests() {
         Restart.test_killed_and_resumed Restart.test_five_brokers Restart.test_dedicated_controllers
     TIME_LIMIT=900 try console-undo python3 -B tests/console/test_undo.py Undo
     TIME_LIMIT=900 try console-kafka-undo env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_undo.py Undo
+    try console-admin python3 -B tests/console/test_admin_commands.py
+    TIME_LIMIT=600 try console-admin-kafka env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_admin_commands.py
     try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
 }
 

@@ -1,12 +1,21 @@
-/* Alters the configs of a topic or a broker, or the cluster-wide broker defaults. */
+/* Alters configs with IncrementalAlterConfigs (KIP-339): those of a topic, of all topics that match
+ * a pattern, of a group, of a broker or of the cluster, and a broker's log levels (KIP-412).
+ *
+ * A row is named after its config, or "TOPIC CONFIG" if the spec has a pattern. A sensitive value
+ * is only in the row's data, so that it reaches neither the screen nor the journal. */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/config_list.h"
+#include "console/model/command.h"
 #include "console/model/config_value.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
+enum { SET = 0, DELETE = 1 };
+
+#define HIDDEN "(hidden)"
 
 struct config_spec {
     struct config_list changes;
@@ -15,14 +24,17 @@ struct config_spec {
     bool cordons;
 };
 
-/* The data of a row: the values that apply without an override, such as "604800000 (default)". */
-struct inherited_values {
-    const char *before;
-    const char *after;
+struct config_row {
+    const char *topic; /* NULL unless the resource is a topic. */
+    struct config_change change;
+    bool is_sensitive;
+    /* The values that apply without an override, such as "604800000 (default)", or NULL. */
+    const char *inherited_before;
+    const char *inherited_after;
 };
 
 static const struct action_ops alter_configs;
-extern const struct action_ops action_cordon;
+extern const struct action_ops action_cordon, action_log_levels;
 
 static enum err parse_changes(struct action_spec *spec, const char *const args[], int count,
                               struct err_text *text)
@@ -45,6 +57,36 @@ static enum err parse_broker(struct action_spec *spec, const char *const args[],
     return e != ERR_NONE ? e : parse_changes(spec, args + 1, count - 1, text);
 }
 
+static enum err parse_group(struct action_spec *spec, const char *const args[], int count,
+                            struct err_text *text)
+{
+    enum err e = action_spec_set_group(spec, args[0], text);
+    return e != ERR_NONE ? e : parse_changes(spec, args + 1, count - 1, text);
+}
+
+static enum err parse_levels(struct action_spec *spec, const char *const args[], int count,
+                             struct err_text *text)
+{
+    struct config_list *list = &((struct config_spec *)spec->data)->changes;
+    list->items = arena_array(&spec->arena, (size_t)count, sizeof *list->items);
+    for (int i = 1; i < count; i++) {
+        char *level = arena_strdup(&spec->arena, args[i]);
+        const char *logger = strchr(level, '=') == NULL ? "root" : strsep(&level, "=");
+        for (char *c = level; *c != '\0'; c++) {
+            *c = (char)toupper((unsigned char)*c);
+        }
+        if (!command_list_contains("FATAL ERROR WARN INFO DEBUG TRACE", level)) {
+            err_set(
+                text,
+                "%.300s: expected [LOGGER=]LEVEL, with FATAL, ERROR, WARN, INFO, DEBUG or TRACE",
+                args[i]);
+            return ERR_INVALID;
+        }
+        list->items[list->count++] = (struct config_change){logger, level};
+    }
+    return action_spec_set_broker(spec, args[0], text);
+}
+
 static enum err parse_cordon(struct action_spec *spec, const char *const args[], int count,
                              struct err_text *text)
 {
@@ -59,11 +101,31 @@ static enum err parse_cordon(struct action_spec *spec, const char *const args[],
     return action_spec_set_broker(spec, args[0], text);
 }
 
+static enum config_resource resource_of(const struct action_spec *spec)
+{
+    return spec->ops == &action_log_levels ? CONFIG_RESOURCE_LOGGERS
+           : spec->topic[0] != '\0'        ? CONFIG_RESOURCE_TOPIC
+           : spec->group[0] != '\0'        ? CONFIG_RESOURCE_GROUP
+                                           : CONFIG_RESOURCE_BROKER;
+}
+
+/* Topic names cannot contain these characters. */
+static bool has_pattern(const struct action_spec *spec)
+{
+    return strpbrk(spec->topic, "*?[") != NULL;
+}
+
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     const struct config_spec *c = spec->data;
     scope->parts |= 1u << MODEL_SETTINGS;
-    poll_scope_add_settings(scope, spec->topic, spec->broker);
+    if (resource_of(spec) == CONFIG_RESOURCE_LOGGERS) {
+        poll_scope_add_loggers(scope, spec->broker);
+    } else if (resource_of(spec) == CONFIG_RESOURCE_GROUP) {
+        poll_scope_add_group_settings(scope, spec->group);
+    } else {
+        poll_scope_add_settings(scope, spec->topic, spec->broker);
+    }
     if (c->directory != NULL) {
         scope->parts |= 1u << MODEL_LOG_DIRS;
         scope->dir_contents[scope->dir_contents_count++] = spec->broker;
@@ -72,37 +134,21 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 
 static bool is_cluster_wide(const struct action_spec *spec)
 {
-    return spec->topic[0] == '\0' && spec->broker == MODEL_NO_BROKER;
+    return resource_of(spec) == CONFIG_RESOURCE_BROKER && spec->broker == MODEL_NO_BROKER;
 }
 
-/* Returns the current configs of the action's target, or NULL if they have not been read. Every
- * broker reports the cluster-wide defaults, so the first live broker supplies those. */
-static const struct model_settings *find_settings(const struct action_spec *spec,
+/* Returns the current configs of `topic` or, if that is NULL, of the spec's resource. Returns NULL
+ * if they have not been read. The first live broker supplies the cluster-wide defaults. */
+static const struct model_settings *find_settings(const struct action_spec *spec, const char *topic,
                                                   const struct model *m)
 {
-    if (spec->topic[0] != '\0') {
-        return model_find_settings(m, spec->topic, MODEL_NO_BROKER);
+    struct model_settings key = {topic, spec->group[0] != '\0' ? spec->group : NULL, spec->broker,
+                                 .loggers = resource_of(spec) == CONFIG_RESOURCE_LOGGERS};
+    for (int i = 0; is_cluster_wide(spec) && key.broker == MODEL_NO_BROKER && i < m->broker_count;
+         i++) {
+        key.broker = m->brokers[i].alive ? m->brokers[i].id : MODEL_NO_BROKER;
     }
-    int32_t broker = spec->broker;
-    for (int i = 0; broker == MODEL_NO_BROKER && i < m->broker_count; i++) {
-        broker = m->brokers[i].alive ? m->brokers[i].id : MODEL_NO_BROKER;
-    }
-    return model_find_settings(m, NULL, broker);
-}
-
-static enum err undo(struct action_spec *spec, struct err_text *text)
-{
-    struct config_list *list = &((struct config_spec *)spec->data)->changes;
-    (void)text;
-    list->items =
-        arena_array(&spec->arena, (size_t)spec->entry->row_count + 1, sizeof *list->items);
-    for (int i = 0; i < spec->entry->row_count; i++) {
-        const struct action_row *row = &spec->entry->rows[i];
-        if (row->skip_reason == NULL) {
-            list->items[list->count++] = (struct config_change){row->topic, row->from_text};
-        }
-    }
-    return ERR_NONE;
+    return model_find_settings_of(m, &key);
 }
 
 /* Parses a retention limit. A negative value means unlimited. */
@@ -151,60 +197,166 @@ static const char *inherited(struct action_plan *plan, const char *value, const 
 static const char *own_value(const struct action_spec *spec, const struct model_setting *now)
 {
     if (now == NULL || is_cluster_wide(spec)) {
-        return now == NULL ? NULL : now->cluster_value;
+        return now == NULL                                                  ? NULL
+               : now->sensitive && action_same_text(now->source, "cluster") ? HIDDEN
+                                                                            : now->cluster_value;
     }
-    bool elsewhere =
-        spec->topic[0] == '\0' && now->source != NULL && strcmp(now->source, "broker") != 0;
-    return now->set && !elsewhere ? now->value : NULL;
+    bool elsewhere = resource_of(spec) == CONFIG_RESOURCE_BROKER && now->source != NULL &&
+                     strcmp(now->source, "broker") != 0;
+    return !now->set || elsewhere ? NULL : now->sensitive ? HIDDEN : now->value;
 }
 
-/* Adds one config change to the plan. Returns NULL, or the reason why it is impossible. */
-static const char *add_setting(struct action_plan *plan, const struct action_spec *spec,
-                               const struct model_settings *s, const struct config_change *change,
-                               bool *loses_data)
+/* Returns a config's current state, or NULL if the resource has no such config. Brokers list the
+ * throttle rates and the configs of one listener only while they are set. */
+static const struct model_setting *find_setting(const struct action_spec *spec,
+                                                const struct model_settings *s, const char *key)
 {
-    const char *key = change->key;
-    const struct model_setting *now = model_find_setting(s, key);
-    /* Brokers list the replication throttle rates only while they are set. */
+    static const char prefix[] = "listener.name.";
     static const struct model_setting unset = {.source = "default"};
-    if (now == NULL && s->topic == NULL &&
-        (strcmp(key, "leader.replication.throttled.rate") == 0 ||
-         strcmp(key, DIR_MOVE_THROTTLE_CONFIG) == 0 ||
-         strcmp(key, "follower.replication.throttled.rate") == 0)) {
-        now = &unset;
+    static const struct model_setting unset_secret = {.source = "default", .sensitive = true};
+    const struct model_setting *now = model_find_setting(s, key);
+    if (now != NULL || resource_of(spec) != CONFIG_RESOURCE_BROKER) {
+        return now;
     }
-    const char *from = own_value(spec, now);
-    const char *to = change->value;
-    struct inherited_values *values = arena_alloc(&plan->arena, sizeof *values);
-    struct action_row *row = action_resource_row(plan, key, from, to);
-    row->data = values;
-    if (now == NULL) {
-        return "unknown config name";
+    if (strncmp(key, prefix, strlen(prefix)) == 0 && strchr(key + strlen(prefix), '.') != NULL) {
+        const struct model_setting *base =
+            model_find_setting(s, strchr(key + strlen(prefix), '.') + 1);
+        return base == NULL || base->sensitive ? &unset_secret : &unset;
     }
-    if (now->sensitive) {
-        return "the console does not change sensitive configs; use kafka-configs.sh";
+    return command_list_contains("leader.replication.throttled.rate "
+                                 "follower.replication.throttled.rate " DIR_MOVE_THROTTLE_CONFIG,
+                                 key)
+               ? &unset
+               : NULL;
+}
+
+struct planner {
+    struct action_plan *plan;
+    const struct action_spec *spec;
+    const struct model *model;
+    const struct config_list *changes;
+    const char *blocker; /* Why one of the configs cannot be altered, or NULL. */
+    bool loses_data;
+    bool removes_unlisted;
+};
+
+/* barnabasd has only the root logger, and treats Kafka's two outermost levels as their neighbours.
+ */
+static const char *effective_value(const struct model_settings *s, const char *value)
+{
+    bool is_barnabasd = s->loggers && s->count == 1;
+    return is_barnabasd && action_same_text(value, "TRACE")   ? "DEBUG"
+           : is_barnabasd && action_same_text(value, "FATAL") ? "ERROR"
+                                                              : value;
+}
+
+/* Adds one change of the resource that has the configs `s`. `t` is NULL unless that is a topic. */
+static void add_setting(struct planner *pl, const struct model_topic *t,
+                        const struct model_settings *s, struct config_change change)
+{
+    struct action_plan *plan = pl->plan;
+    const struct model_setting *now = find_setting(pl->spec, s, change.key);
+    const char *from = own_value(pl->spec, now);
+    const char *to = change.value = effective_value(s, change.value);
+    struct config_row *data = arena_alloc(&plan->arena, sizeof *data);
+    *data = (struct config_row){t == NULL ? NULL : arena_strdup(&plan->arena, t->name), change,
+                                .is_sensitive = now != NULL && now->sensitive};
+    struct action_row *row =
+        action_resource_row(plan,
+                            t != NULL && has_pattern(pl->spec)
+                                ? arena_printf(&plan->arena, "%s %s", t->name, change.key)
+                                : change.key,
+                            from, data->is_sensitive && to != NULL ? HIDDEN : to);
+    row->data = data;
+    row->topic_id = t == NULL ? row->topic_id : t->id;
+    /* barnabasd does not list the overrides from Apache Kafka whose names it does not know. */
+    if (now == NULL && to == NULL && !has_pattern(pl->spec)) {
+        row->from_text = "(not listed)";
+        pl->removes_unlisted = true;
+        return;
+    }
+    /* An override that a broker no longer knows is reported as read-only, but can be deleted. */
+    if (now == NULL || (now->read_only && (to != NULL || from == NULL))) {
+        pl->blocker = row->skip_reason =
+            now != NULL  ? "read-only config; edit the broker's config file and restart it"
+            : s->loggers ? "unknown logger; see `broker list-loggers`"
+                         : "unknown config name";
+        return;
     }
     /* A broker's own override hides the values that the other brokers use. */
-    struct model_setting shared = {.value = now->fallback, .read_only = now->read_only};
-    if (is_cluster_wide(spec) && now->source != NULL && strcmp(now->source, "broker") == 0) {
+    struct model_setting shared = {.value = now->fallback};
+    if (is_cluster_wide(pl->spec) && now->source != NULL && strcmp(now->source, "broker") == 0) {
         now = &shared;
     }
     if (from == NULL) {
-        values->before =
+        data->inherited_before =
             inherited(plan, now->value, now->source == NULL ? "inherited" : now->source);
     }
     if (to == NULL) {
-        values->after = inherited(plan, from != NULL ? now->fallback : now->value, "inherited");
+        data->inherited_after =
+            inherited(plan, from != NULL ? now->fallback : now->value, "inherited");
     }
-    row->detail = from == NULL ? values->before : values->after;
-    if (action_same_text(from, to)) {
+    row->detail = from == NULL ? data->inherited_before : data->inherited_after;
+    /* Setting a store's path again makes the broker reload it (KIP-226). */
+    bool reloads = to != NULL && !pl->spec->undo && strstr(change.key, "store.location") != NULL;
+    if (action_same_text(from, to) && !reloads) {
         row->skip_reason = "unchanged";
         plan->change_count--;
+    } else if (data->is_sensitive) {
+        plan->irreversible =
+            "brokers do not reveal sensitive values, and the journal does not keep them";
     } else {
-        *loses_data =
-            *loses_data || may_delete_records(key, now->value, to == NULL ? now->fallback : to);
+        pl->loses_data |=
+            may_delete_records(change.key, now->value, to == NULL ? now->fallback : to);
     }
-    return now->read_only ? "read-only config; edit the broker's config file and restart it" : NULL;
+}
+
+/* Returns the configs of `t` or of the spec's resource. If they are unavailable, returns NULL and
+ * makes the plan wait, fail, or leave out that one of several topics. */
+static const struct model_settings *require_settings(struct planner *pl,
+                                                     const struct model_topic *t)
+{
+    const struct model_settings *s = find_settings(pl->spec, t == NULL ? NULL : t->name, pl->model);
+    if (t != NULL && has_pattern(pl->spec) && s != NULL && s->error != NULL) {
+        action_leave_out(pl->plan, t->name, -1, "%s", s->error);
+        return NULL;
+    }
+    if ((s == NULL || s->read_ms == 0) && pl->plan->notice[0] == '\0') {
+        action_await_settings(pl->plan, s,
+                              t != NULL                    ? "the topic"
+                              : pl->spec->group[0] != '\0' ? "the group"
+                                                           : "the broker");
+    }
+    return s == NULL || s->read_ms == 0 ? NULL : s;
+}
+
+static void add_resource(struct planner *pl, const struct model_topic *t)
+{
+    const struct model_settings *s = require_settings(pl, t);
+    for (int i = 0; s != NULL && i < pl->changes->count; i++) {
+        add_setting(pl, t, s, pl->changes->items[i]);
+    }
+}
+
+static void add_undo_row(struct planner *pl, const struct action_row *original)
+{
+    char *key = arena_strdup(&pl->plan->arena, original->topic);
+    const char *topic = has_pattern(pl->spec) ? strsep(&key, " ") : pl->spec->topic;
+    const struct model_topic *t = model_find_topic(pl->model, topic);
+    if (original->skip_reason != NULL || key == NULL) {
+        return;
+    }
+    if (topic[0] != '\0' && (t == NULL || (!uuid_is_zero(&original->topic_id) &&
+                                           !uuid_equal(&t->id, &original->topic_id)))) {
+        action_leave_out(pl->plan, original->topic, -1, "the topic was deleted%s",
+                         t == NULL ? "" : " and recreated");
+        return;
+    }
+    const struct model_settings *s = require_settings(pl, t);
+    if (s != NULL && undo_restores_text(pl->plan, original,
+                                        own_value(pl->spec, find_setting(pl->spec, s, key)))) {
+        add_setting(pl, t, s, (struct config_change){key, original->from_text});
+    }
 }
 
 /* Computes the change of cordoned.log.dirs that cordons or uncordons the spec's directory. */
@@ -241,57 +393,110 @@ static bool derive_cordon(struct config_change *change, struct arena *arena,
     return true;
 }
 
+/* Returns the name that confirms the change, and completes the title. Returns NULL, with an error
+ * in `text`, if the resource does not exist. Sets *count to the number of resources. */
+static const char *name_resource(struct planner *pl, int *count, struct err_text *text)
+{
+    char safe[TEXT_MAX];
+    const struct action_spec *spec = pl->spec;
+    *count = spec->topic[0] == '\0';
+    for (int i = 0; spec->topic[0] != '\0' && i < pl->model->topic_count; i++) {
+        *count += model_topic_matches(&pl->model->topics[i], spec->topic);
+    }
+    if (*count == 0 && !spec->undo) {
+        err_set(text, has_pattern(spec) ? "no topic matches %s" : "topic %s does not exist",
+                spec->topic);
+        return NULL;
+    }
+    if (*count > POLL_MAX_TOPIC_SETTINGS) {
+        err_set(text, "%d topics match %s; use a pattern that matches at most %d", *count,
+                spec->topic, POLL_MAX_TOPIC_SETTINGS);
+        return NULL;
+    }
+    if (spec->broker != MODEL_NO_BROKER && action_find_broker(spec, pl->model, text) == NULL) {
+        return NULL;
+    }
+    const char *name = spec->topic[0] != '\0'   ? spec->topic
+                       : spec->group[0] != '\0' ? spec->group
+                       : is_cluster_wide(spec)
+                           ? "cluster"
+                           : arena_printf(&pl->plan->arena, "%d", (int)spec->broker);
+    text_add(pl->plan->title, "%s of %s %s",
+             resource_of(spec) == CONFIG_RESOURCE_LOGGERS ? "Set log levels" : "Alter configs",
+             has_pattern(spec)        ? "the topics that match"
+             : spec->topic[0] != '\0' ? "topic"
+             : spec->group[0] != '\0' ? "group"
+             : is_cluster_wide(spec)  ? "the"
+                                      : "broker",
+             text_sanitize(name, safe));
+    return name;
+}
+
+static void add_warnings(const struct planner *pl, const char *name)
+{
+    struct action_plan *plan = pl->plan;
+    int fewest_replicas = 0;
+    if (pl->loses_data) {
+        text_add(plan->notice, "This change may permanently delete existing records.");
+    }
+    if (pl->removes_unlisted) {
+        text_add(action_add_notice(plan),
+                 "The broker does not list one of these configs; check its spelling.");
+        plan->irreversible = "the broker did not report the old value";
+    }
+    if (pl->loses_data || pl->removes_unlisted) {
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
+    }
+    if (resource_of(pl->spec) == CONFIG_RESOURCE_LOGGERS) {
+        text_add(plan->notice, "The levels last until the broker restarts.");
+    }
+    if (has_pattern(pl->spec) && !pl->spec->undo) {
+        action_warn_hidden_topics(plan, pl->model);
+    }
+    for (int i = 0; i < plan->row_count; i++) {
+        const struct config_row *row = plan->rows[i].data;
+        const struct model_topic *t =
+            row->topic == NULL ? NULL : model_find_topic(pl->model, row->topic);
+        int replicas =
+            t == NULL || t->partition_count == 0 ? 0 : model_replication_factor(t->partitions);
+        fewest_replicas =
+            fewest_replicas == 0 || replicas < fewest_replicas ? replicas : fewest_replicas;
+    }
+    config_list_warn_min_isr(pl->changes, fewest_replicas, plan->notice);
+}
+
 static bool plan_changes(struct action_plan *plan, const struct action_spec *spec,
                          const struct config_list *list, const struct model *m,
                          struct err_text *text)
 {
-    char safe[TEXT_MAX];
-    const char *why = NULL;
-    bool loses_data = false;
-    bool topic = spec->topic[0] != '\0';
-    bool cluster = is_cluster_wide(spec);
-    const struct model_settings *s = find_settings(spec, m);
-    const struct model_topic *t = topic ? model_find_topic(m, spec->topic) : NULL;
-    const char *name = topic     ? spec->topic
-                       : cluster ? "cluster"
-                                 : arena_printf(&plan->arena, "%d", (int)spec->broker);
-    const struct uuid topic_id = t == NULL ? (struct uuid){0} : t->id;
-    if (topic ? t == NULL : !cluster && model_find_broker(m, spec->broker) == NULL) {
-        err_set(text, "%s %s does not exist", topic ? "topic" : "broker", name);
+    struct planner pl = {plan, spec, m, .changes = list};
+    int count = 0;
+    const char *name = name_resource(&pl, &count, text);
+    if (name == NULL) {
         return false;
     }
-    action_resource_begin(plan, list->count + 1);
-    text_add(plan->title, "Alter configs of %s %s",
-             topic     ? "topic"
-             : cluster ? "the"
-                       : "broker",
-             text_sanitize(name, safe));
-    if (s == NULL || s->read_ms == 0) {
-        action_await_settings(plan, s, topic ? "the topic" : "the broker");
-        return true;
+    action_resource_begin(plan, (spec->undo ? spec->entry->row_count : count * list->count) + 1);
+    for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {
+        add_undo_row(&pl, &spec->entry->rows[i]);
     }
-    for (int i = 0; i < list->count; i++) {
-        const char *blocker = add_setting(plan, spec, s, &list->items[i], &loses_data);
-        plan->rows[plan->row_count - 1].topic_id = topic_id;
-        if (blocker != NULL) {
-            plan->rows[plan->row_count - 1].skip_reason = blocker;
-            why = blocker;
+    for (int i = 0; !spec->undo && spec->topic[0] != '\0' && i < m->topic_count; i++) {
+        if (model_topic_matches(&m->topics[i], spec->topic)) {
+            add_resource(&pl, &m->topics[i]);
         }
     }
-    if (why != NULL) {
-        text_add(plan->notice, "Cannot alter configs: %s.", why);
+    if (!spec->undo && spec->topic[0] == '\0') {
+        add_resource(&pl, NULL);
+    }
+    if (plan->notice[0] != '\0') {
+        plan->row_count = plan->change_count = 0;
+    } else if (pl.blocker != NULL) {
+        text_add(plan->notice, "Cannot alter configs: %s.", pl.blocker);
     } else if (plan->change_count == 0) {
         text_add(plan->notice, "Nothing to do: the configs already have these values.");
         plan->already_applied = true;
     } else {
         plan->possible = true;
-    }
-    if (plan->possible && loses_data) {
-        text_add(plan->notice, "This change may permanently delete existing records.");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
-    }
-    if (plan->possible && t != NULL && t->partition_count > 0) {
-        config_list_warn_min_isr(list, model_replication_factor(&t->partitions[0]), plan->notice);
+        add_warnings(&pl, name);
     }
     return true;
 }
@@ -299,14 +504,21 @@ static bool plan_changes(struct action_plan *plan, const struct action_spec *spe
 static bool config_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                          char why[TEXT_MAX])
 {
-    const struct model_settings *s = find_settings(spec, m);
-    if (!action_cluster_fresh(spec, m, since_ms, why)) {
-        return false;
+    bool is_topic = resource_of(spec) == CONFIG_RESOURCE_TOPIC;
+    bool is_fresh = action_cluster_fresh(spec, m, since_ms, why);
+    for (int i = 0; is_fresh && i < (is_topic ? m->topic_count : 1); i++) {
+        if (is_topic && !model_topic_matches(&m->topics[i], spec->topic)) {
+            continue;
+        }
+        const struct model_settings *s =
+            find_settings(spec, is_topic ? m->topics[i].name : NULL, m);
+        bool has_failed = s != NULL && s->error != NULL;
+        if (has_failed && !has_pattern(spec)) {
+            text_add(why, "%s", s->error);
+        }
+        is_fresh = s != NULL && (s->read_ms >= since_ms || (has_failed && has_pattern(spec)));
     }
-    if (s != NULL && s->error != NULL) {
-        text_add(why, "%s", s->error);
-    }
-    return s != NULL && s->read_ms >= since_ms;
+    return is_fresh;
 }
 
 /* Appends a readable form of a duration or size, such as " = 7d" for 604800000. */
@@ -328,12 +540,12 @@ static void add_value(char out[TEXT_MAX], const char *key, const char *value, co
     add_readable_value(out, key, value == NULL ? "" : value);
 }
 
-static void config_row(const struct action_row *r, char out[TEXT_MAX])
+static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
-    const struct inherited_values *values = r->data;
-    add_value(out, r->topic, r->from_text, values->before);
+    const struct config_row *data = r->data;
+    add_value(out, data->change.key, r->from_text, data->inherited_before);
     text_add(out, " -> ");
-    add_value(out, r->topic, r->to_text, values->after);
+    add_value(out, data->change.key, r->to_text, data->inherited_after);
     text_add(out, "%s%s", r->skip_reason == NULL ? "" : ": ",
              r->skip_reason == NULL ? "" : r->skip_reason);
 }
@@ -341,15 +553,22 @@ static void config_row(const struct action_row *r, char out[TEXT_MAX])
 static bool verify_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    const struct model_settings *s = find_settings(&a->spec, m);
     int matching = 0;
-    for (int i = 0; s != NULL && i < a->plan.row_count; i++) {
+    for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
-        const struct model_setting *current = model_find_setting(s, row->topic);
-        const char *value = own_value(&a->spec, current);
-        text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
-                 value == NULL ? "not set" : text_sanitize(value, safe));
-        matching += action_same_text(value, row->to_text);
+        const struct config_row *data = row->data;
+        const struct model_settings *s = find_settings(&a->spec, data->topic, m);
+        const char *value =
+            s == NULL ? NULL : own_value(&a->spec, model_find_setting(s, data->change.key));
+        if (!has_pattern(&a->spec)) {
+            text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
+                     value == NULL ? "not set" : text_sanitize(value, safe));
+        }
+        matching += s != NULL && action_same_text(value, row->to_text);
+    }
+    if (has_pattern(&a->spec)) {
+        text_add(now, "%d of %d config%s as planned", matching, a->plan.row_count,
+                 action_plural(a->plan.row_count));
     }
     return matching == a->plan.row_count;
 }
@@ -361,7 +580,7 @@ static bool plan_config_or_cordon(struct action_plan *plan, const struct action_
 {
     char safe[TEXT_MAX];
     const struct model_broker *b = model_find_broker(m, spec->broker);
-    const struct model_settings *s = find_settings(spec, m);
+    const struct model_settings *s = find_settings(spec, NULL, m);
     const struct config_spec *c = spec->data;
     struct config_change change;
     (void)previewed;
@@ -378,88 +597,135 @@ static bool plan_config_or_cordon(struct action_plan *plan, const struct action_
     return valid;
 }
 
-/* Returns the changes that are not skipped. */
-static struct config_list list_changes(const struct action_plan *plan, struct arena *arena)
+static const char *topic_of(const struct action_row *row)
 {
-    struct config_list list = {arena_array(arena, (size_t)plan->row_count + 1, sizeof *list.items),
-                               0};
-    for (const struct action_row *row = plan->rows; row < plan->rows + plan->row_count; row++) {
-        if (row->skip_reason == NULL) {
-            list.items[list.count++] = (struct config_change){row->topic, row->to_text};
+    return ((const struct config_row *)row->data)->topic;
+}
+
+/* The consecutive rows of one resource. */
+struct resource_rows {
+    int end;
+    const char *name;           /* Empty for the cluster-wide defaults. */
+    struct config_list changes; /* Those that are not skipped. */
+    bool has_secret;
+};
+
+static struct resource_rows collect_resource(const struct action *a, int first, struct arena *arena)
+{
+    const struct action_spec *spec = &a->spec;
+    const struct action_row *rows = a->plan.rows;
+    struct resource_rows r = {first, .name = topic_of(&rows[first]) != NULL ? topic_of(&rows[first])
+                                             : spec->broker != MODEL_NO_BROKER
+                                                 ? arena_printf(arena, "%d", (int)spec->broker)
+                                                 : spec->group};
+    while (r.end < a->plan.row_count &&
+           action_same_text(topic_of(&rows[r.end]), topic_of(&rows[first]))) {
+        r.end++;
+    }
+    r.changes.items = arena_array(arena, (size_t)(r.end - first), sizeof *r.changes.items);
+    for (int i = first; i < r.end; i++) {
+        const struct config_row *data = rows[i].data;
+        if (rows[i].skip_reason == NULL) {
+            r.changes.items[r.changes.count++] = data->change;
+            r.has_secret |= data->is_sensitive && data->change.value != NULL;
         }
     }
-    return list;
+    return r;
 }
 
 static void kafka_command(const struct action *a, struct bytes *out)
 {
+    enum config_resource type = resource_of(&a->spec);
     struct arena scratch = {0};
-    struct config_list list = list_changes(&a->plan, &scratch);
-    kafka_command_begin(out, a, "kafka-configs.sh");
-    if (a->spec.topic[0] != '\0') {
-        kafka_command_option(out, "--alter --entity-type topics --entity-name", a->spec.topic);
-    } else if (is_cluster_wide(&a->spec)) {
-        bytes_printf(out, " --alter --entity-type brokers --entity-default");
-    } else {
-        bytes_printf(out, " --alter --entity-type brokers --entity-name %d", (int)a->spec.broker);
+    for (struct resource_rows r = {0}; r.end < a->plan.row_count;) {
+        r = collect_resource(a, r.end, &scratch);
+        if (r.changes.count == 0) {
+            continue;
+        }
+        kafka_command_begin(out, a, "kafka-configs.sh");
+        kafka_command_option(out, "--alter --entity-type",
+                             type == CONFIG_RESOURCE_TOPIC     ? "topics"
+                             : type == CONFIG_RESOURCE_GROUP   ? "groups"
+                             : type == CONFIG_RESOURCE_LOGGERS ? "broker-loggers"
+                                                               : "brokers");
+        if (is_cluster_wide(&a->spec)) {
+            bytes_printf(out, " --entity-default");
+        } else {
+            kafka_command_option(out, "--entity-name", r.name);
+        }
+        if (r.has_secret) {
+            bytes_printf(out, " --add-config-file FILE");
+        } else {
+            config_list_add_options(&r.changes, out);
+        }
     }
-    config_list_add_options(&list, out);
     arena_free(&scratch);
 }
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    const struct action_spec *spec = &a->spec;
-    bool one_broker = spec->topic[0] == '\0' && spec->broker != MODEL_NO_BROKER;
-    struct config_list list = list_changes(&a->plan, &r->arena);
     struct incremental_alter_configs_request *body = arena_alloc(&r->arena, sizeof *body);
-    struct incremental_alter_configs_request_resource *to = ADMIN_ARRAY(r, body->resources, 1);
-    to->resource_type = spec->topic[0] != '\0' ? RESOURCE_TOPIC : RESOURCE_BROKER;
-    /* An empty broker name selects the cluster-wide defaults. */
-    to->resource_name =
-        wire_str(one_broker ? arena_printf(&r->arena, "%d", (int)spec->broker) : spec->topic);
-    ADMIN_ARRAY(r, to->configs, list.count);
-    for (int i = 0; i < list.count; i++) {
-        const char *value = list.items[i].value;
-        to->configs.items[i] = (struct incremental_alter_configs_request_config){
-            .name = wire_str(list.items[i].key),
-            .config_operation = value == NULL ? DELETE : SET,
-            .value = value == NULL ? WIRE_STR_NULL : wire_str(value)};
+    ADMIN_ARRAY(r, body->resources, a->plan.row_count);
+    body->resources.count = 0;
+    for (struct resource_rows rows = {0}; rows.end < a->plan.row_count;) {
+        rows = collect_resource(a, rows.end, &r->arena);
+        struct incremental_alter_configs_request_resource *to =
+            &body->resources.items[body->resources.count];
+        body->resources.count += rows.changes.count > 0;
+        to->resource_type = (int8_t)resource_of(&a->spec);
+        to->resource_name = wire_str(rows.name);
+        ADMIN_ARRAY(r, to->configs, rows.changes.count);
+        for (int i = 0; i < rows.changes.count; i++) {
+            const struct config_change *c = &rows.changes.items[i];
+            to->configs.items[i] = (struct incremental_alter_configs_request_config){
+                .name = wire_str(c->key),
+                .config_operation = c->value == NULL ? DELETE : SET,
+                .value = c->value == NULL ? WIRE_STR_NULL : wire_str(c->value)};
+        }
     }
     body->validate_only = r->validate_only;
-    /* A broker's configs must be sent to that broker. */
-    admin_request_send(r, one_broker ? cluster_broker(spec->broker) : cluster_any(),
-                       WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, body);
+    r->data = arena_dup(&r->arena, &body->resources.count, sizeof body->resources.count);
+    /* A broker's configs and log levels must be sent to that broker. */
+    admin_request_send(
+        r, a->spec.broker != MODEL_NO_BROKER ? cluster_broker(a->spec.broker) : cluster_any(),
+        WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, body);
 }
 
+/* The changes of one resource succeed or fail together. */
 static void read_response(struct admin_request *r, const void *body)
 {
     const struct incremental_alter_configs_response *response = body;
-    if (response->responses.count == 1) {
-        admin_request_set_result(r, response->responses.items[0].error_code,
-                                 response->responses.items[0].error_message);
+    int32_t requested = *(const int32_t *)r->data;
+    if (requested == 1 && response->responses.count == 1) {
+        admin_request_set_result(r, response->responses.items->error_code,
+                                 response->responses.items->error_message);
+    }
+    for (int32_t i = 0; requested > 1 && i < MIN(response->responses.count, requested); i++) {
+        const struct incremental_alter_configs_response_response *result =
+            &response->responses.items[i];
+        for (int k = 0; k < r->plan->row_count; k++) {
+            const struct action_row *row = &r->plan->rows[k];
+            if (row->skip_reason == NULL && wire_str_is(result->resource_name, topic_of(row))) {
+                admin_request_add_row_result(r, k, result->error_code, result->error_message);
+            }
+        }
     }
 }
 
-static const struct action_ops alter_configs = {
-    .name = "config",
-    .data_size = sizeof(struct config_spec),
-    .poll_scope = poll_scope,
-    .is_fresh = config_fresh,
-    .plan = plan_config_or_cordon,
-    .row = config_row,
-    .kafka_command = kafka_command,
-    .send = send_request,
-    .read_response = read_response,
-    .can_validate = true,
-    .verify = verify_config,
-    .state_label = "settings",
-    .failed = "Config change failed",
-    .api = "IncrementalAlterConfigs",
-    .undo = undo,
-};
-ACTION_REGISTER(alter_configs);
+#define SHARED_OPERATIONS                                                                          \
+    .data_size = sizeof(struct config_spec), .poll_scope = poll_scope, .is_fresh = config_fresh,   \
+    .plan = plan_config_or_cordon, .row = format_row, .kafka_command = kafka_command,              \
+    .send = send_request, .read_response = read_response, .can_validate = true,                    \
+    .verify = verify_config, .state_label = "settings", .failed = "Config change failed",          \
+    .api = "IncrementalAlterConfigs", .undo = action_replan, .checks_topic_ids = true
 
+static const struct action_ops alter_configs = {.name = "config", SHARED_OPERATIONS};
+ACTION_REGISTER(alter_configs);
+const struct action_ops action_log_levels = {
+    .name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
+ACTION_REGISTER(action_log_levels);
+
+const struct action_ops action_group_config = {.parse = parse_group};
 const struct action_ops action_cluster_config = {.parse = parse_changes};
 const struct action_ops action_broker_config = {.parse = parse_broker};
 const struct action_ops action_topic_config = {.parse = parse_topic};

@@ -1,0 +1,145 @@
+"""Tests the commands that replace Kafka's administration tools. The expected results are those of the 4.4.0 tools.
+
+Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
+"""
+import glob
+import json
+import os
+import struct
+import subprocess
+import time
+import unittest
+
+import apache_kafka_fixture
+import cluster_fixture
+from kafka_client import Conn, text
+from record_batch_builder import batch_of
+from workload_fixture import by_topic, read_by_topic
+
+IS_KAFKA = bool(apache_kafka_fixture.JARS)
+Cluster = apache_kafka_fixture.ApacheCluster if IS_KAFKA else cluster_fixture.Cluster
+LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH, EARLIEST = 2, 8, 9, -2
+
+
+class AdminTest(unittest.TestCase):
+    """The tests of a class share one node."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Cluster(1, 'offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1',
+                              'group.initial.rebalance.delay.ms=0')
+        cls.addClassCleanup(cls.cluster.close)
+        cls.conn = Conn(cls.cluster.start().bootstrap)
+        cls.addClassCleanup(cls.conn.sock.close)
+
+    def barnabas(self, *args, status=0):
+        """Runs a command, checks its exit status, and returns all its output."""
+        done = subprocess.run([cluster_fixture.BARNABAS, '-b', self.cluster.bootstrap, *args], capture_output=True, text=True,
+                              timeout=120, env=dict(os.environ, XDG_STATE_HOME=self.cluster.root))
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout if '--format' in args else done.stdout + done.stderr
+
+    def json(self, *args, status=0):
+        return json.loads(self.barnabas(*args, '--format', 'json', status=status))
+
+    def create(self, topic, *record_counts, **configs):
+        """Creates a topic with one partition for each count, and fills it."""
+        self.assertEqual(self.conn.create_topic(topic, len(record_counts), 1,
+                                                [(key.replace('_', '.'), value) for key, value in configs.items()]), 0)
+        for partition, count in enumerate(record_counts):
+            self.append(topic, partition, count)
+
+    def append(self, topic, partition, count):
+        batch = batch_of([b'value'] * count, keys=[b'key'] * count)
+        self.cluster.until('the append', lambda: self.conn.produce(topic, {partition: batch})[partition][0] == 0)
+
+    def log_starts(self, topic, count):
+        body = struct.pack('>i', -1) + by_topic({(topic, partition): struct.pack('>q', EARLIEST) for partition in range(count)})
+        response = self.conn.request(LIST_OFFSETS, 1, body)
+        return [offset for _, (_, _, offset) in sorted(read_by_topic(response, lambda: response.take('hqq')).items())]
+
+    def committed(self, group, topic, count):
+        partitions = struct.pack('>i', 1) + text(topic) + struct.pack('>%di' % (count + 1), count, *range(count))
+        response = self.conn.request(OFFSET_FETCH, 1, text(group) + partitions)
+        rows = read_by_topic(response, lambda: (response.take('q'), response.text(), response.take('h')))
+        return [offset for _, (offset, _, _) in sorted(rows.items())]
+
+    def commit(self, group, topic, partition, offset):
+        body = text(group) + struct.pack('>i', -1) + text('') + struct.pack('>q', -1)
+        response = self.conn.request(OFFSET_COMMIT, 2, body + by_topic({(topic, partition): struct.pack('>q', offset) + text('')}))
+        self.assertEqual(read_by_topic(response, lambda: response.take('h')), {(topic, partition): 0})
+
+    def setting(self, noun, name, key):
+        return next(row['value'] for row in self.json(noun, 'describe-config', name) if row['name'] == key)
+
+
+class Reset(AdminTest):
+    def test_new_group_and_partitions_without_commit(self):
+        self.create('orders', 5, 6, 7)
+        self.assertIn('does not exist', self.barnabas('group', 'reset', 'billing', 'earliest', status=1))
+        self.assertIn('does not exist', self.barnabas('group', 'reset', 'billing', 'earliest', 'missing', status=1))
+        self.assertIn('orders-3 does not exist', self.barnabas('group', 'reset', 'billing', '1', 'orders:0,3', status=1))
+        # This is the cluster's first group, so __consumer_offsets does not exist either.
+        self.assertIn('creates the group', self.barnabas('group', 'reset', 'billing', '2', 'orders-0'))
+        self.assertIn('orders-1 has no committed offset to shift', self.barnabas('group', 'reset', 'billing', '+1', 'orders', status=1))
+        self.assertIn('Not reset: 2 partitions', self.barnabas('group', 'reset', 'billing', 'latest', '--dry-run'))
+        self.assertIn('orders-1  offset none -> 6', self.barnabas('group', 'reset', 'billing', 'current', 'orders', '--dry-run'))
+        self.assertEqual(self.committed('billing', 'orders', 3), [2, -1, -1])
+        self.barnabas('group', 'reset', 'billing', 'earliest', 'orders')
+        self.assertEqual(self.committed('billing', 'orders', 3), [0, 0, 0])
+        self.commit('billing', 'orders', 2, 4)
+        self.assertIn('orders-2  left out', self.barnabas('change', 'undo', 'last', status=1))
+        self.assertEqual(self.committed('billing', 'orders', 3), [2, -1, 4])
+
+
+class Configs(AdminTest):
+    def test_pattern(self):
+        for topic in 'logs.a', 'logs.b', 'logs.c', 'other':
+            self.create(topic, 1, **({'retention_ms': '1000000'} if topic == 'logs.b' else {}))
+        self.assertIn('no topic matches', self.barnabas('topic', 'alter-config', 'none*', 'retention.ms=1d', status=1))
+        self.assertNotIn('__', self.barnabas('topic', 'alter-config', '*', 'retention.ms=1d', '--dry-run'))
+        self.assertIn('--confirm logs.*', self.barnabas('topic', 'alter-config', 'logs.*', 'retention.ms=1d', status=1))
+        result = self.json('topic', 'alter-config', 'logs.*', 'retention.ms=1d', '--confirm', 'logs.*')
+        self.assertEqual(result['done'], 3)
+        self.barnabas('topic', 'alter-config', 'logs.c', 'retention.ms=2d')
+        self.assertIn('logs.c retention.ms  left out', self.barnabas('change', 'undo', result['id'], '--confirm', 'logs.*', status=1))
+        self.assertEqual([self.setting('topic', topic, 'retention.ms') for topic in ('logs.a', 'logs.b', 'logs.c', 'other')],
+                         ['604800000', '1000000', '172800000', '604800000'])
+
+    def test_group(self):
+        key = 'consumer.session.timeout.ms'
+        self.assertIn('validation', self.barnabas('group', 'alter-config', 'billing', key + '=1', '--dry-run', status=1))
+        self.assertIn('--entity-type groups --entity-name billing', self.barnabas('group', 'alter-config', 'billing', key + '=50s'))
+        self.assertEqual([self.setting('group', group, key) for group in ('billing', 'other')], ['50000', '45000'])
+        self.barnabas('change', 'undo', 'last')
+        self.assertEqual(self.setting('group', 'billing', key), '45000')
+
+    def test_log_level(self):
+        def level():
+            return next(row['value'] for row in self.json('broker', 'list-loggers', '1') if row['name'] == 'root')
+        before = level()
+        self.barnabas('broker', 'set-log-level', '1', 'LOUD', status=2)
+        self.assertIn('unknown logger', self.barnabas('broker', 'set-log-level', '1', 'nothing=WARN', status=1))
+        self.barnabas('broker', 'set-log-level', '1', 'warn', '--dry-run')
+        self.assertEqual(level(), before)
+        self.barnabas('broker', 'set-log-level', '1', 'warn')
+        self.assertEqual(level(), 'WARN')
+        self.barnabas('change', 'undo', 'last')
+        self.assertEqual(level(), before)
+
+    def test_secret_is_neither_shown_nor_journaled(self):
+        key = 'listener.name.plaintext.ssl.keystore.password'
+        output = self.barnabas('broker', 'alter-config', '1', key + '=hunter2')
+        self.assertIn(key + ' = (hidden)', output)
+        journal = [cluster_fixture.read(path) for path in glob.glob(self.cluster.root + '/**/*.jsonl', recursive=True)]
+        self.assertIn(key, ''.join(journal))
+        self.assertNotIn('hunter2', output + ''.join(journal))
+        self.assertIn('cannot be undone', self.barnabas('change', 'undo', 'last', status=1))
+        self.assertIn(key + ' = not set', self.barnabas('broker', 'alter-config', '1', key))
+
+    def test_removing_an_unlisted_config_needs_confirmation(self):
+        self.assertIn('check its spelling', self.barnabas('broker', 'alter-config', '1', 'plugin.option', status=1))
+
+
+if __name__ == '__main__':
+    unittest.main()
