@@ -26,8 +26,8 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_quota_delete, action_quota_set, action_reassign, action_reset, action_restore,
     action_resume, action_set_leader, action_skip_damage, action_spread, action_throttle,
     action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
-    action_topic_replicas, action_unclean, action_uncordon, action_undo, action_unregister,
-    action_user_create, action_user_delete, action_user_set_password;
+    action_topic_replicas, action_topic_truncate, action_unclean, action_uncordon, action_undo,
+    action_unregister, action_user_create, action_user_delete, action_user_set_password;
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
@@ -145,6 +145,10 @@ static const struct command commands[] = {
      .example = "orders 6 3 retention.ms=7d"},
     {"topic delete", "TOPIC", "delete a topic and all its records", .action = &action_topic_delete,
      .confirm = "TOPIC", .example = "orders --confirm orders"},
+    {"topic truncate", "TOPIC[-PARTITION] [TO]",
+     "delete the records before TO, which is an offset, a time such as 14:30 or 7d (ago), or by "
+     "default latest",
+     .action = &action_topic_truncate, .confirm = "TOPIC", .example = "orders 7d --confirm orders"},
     {"topic add-partitions", "TOPIC TOTAL", "increase a topic's partition count to TOTAL",
      .action = &action_topic_grow, .confirm = "TOPIC", .example = "orders 12 --confirm orders"},
     {"topic set-replicas", "TOPIC COUNT", "change a topic's replication factor",

@@ -88,6 +88,6 @@ endforeach()
 
 
 # The long interoperability suite runs the other cases.
-add_test(NAME console_admin_commands COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_admin_commands.py -v Reset)
+add_test(NAME console_admin_commands COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_admin_commands.py -v Reset Truncate)
 set_tests_properties(console_admin_commands PROPERTIES TIMEOUT 300 LABELS slow
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

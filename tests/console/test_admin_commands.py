@@ -141,5 +141,37 @@ class Configs(AdminTest):
         self.assertIn('check its spelling', self.barnabas('broker', 'alter-config', '1', 'plugin.option', status=1))
 
 
+class Truncate(AdminTest):
+    def test_offsets(self):
+        self.create('orders', 10, 4)
+        preview = self.barnabas('topic', 'truncate', 'orders', '--dry-run')
+        self.assertIn('orders-0  log start offset 0 -> 10', preview)
+        self.assertIn('{"topic":"orders","partition":1,"offset":4}', preview)
+        self.assertIn('--confirm orders', self.barnabas('topic', 'truncate', 'orders', status=1))
+        self.assertIn('orders-1 ends at offset 4', self.barnabas('topic', 'truncate', 'orders', '5', '--confirm', 'orders', status=1))
+        self.assertEqual(self.log_starts('orders', 2), [0, 0])
+        self.assertEqual(self.json('topic', 'truncate', 'orders-0', '5', '--confirm', 'orders')['done'], 1)
+        self.assertEqual(self.log_starts('orders', 2), [5, 0])
+        self.assertIn('Nothing to do', self.barnabas('topic', 'truncate', 'orders:0', '3'))
+        self.barnabas('topic', 'truncate', 'orders', '--confirm', 'orders')
+        self.assertEqual(self.log_starts('orders', 2), [10, 4])
+        self.assertIn('cannot be undone', self.barnabas('change', 'undo', 'last', status=1))
+
+    def test_time(self):
+        self.create('events', 3, 2)
+        boundary = int(time.time()) + 1
+        self.cluster.until('the next second', lambda: time.time() > boundary)
+        self.append('events', 0, 4)
+        self.barnabas('topic', 'truncate', 'events', time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(boundary)), '--confirm', 'events')
+        self.assertEqual(self.log_starts('events', 2), [3, 2])
+
+    def test_mistakes(self):
+        self.create('compacted', 3, cleanup_policy='compact')
+        self.assertIn('cleanup.policy', self.barnabas('topic', 'truncate', 'compacted', '--dry-run', status=1))
+        self.assertIn('does not exist', self.barnabas('topic', 'truncate', 'missing', status=1))
+        self.assertIn('does not exist', self.barnabas('topic', 'truncate', 'compacted:1', status=1))
+        self.assertIn('expected', self.barnabas('topic', 'truncate', 'compacted', 'soon', status=2))
+
+
 if __name__ == '__main__':
     unittest.main()

@@ -1,0 +1,279 @@
+/* Deletes the records of a topic or partition that precede an offset or a time, by raising the log
+ * start offset (KIP-107). Each row holds a partition's old and new log start offset. */
+#include <inttypes.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "console/actions/engine/action_ops.h"
+#include "console/model/config_value.h"
+#include "console/model/time_format.h"
+
+/* The first record to keep. If both values are MODEL_NONE, all records are deleted. */
+struct truncation {
+    int64_t offset;
+    int64_t time_ms;
+};
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    struct truncation *to = spec->data;
+    *to = (struct truncation){MODEL_NONE, MODEL_NONE};
+    if (count > 1 && config_value_number(args[1]) >= 0) {
+        to->offset = config_value_number(args[1]);
+    } else if (count > 1 && strcmp(args[1], "latest") != 0 &&
+               (!time_parse(args[1], spec->now_ms, &to->time_ms) || to->time_ms <= 0)) {
+        err_set(text, "%.300s: expected latest, an offset, or a time such as " TIME_FORMAT_USAGE,
+                args[1]);
+        return ERR_INVALID;
+    }
+    return action_spec_set_topic(spec, args[0], text);
+}
+
+static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+{
+    bool is_missing =
+        action_spec_split_topic(spec, m) && action_find_partition(spec, m, text) == NULL;
+    return is_missing ? ERR_NOT_FOUND : ERR_NONE;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    const struct truncation *to = spec->data;
+    scope->parts |= 1u << MODEL_SETTINGS;
+    poll_scope_add_settings(scope, spec->topic, MODEL_NO_BROKER);
+    poll_scope_add_partition(scope, spec->topic, spec->partition);
+    scope->at_ms = model_known(to->time_ms) ? to->time_ms : 0;
+}
+
+/* Returns the offset of the first record to keep, or MODEL_UNKNOWN. */
+static int64_t find_new_start(const struct truncation *to, const struct model_partition *p)
+{
+    if (!model_known(p->log_start_offset) || !model_known(p->high_watermark) ||
+        (model_known(to->time_ms) && p->found_for_ms != to->time_ms)) {
+        return MODEL_UNKNOWN;
+    }
+    if (model_known(to->time_ms) && model_known(p->found_offset)) {
+        return MIN(p->found_offset, p->high_watermark);
+    }
+    return model_known(to->offset) ? to->offset : p->high_watermark;
+}
+
+/* Adds a row for `p`, or sets the plan's notice if that prevents the whole truncation. */
+static void add_partition(struct action_plan *plan, const struct truncation *to,
+                          const struct model_partition *p, const struct action_plan *previewed)
+{
+    int64_t start = find_new_start(to, p);
+    if (p->leader == MODEL_NO_BROKER || p->high_watermark == MODEL_DENIED) {
+        action_leave_out(plan, p->topic->name, p->partition, "%s",
+                         p->leader == MODEL_NO_BROKER ? "the partition is offline"
+                                                      : "this user may not read its offsets");
+        return;
+    }
+    if (!model_known(start)) {
+        plan->pending = true;
+        text_add(plan->notice, "Waiting for the offsets of partition %d from broker %d.",
+                 (int)p->partition, (int)p->leader);
+        return;
+    }
+    if (start > p->high_watermark) {
+        text_add(plan->notice, "Cannot truncate: %s-%d ends at offset %" PRId64 ".", p->topic->name,
+                 (int)p->partition, p->high_watermark);
+        return;
+    }
+    int index = plan->row_count;
+    struct action_row *row = action_add_partition(plan, p);
+    row->data = arena_dup(&plan->arena, &p->leader, sizeof p->leader);
+    row->detail = arena_printf(&plan->arena, "leader %d", (int)p->leader);
+    row->before = p->log_start_offset;
+    row->after = MAX(start, row->before);
+    /* Records that arrive after the preview are kept, and retention may go on meanwhile. */
+    if (previewed != NULL && index < previewed->row_count &&
+        previewed->rows[index].partition == p->partition) {
+        row->before = previewed->rows[index].before;
+        row->after = MIN(previewed->rows[index].after, row->after);
+    }
+    plan->change_count += row->after != row->before;
+}
+
+/* Returns true, and sets the plan's notice, unless the broker would delete records of this topic.
+ */
+static bool is_blocked(struct action_plan *plan, const struct model *m, const struct model_topic *t)
+{
+    const struct model_settings *s = model_find_settings(m, t->name, MODEL_NO_BROKER);
+    const struct model_setting *policy = s == NULL ? NULL : model_find_setting(s, "cleanup.policy");
+    if (t->internal) {
+        text_add(plan->notice, "Cannot truncate an internal topic.");
+    } else if (s == NULL) {
+        action_await_settings(plan, s, "the topic");
+    } else if (policy != NULL && action_same_text(policy->value, "compact")) {
+        text_add(plan->notice, "Cannot truncate: the topic's cleanup.policy is compact. Set it to "
+                               "compact,delete first, which also enables retention.");
+    }
+    return plan->notice[0] != '\0';
+}
+
+static bool plan_truncation(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m, const struct action_plan *previewed,
+                            struct err_text *text)
+{
+    char time[TEXT_MAX];
+    const struct truncation *to = spec->data;
+    const struct model_topic *t = action_find_topic(plan, spec, m, text);
+    if (t == NULL) {
+        return false;
+    }
+    text_add(plan->title, "Delete records of topic %s", text_sanitize(t->name, time));
+    char *detail = action_add_detail(plan, "before");
+    if (model_known(to->time_ms)) {
+        text_add(detail, "the first record at or after %s", time_format_local(to->time_ms, time));
+    } else if (model_known(to->offset)) {
+        text_add(detail, "offset %" PRId64, to->offset);
+    } else {
+        text_add(detail, "the end of the log at the time of this preview");
+    }
+    if (is_blocked(plan, m, t)) {
+        return true;
+    }
+    plan->phases = 1u << ACTION_PHASE_OFFSETS;
+    plan->rows = arena_array(&plan->arena, (size_t)t->partition_count + 1, sizeof *plan->rows);
+    for (int i = 0; i < t->partition_count && plan->notice[0] == '\0'; i++) {
+        if (spec->partition < 0 || spec->partition == t->partitions[i].partition) {
+            add_partition(plan, to, &t->partitions[i], previewed);
+        }
+    }
+    if (plan->notice[0] != '\0') {
+        plan->row_count = plan->change_count = 0;
+    } else if (plan->change_count == 0) {
+        plan->already_applied = true;
+        text_add(plan->notice, "Nothing to do: no record precedes this position.");
+    } else {
+        plan->possible = true;
+        text_add(plan->notice, "The records will be deleted permanently, even if a consumer has "
+                               "not read them.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", t->name);
+    }
+    return true;
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    text_add(out, "log start offset %" PRId64, row->before);
+    if (row->after == row->before) {
+        text_add(out, " (unchanged)");
+    } else {
+        text_add(out, " -> %" PRId64, row->after);
+    }
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    struct bytes json = {0};
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        if (row->after != row->before) {
+            bytes_printf(&json, "%s{\"topic\":\"%s\",\"partition\":%d,\"offset\":%" PRId64 "}",
+                         json.size == 0 ? "{\"version\":1,\"partitions\":[" : ",", row->topic,
+                         (int)row->partition, row->after);
+        }
+    }
+    if (json.size > 0) {
+        bytes_printf(&json, "]}");
+        kafka_command_begin(out, a, "kafka-delete-records.sh");
+        kafka_command_file(out, "--offset-json-file", (const char *)json.data);
+    }
+    bytes_free(&json);
+}
+
+static int32_t leader_of(const struct action_row *row)
+{
+    return *(const int32_t *)row->data;
+}
+
+/* Sends one DeleteRecords request to each leader. */
+static void send_requests(struct admin_request *r, const struct action *a)
+{
+    const struct action_row *rows = a->plan.rows;
+    bool *is_sent = arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *is_sent);
+    for (int first = 0; first < a->plan.row_count; first++) {
+        if (is_sent[first] || rows[first].after == rows[first].before) {
+            continue;
+        }
+        struct delete_records_request *body = arena_alloc(&r->arena, sizeof *body);
+        struct delete_records_request_topic *topic = ADMIN_ARRAY(r, body->topics, 1);
+        int count = 0;
+        ADMIN_ARRAY(r, topic->partitions, a->plan.row_count - first);
+        for (int i = first; i < a->plan.row_count; i++) {
+            if (rows[i].before != rows[i].after && leader_of(&rows[i]) == leader_of(&rows[first])) {
+                is_sent[i] = true;
+                topic->partitions.items[count++] =
+                    (struct delete_records_request_partition){rows[i].partition, rows[i].after};
+            }
+        }
+        topic->name = wire_str(a->spec.topic);
+        topic->partitions.count = count;
+        body->timeout_ms = ADMIN_TIMEOUT_MS;
+        admin_request_send(r, cluster_broker(leader_of(&rows[first])), WIRE_DELETE_RECORDS,
+                           INT16_MAX, body);
+    }
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct delete_records_response *response = body;
+    for (int32_t i = 0; i < response->topics.count; i++) {
+        const struct delete_records_response_topic *t = &response->topics.items[i];
+        for (int32_t j = 0; j < t->partitions.count; j++) {
+            admin_request_add_result(r, t->name, t->partitions.items[j].partition_index,
+                                     t->partitions.items[j].error_code, wire_str(""));
+        }
+    }
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    int matching = 0;
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+        matching += p != NULL && p->log_start_offset >= row->after;
+    }
+    text_add(now, "%d of %d partition%s at the planned log start offset", matching,
+             a->plan.row_count, action_plural(a->plan.row_count));
+    return matching == a->plan.row_count;
+}
+
+static const char *advise(int16_t code)
+{
+    switch (code) {
+    case KAFKA_TOPIC_AUTHORIZATION_FAILED:
+        return "Deleting records requires Delete on the topic.";
+    case KAFKA_POLICY_VIOLATION:
+        return "The topic's cleanup.policy must include delete.";
+    default:
+        return action_common_advice(code);
+    }
+}
+
+const struct action_ops action_topic_truncate = {
+    .name = "topic-truncate",
+    .data_size = sizeof(struct truncation),
+    .parse = parse,
+    .resolve = resolve,
+    .poll_scope = poll_scope,
+    .plan = plan_truncation,
+    .row = format_row,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: delete",
+    .send = send_requests,
+    .read_response = read_response,
+    .verify = verify,
+    .state_label = "log",
+    .failed = "Truncation failed",
+    .api = "DeleteRecords",
+    .unknown = "The leaders may have deleted the records, and may be waiting for a follower. "
+               "Repeating the command with the same offset or time is safe.",
+    .advice = advise,
+    .irreversible = "deleted records cannot be restored",
+};
+ACTION_REGISTER(action_topic_truncate);
