@@ -21,13 +21,14 @@
 
 extern const struct action_ops action_abort_transaction, action_acl_allow, action_acl_delete,
     action_acl_deny, action_balance_bytes, action_balance_leaders, action_broker_config,
-    action_cluster_config, action_cordon, action_drain, action_elect, action_empty_dir,
-    action_evacuate, action_group_config, action_group_delete, action_log_levels, action_move_dir,
-    action_quota_delete, action_quota_set, action_reassign, action_reset, action_restore,
-    action_resume, action_set_leader, action_skip_damage, action_spread, action_throttle,
-    action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
-    action_topic_replicas, action_topic_truncate, action_unclean, action_uncordon, action_undo,
-    action_unregister, action_user_create, action_user_delete, action_user_set_password;
+    action_cluster_config, action_cordon, action_downgrade_feature, action_drain, action_elect,
+    action_empty_dir, action_evacuate, action_group_config, action_group_delete, action_log_levels,
+    action_move_dir, action_quota_delete, action_quota_set, action_reassign, action_reset,
+    action_restore, action_resume, action_set_leader, action_skip_damage, action_spread,
+    action_throttle, action_topic_config, action_topic_create, action_topic_delete,
+    action_topic_grow, action_topic_replicas, action_topic_truncate, action_unclean,
+    action_uncordon, action_undo, action_unregister, action_upgrade_feature, action_user_create,
+    action_user_delete, action_user_set_password;
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
@@ -83,6 +84,13 @@ static const struct command commands[] = {
      .example = "min.insync.replicas=2"},
     {"cluster list-features", "", "list the feature levels, such as metadata.version",
      .view = &view_features},
+    {"cluster upgrade-feature", "FEATURE=LEVEL...",
+     "raise feature levels, once all nodes support them", .action = &action_upgrade_feature,
+     .confirm = "cluster for metadata.version and kraft.version",
+     .example = "group.version=1 --dry-run"},
+    {"cluster downgrade-feature", "FEATURE=LEVEL...",
+     "lower feature levels; level 0 disables a feature", .action = &action_downgrade_feature,
+     .confirm = "cluster", .example = "group.version=0 --confirm cluster"},
     {"cluster balance-leaders", "", "even out partition leaders across brokers",
      .action = &action_balance_leaders, .example = "--dry-run"},
     {"cluster balance-bytes", "", "move replicas to even out disk usage across brokers",

@@ -272,6 +272,8 @@ static bool only_validates(const struct client_request *request)
         return ((const struct create_topics_request *)body)->validate_only;
     case WIRE_CREATE_PARTITIONS:
         return ((const struct create_partitions_request *)body)->validate_only;
+    case WIRE_UPDATE_FEATURES:
+        return ((const struct update_features_request *)body)->validate_only;
     case WIRE_ALTER_CLIENT_QUOTAS:
         return ((const struct alter_client_quotas_request *)body)->validate_only;
     case WIRE_INCREMENTAL_ALTER_CONFIGS:

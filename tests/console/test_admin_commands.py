@@ -173,5 +173,28 @@ class Truncate(AdminTest):
         self.assertIn('expected', self.barnabas('topic', 'truncate', 'compacted', 'soon', status=2))
 
 
+class Features(AdminTest):
+    def level(self, name):
+        return next(row['level'] for row in self.json('cluster', 'list-features') if row['name'] == name)
+
+    def test_downgrade_and_undo(self):
+        self.assertIn('validated', self.barnabas('cluster', 'downgrade-feature', 'group.version=0', '--dry-run'))
+        self.assertIn('--confirm cluster', self.barnabas('cluster', 'downgrade-feature', 'group.version=0', status=1))
+        self.assertEqual(self.level('group.version'), 1)
+        self.barnabas('cluster', 'downgrade-feature', 'group.version=0', 'transaction.version=1', '--confirm', 'cluster')
+        self.assertEqual([self.level('group.version'), self.level('transaction.version')], [0, 1])
+        self.barnabas('change', 'undo', 'last')
+        self.assertEqual([self.level('group.version'), self.level('transaction.version')], [1, 2])
+
+    def test_mistakes(self):
+        self.barnabas('cluster', 'upgrade-feature', 'group.version', status=2)
+        self.assertIn('do not have this feature', self.barnabas('cluster', 'upgrade-feature', 'colour=1', status=1))
+        self.assertIn('support levels 0 to', self.barnabas('cluster', 'upgrade-feature', 'group.version=99', status=1))
+        self.assertIn('downgrade-feature', self.barnabas('cluster', 'upgrade-feature', 'group.version=0', status=1))
+        self.assertIn('Nothing to do', self.barnabas('cluster', 'upgrade-feature', 'group.version=1'))
+        self.assertIn('INVALID_UPDATE_VERSION',
+                      self.barnabas('cluster', 'downgrade-feature', 'metadata.version=20', '--confirm', 'cluster', status=1))
+
+
 if __name__ == '__main__':
     unittest.main()
