@@ -23,9 +23,9 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_acl_deny, action_balance_bytes, action_balance_leaders, action_broker_config,
     action_cluster_config, action_cordon, action_downgrade_feature, action_drain, action_elect,
     action_empty_dir, action_evacuate, action_group_config, action_group_delete, action_log_levels,
-    action_move_dir, action_quota_delete, action_quota_set, action_reassign, action_reset,
-    action_restore, action_resume, action_set_leader, action_skip_damage, action_spread,
-    action_throttle, action_topic_config, action_topic_create, action_topic_delete,
+    action_move_dir, action_quorum_voter, action_quota_delete, action_quota_set, action_reassign,
+    action_reset, action_restore, action_resume, action_set_leader, action_skip_damage,
+    action_spread, action_throttle, action_topic_config, action_topic_create, action_topic_delete,
     action_topic_grow, action_topic_replicas, action_topic_truncate, action_unclean,
     action_uncordon, action_undo, action_unregister, action_upgrade_feature, action_user_create,
     action_user_delete, action_user_set_password;
@@ -253,6 +253,11 @@ static const struct command commands[] = {
 
     {"quorum describe", "", "show the voters and observers of the metadata quorum",
      .view = &view_quorum},
+    {"quorum add-voter", "NODE NAME://HOST:PORT",
+     "make a running observer a voter; give its controller listeners, separated by commas",
+     .action = &action_quorum_voter, .example = "4 CONTROLLER://host4:9093"},
+    {"quorum remove-voter", "NODE", "remove a voter from the quorum",
+     .action = &action_quorum_voter, .confirm = "NODE", .example = "4 --confirm 4"},
 
     {"user list", "", "list the users that have SCRAM credentials, ACLs or quotas",
      .view = &view_users},

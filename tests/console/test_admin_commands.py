@@ -5,6 +5,7 @@ Set APACHE_KAFKA_JARS to run against Apache Kafka (see apache_kafka_fixture.py).
 import glob
 import json
 import os
+import re
 import struct
 import subprocess
 import time
@@ -14,6 +15,7 @@ import apache_kafka_fixture
 import cluster_fixture
 from kafka_client import Conn, text
 from record_batch_builder import batch_of
+from secure_cluster_fixture import format_node
 from workload_fixture import by_topic, read_by_topic
 
 IS_KAFKA = bool(apache_kafka_fixture.JARS)
@@ -187,6 +189,7 @@ class Features(AdminTest):
         self.assertEqual([self.level('group.version'), self.level('transaction.version')], [1, 2])
 
     def test_mistakes(self):
+        self.assertIn('the quorum is static', self.barnabas('quorum', 'remove-voter', '1', status=1))
         self.barnabas('cluster', 'upgrade-feature', 'group.version', status=2)
         self.assertIn('do not have this feature', self.barnabas('cluster', 'upgrade-feature', 'colour=1', status=1))
         self.assertIn('support levels 0 to', self.barnabas('cluster', 'upgrade-feature', 'group.version=99', status=1))
@@ -194,6 +197,39 @@ class Features(AdminTest):
         self.assertIn('Nothing to do', self.barnabas('cluster', 'upgrade-feature', 'group.version=1'))
         self.assertIn('INVALID_UPDATE_VERSION',
                       self.barnabas('cluster', 'downgrade-feature', 'metadata.version=20', '--confirm', 'cluster', status=1))
+
+
+class Voters(AdminTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = Cluster(2)
+        cls.addClassCleanup(cls.cluster.close)
+        for node, option in zip(cls.cluster.brokers, ['--standalone', '--no-initial-controllers']):
+            node.settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in node.settings]
+            node.format_args = [option]
+            if not IS_KAFKA:
+                format_node(node, option)
+        cls.cluster.start()
+
+    def voters(self):
+        return {row['node']: row['endpoints'] for row in self.json('quorum', 'describe')['voters']}
+
+    def test_add_remove_and_undo(self):
+        first, second = ('CONTROLLER://' + node.controller_address for node in self.cluster.brokers)
+        self.barnabas('quorum', 'add-voter', '2', 'host:9093', status=2)
+        self.assertIn('not an observer', self.barnabas('quorum', 'add-voter', '3', second, status=1))
+        self.assertIn('not a voter', self.barnabas('quorum', 'remove-voter', '2', status=1))
+        self.assertIn('the only voter', self.barnabas('quorum', 'remove-voter', '1', status=1))
+        self.barnabas('quorum', 'add-voter', '2', second)
+        self.assertEqual(self.voters(), {1: first, 2: second})
+        self.assertIn('Nothing to do', self.barnabas('quorum', 'add-voter', '2', second))
+        self.barnabas('quorum', 'remove-voter', '2', '--confirm', '2')
+        self.assertEqual(self.voters(), {1: first})
+        self.cluster.until('node 2 is an observer', lambda: self.json('quorum', 'describe')['observers'])
+        self.barnabas('change', 'undo', 'last')
+        self.assertEqual(self.voters(), {1: first, 2: second})
+        self.barnabas('quorum', 'remove-voter', '1', '--confirm', '1')  # The leader removes itself.
+        self.assertEqual(self.voters(), {2: second})
 
 
 if __name__ == '__main__':
