@@ -22,13 +22,14 @@
 extern const struct action_ops action_abort_transaction, action_acl_allow, action_acl_delete,
     action_acl_deny, action_balance_bytes, action_balance_leaders, action_broker_config,
     action_cluster_config, action_cordon, action_downgrade_feature, action_drain, action_elect,
-    action_empty_dir, action_evacuate, action_group_config, action_group_delete, action_log_levels,
-    action_move_dir, action_quorum_voter, action_quota_delete, action_quota_set, action_reassign,
-    action_reset, action_restore, action_resume, action_set_leader, action_skip_damage,
-    action_spread, action_throttle, action_topic_config, action_topic_create, action_topic_delete,
-    action_topic_grow, action_topic_replicas, action_topic_truncate, action_unclean,
-    action_uncordon, action_undo, action_unregister, action_upgrade_feature, action_user_create,
-    action_user_delete, action_user_set_password;
+    action_empty_dir, action_evacuate, action_group_config, action_group_delete,
+    action_group_remove_member, action_log_levels, action_move_dir, action_quorum_voter,
+    action_quota_delete, action_quota_set, action_reassign, action_reset, action_restore,
+    action_resume, action_set_leader, action_skip_damage, action_spread, action_throttle,
+    action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
+    action_topic_replicas, action_topic_truncate, action_unclean, action_uncordon, action_undo,
+    action_unregister, action_upgrade_feature, action_user_create, action_user_delete,
+    action_user_set_password;
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
@@ -229,6 +230,11 @@ static const struct command commands[] = {
      .example = "billing 2h orders"},
     {"group delete", "GROUP", "delete an empty group and its committed offsets",
      .action = &action_group_delete, .confirm = "GROUP", .example = "billing --confirm billing"},
+    {"group remove-member", "GROUP MEMBER|all",
+     "remove a member without waiting for its session to expire; MEMBER is a member id or an "
+     "instance id",
+     .action = &action_group_remove_member, .confirm = "GROUP for all",
+     .example = "billing billing-3"},
     {"group describe-config", "GROUP", "show a group's settings", .view = &view_configs,
      .example = "billing"},
     {"group alter-config", "GROUP KEY[=VALUE]...",

@@ -232,5 +232,40 @@ class Voters(AdminTest):
         self.assertEqual(self.voters(), {2: second})
 
 
+class Members(AdminTest):
+    def members(self, group):
+        found = self.cluster.console('group', group)
+        return {member['instance_id'] or member['member_id'] for member in found[0]['members'] or []} if found else set()
+
+    def check_removal(self, group, start_consumer):
+        """Kills two static members and a dynamic one, whose sessions outlast the test."""
+        self.create(group, 1, 1, 1)
+        consumers = [start_consumer(instance) for instance in ('one', 'two', None)]
+        try:
+            self.cluster.until('three members', lambda: len(self.members(group)) == 3, seconds=120)
+        finally:
+            for consumer in consumers:
+                consumer.kill()
+                consumer.wait()
+        dynamic, = self.members(group) - {'one', 'two'}
+        self.assertIn('none has this member id', self.barnabas('group', 'remove-member', group, 'three', status=1))
+        self.barnabas('group', 'remove-member', group, 'one')
+        self.assertEqual(self.members(group), {'two', dynamic})
+        self.assertEqual(self.json('group', 'remove-member', group, 'all', '--confirm', group)['done'], 2)
+        self.assertEqual(self.members(group), set())
+
+    def test_classic_group(self):
+        self.check_removal('classic', lambda instance: subprocess.Popen(
+            ['kcat', '-q', '-b', self.cluster.bootstrap, '-X', 'session.timeout.ms=200000', '-G', 'classic', 'classic',
+             *(['-X', 'group.instance.id=' + instance] if instance else [])], stdout=subprocess.DEVNULL))
+
+    @unittest.skipUnless(IS_KAFKA, 'needs the Java consumer')
+    def test_consumer_group(self):
+        self.check_removal('modern', lambda instance: subprocess.Popen(apache_kafka_fixture.java(
+            'org.apache.kafka.tools.consumer.ConsoleConsumer', '--bootstrap-server', self.cluster.bootstrap, '--topic', 'modern',
+            '--group', 'modern', '--command-property', 'group.protocol=consumer',
+            *(['--command-property', 'group.instance.id=' + instance] if instance else [])), stderr=subprocess.DEVNULL))
+
+
 if __name__ == '__main__':
     unittest.main()
