@@ -108,15 +108,16 @@ static const char BROKER_INTRO[] =
     "effect. Unsupported settings enable a security feature, policy, limit or data guarantee that "
     "Barnabas does not provide, so any value other than the default is an error. Ignored settings "
     "tune Kafka's internals or features that Barnabas does not offer; they are accepted and listed "
-    "in one log line at startup. Changing a read-only setting requires a restart; kafka-configs "
-    "can change the other settings per broker or cluster-wide.";
+    "in one log line at startup. Changing a read-only setting requires a restart; barnabas broker "
+    "alter-config and barnabas cluster alter-config change the other settings.";
 static const char TOPIC_INTRO[] =
-    "Topic settings can be given when a topic is created, or changed later with kafka-configs. A "
-    "topic that does not override a setting uses the value of the corresponding broker setting.";
+    "Topic settings can be given when a topic is created, or changed later with barnabas topic "
+    "alter-config. A topic that does not override a setting uses the value of the corresponding "
+    "broker setting.";
 static const char GROUP_INTRO[] =
     "Group settings apply to consumer groups that use the KIP-848 protocol, and are changed with "
-    "kafka-configs. A group that does not override a setting uses the broker setting whose name "
-    "has the prefix group.";
+    "barnabas group alter-config. A group that does not override a setting uses the broker setting "
+    "whose name has the prefix group.";
 
 void broker_settings_help(const struct broker_settings *bs,
                           void (*line)(void *ctx, const char *line), void *ctx)

@@ -39,7 +39,10 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
     }
     if (type == IMAGE_RESOURCE_BROKER && strcmp(key, "cordoned.log.dirs") == 0 &&
         image_feature_level(controller->image, "metadata.version") < METADATA_VERSION_4_3_IV0) {
-        err_set(text, "%s needs metadata.version 4.3-IV0; upgrade it with kafka-features", key);
+        err_set(text,
+                "%s needs metadata.version 4.3-IV0; run: barnabas cluster upgrade-feature "
+                "metadata.version=30",
+                key);
         return KAFKA_INVALID_CONFIG;
     }
     int16_t error = elr_check_config(controller->image, type, name, key, value, text);

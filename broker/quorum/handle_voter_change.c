@@ -105,7 +105,7 @@ static int16_t check_change_allowed(const struct quorum *quorum, struct err_text
     }
     if (quorum_kraft_version(quorum) == 0) {
         err_set(why, "the voter set is static because kraft.version is 0; upgrade it first "
-                     "(kafka-features upgrade --feature kraft.version=1)");
+                     "(barnabas cluster upgrade-feature kraft.version=1)");
         return KAFKA_UNSUPPORTED_VERSION;
     }
     if (!voter_set_is_committed(quorum)) {

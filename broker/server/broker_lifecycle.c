@@ -57,7 +57,7 @@ static const char *registration_hint(int16_t error)
 {
     return error == KAFKA_UNSUPPORTED_VERSION
                ? ": the cluster has finalized a feature that this broker does not support; list "
-                 "the features with kafka-features describe"
+                 "the features with barnabas cluster list-features"
            : error == KAFKA_DUPLICATE_BROKER_REGISTRATION
                ? ": another process is using, or recently used, this node.id; each broker needs a "
                  "unique id"

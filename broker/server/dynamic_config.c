@@ -16,13 +16,14 @@ static void warn_not_applied(const struct broker *broker, const struct image_con
                              const char *key, const struct err_text *text)
 {
     logger_warn(env_logger(broker->env),
-                "settings: cannot apply a dynamic config: %s. To remove it, run: kafka-configs "
-                "--alter --entity-type %s --entity-%s%s --delete-config %s",
+                "settings: cannot apply a dynamic config: %s. To remove it, run: barnabas %s "
+                "alter-config %s%s%s",
                 text->text,
-                configs->type == IMAGE_RESOURCE_TOPIC   ? "topics"
-                : configs->type == IMAGE_RESOURCE_GROUP ? "groups"
-                                                        : "brokers",
-                configs->name[0] == '\0' ? "default" : "name ", configs->name, key);
+                configs->type == IMAGE_RESOURCE_TOPIC   ? "topic"
+                : configs->type == IMAGE_RESOURCE_GROUP ? "group"
+                : configs->name[0] == '\0'              ? "cluster"
+                                                        : "broker",
+                configs->name, configs->name[0] == '\0' ? "" : " ", key);
 }
 
 void node_check_overrides(const struct broker *broker, const struct image_configs *configs)

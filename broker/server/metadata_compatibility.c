@@ -49,7 +49,7 @@ bool metadata_supports_features(const struct image *image, struct err_text *list
     return found.text[0] == '\0';
 }
 
-/* Appends the kafka-features.sh command that moves an unsupported feature into its range. */
+/* Appends the console command that moves an unsupported feature into its range. */
 static bool add_remedy(void *ctx, const struct image_feature *feature)
 {
     struct bytes *commands = ctx;
@@ -58,14 +58,9 @@ static bool add_remedy(void *ctx, const struct image_feature *feature)
     }
     struct controller_feature range = supported_range(wire_str(feature->name));
     bool too_low = feature->level < range.min;
-    bytes_printf(commands, "%s`kafka-features.sh --bootstrap-server HOST:PORT ",
-                 commands->size > 0 ? " and " : "");
-    if (range.max == 0) {
-        bytes_printf(commands, "disable --feature %s`", feature->name);
-    } else {
-        bytes_printf(commands, "%s --feature %s=%d`", too_low ? "upgrade" : "downgrade",
-                     feature->name, too_low ? range.min : range.max);
-    }
+    bytes_printf(commands, "%s`barnabas cluster %s-feature %s=%d`",
+                 commands->size > 0 ? " and " : "", too_low ? "upgrade" : "downgrade",
+                 feature->name, too_low ? range.min : range.max);
     return true;
 }
 

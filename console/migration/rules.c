@@ -38,18 +38,20 @@ void migration_check_feature(struct migration_report *report, const char *name, 
     if (level >= min && level <= max) {
         return;
     }
-#define TOOL "`kafka-features.sh --bootstrap-server HOST:PORT "
     struct arena *a = &report->arena;
     const char *remedy =
-        max == 0
-            ? arena_printf(
-                  a, "Stop the clients that use it, and run " TOOL "disable --feature %s`.", name)
+        max == 0 ? arena_printf(a,
+                                "Stop the clients that use it, and run `barnabas cluster "
+                                "downgrade-feature %s=0`.",
+                                name)
         : level < min
-            ? arena_printf(a, "Upgrade Kafka, and run " TOOL "upgrade --feature %s=%d`.", name, min)
-            : arena_printf(a,
-                           "Run " TOOL "downgrade --feature %s=%d`. If Kafka rejects that, copy "
-                           "the topics to a new cluster.",
-                           name, max);
+            ? arena_printf(a, "Upgrade Kafka, and run `barnabas cluster upgrade-feature %s=%d`.",
+                           name, min)
+            : arena_printf(
+                  a,
+                  "Run `barnabas cluster downgrade-feature %s=%d`. If Kafka rejects that, copy "
+                  "the topics to a new cluster.",
+                  name, max);
     migration_report_add(report, MIGRATION_BLOCKER, "cluster", remedy,
                          "The feature level %s=%d is not supported.", name, level);
 }
@@ -89,13 +91,15 @@ static const struct limitation two_phase = {
     "Complete the prepared transactions, and remove the setting."};
 static const struct limitation other_groups = {
     MIGRATION_WARNING, "it applies only to share or streams groups",
-    "Delete the config with kafka-configs.sh, unless you need it for a return to Kafka."};
+    "Delete the config with the alter-config command of its broker or group, unless you need it "
+    "for a return to Kafka."};
 static const struct limitation static_only = {
     MIGRATION_BLOCKER, "it cannot be set dynamically",
-    "Put the value in server.properties, and delete the dynamic config with kafka-configs.sh."};
-static const struct limitation unknown = {MIGRATION_WARNING,
-                                          "this dynamic config is unknown and will have no effect",
-                                          "Delete it with kafka-configs.sh."};
+    "Put the value in server.properties, and delete the dynamic config with `barnabas broker "
+    "alter-config` or `barnabas cluster alter-config`."};
+static const struct limitation unknown = {
+    MIGRATION_WARNING, "this dynamic config is unknown and will have no effect",
+    "Delete it with the alter-config command of its topic, group, broker or cluster."};
 static const struct limitation host_names = {MIGRATION_BLOCKER, "host names are not resolved",
                                              "Replace the host names with IP addresses."};
 

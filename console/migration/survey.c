@@ -225,8 +225,8 @@ static void check_quotas(const struct survey *s)
                 !is_canonical_address(wire_str_dup(s->arena, entity->entity_name))) {
                 migration_report_add(
                     s->report, MIGRATION_BLOCKER, survey_name(s, "ip", entity->entity_name),
-                    "Set the quota for the address, and delete this one, with `kafka-configs.sh "
-                    "--alter --entity-type ips`.",
+                    "Set the quota for the address with `barnabas quota set`, and remove this one "
+                    "with `barnabas quota delete`.",
                     "An IP quota is enforced only for a numeric address in its shortest form.");
             }
         }

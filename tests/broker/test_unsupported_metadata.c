@@ -162,8 +162,8 @@ static void the_error_names_the_commands(void **state)
     struct three_brokers *t = killed_node();
     append_to_log(brokers_get(t, 1), share_on);
     append_to_log(brokers_get(t, 1), level_34);
-    assert_start_rejected(t, 1, "HOST:PORT disable --feature share.version`");
-    assert_start_rejected(t, 1, "HOST:PORT downgrade --feature metadata.version=33`");
+    assert_start_rejected(t, 1, "downgrade-feature share.version=0`");
+    assert_start_rejected(t, 1, "downgrade-feature metadata.version=33`");
     three_brokers_free(t);
 }
 

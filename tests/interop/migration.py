@@ -167,9 +167,7 @@ class Migration:
     def step(self, heading, number, node, status=0):
         for program, *args in guide_steps.commands('migration.md', heading, number, {
                 'host1:9092': '%s --command-config %s' % (node.address, self.admin), '/etc/kafka': node.root, '--broker 1': '--broker %d' % node.node_id}):
-            if program == 'kafka-features.sh':
-                self.tools('share.version was', 'FeatureCommand', *args)
-            elif program != 'systemctl':
+            if program != 'systemctl':
                 self.run(*{'barnabas': [BARNABAS, '--timeout', '60', '--interval', '0.5'], 'barnabasd': [BARNABASD]}[program], *args, status=status)
             elif args[0] == 'disable':
                 assert node.service == args[-1] and node.stop(TIMEOUT_S) in (0, 143), node.log()[-3000:]
@@ -218,7 +216,7 @@ class Migration:
         self.expect_findings('blocker.*share.version=2', 'blocker.*streams.version=1', 'blocker ip localhost', *warnings)
         self.step(PREPARE, 1, node, status=2)
         output = self.run(BARNABASD, '--config', node.properties, status=3)
-        assert 'disable --feature share.version' in output and 'disable --feature streams.version' in output, output
+        assert 'share.version=0' in output and 'streams.version=0' in output, output
         self.step(PREPARE, 2, node)
         self.alter('--ip', 'localhost', '--delete-config', 'connection_creation_rate')
         self.expect_findings(*warnings)

@@ -61,7 +61,7 @@ const char *consumer_protocol_disabled_reason(const struct groups *service)
                "group.coordinator.rebalance.protocols, or set group.protocol=classic";
     }
     if (service->image == NULL || image_feature_level(service->image, "group.version") < 1) {
-        return "the consumer group protocol is disabled: run 'kafka-features upgrade --feature "
+        return "the consumer group protocol is disabled: run 'barnabas cluster upgrade-feature "
                "group.version=1', or set group.protocol=classic";
     }
     return NULL;
