@@ -24,14 +24,15 @@ LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH, EARLIEST = 2, 8, 9, -2
 
 
 class AdminTest(unittest.TestCase):
-    """The tests of a class share one node."""
+    """The tests of a class share a cluster."""
+    nodes = 1
 
     @classmethod
     def setUpClass(cls):
-        cls.cluster = Cluster(1, 'offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1',
+        cls.cluster = Cluster(cls.nodes, 'offsets.topic.replication.factor=1', 'offsets.topic.num.partitions=1',
                               'group.initial.rebalance.delay.ms=0')
         cls.addClassCleanup(cls.cluster.close)
-        cls.conn = Conn(cls.cluster.start().bootstrap)
+        cls.conn = Conn(cls.cluster.start().broker(1).address)
         cls.addClassCleanup(cls.conn.sock.close)
 
     def barnabas(self, *args, status=0):
@@ -189,7 +190,6 @@ class Features(AdminTest):
         self.assertEqual([self.level('group.version'), self.level('transaction.version')], [1, 2])
 
     def test_mistakes(self):
-        self.assertIn('the quorum is static', self.barnabas('quorum', 'remove-voter', '1', status=1))
         self.barnabas('cluster', 'upgrade-feature', 'group.version', status=2)
         self.assertIn('do not have this feature', self.barnabas('cluster', 'upgrade-feature', 'colour=1', status=1))
         self.assertIn('support levels 0 to', self.barnabas('cluster', 'upgrade-feature', 'group.version=99', status=1))
@@ -230,6 +230,26 @@ class Voters(AdminTest):
         self.assertEqual(self.voters(), {1: first, 2: second})
         self.barnabas('quorum', 'remove-voter', '1', '--confirm', '1')  # The leader removes itself.
         self.assertEqual(self.voters(), {2: second})
+
+
+class ThreeNodes(AdminTest):
+    nodes = 3
+
+    def test_static_quorum(self):
+        self.assertIn('the quorum is static', self.barnabas('quorum', 'remove-voter', '1', status=1))
+
+    def test_truncate_on_several_leaders_with_one_down(self):
+        self.barnabas('topic', 'create', 'wide', '300', '1')
+        leaders = [row['leader'] for row in self.cluster.wait_in_sync('wide', 300, replicas=1).values()]
+        for node in self.cluster.brokers:
+            with Conn(node.address) as conn:
+                batches = {partition: batch_of([b'value']) for partition, leader in enumerate(leaders) if leader == node.node_id}
+                self.cluster.until('the append', lambda: not any(error for error, _ in conn.produce('wide', batches).values()))
+        self.cluster.broker(3).stop()
+        self.cluster.until('offline partitions', lambda: self.cluster.partitions('wide')[leaders.index(3)]['leader'] is None)
+        output = self.barnabas('topic', 'truncate', 'wide', '--confirm', 'wide', status=1)
+        self.assertIn('Partly done: 200 changed, 100 left out', output)
+        self.assertIn('200 of 200 partitions at the planned log start offset', output)
 
 
 class Members(AdminTest):
