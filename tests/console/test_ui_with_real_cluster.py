@@ -219,7 +219,7 @@ class ThreeBrokers(unittest.TestCase):
         erase = ['BSpace'] * 5  # Erases the prefilled replica list "a,b,c".
         for key in 'n', 'Enter', 'Escape':
             terminal.keys('m')
-            terminal.expect('^:reassign %s' % ','.join(map(str, before)))
+            terminal.expect('^:partition reassign %s' % ','.join(map(str, before)))
             terminal.keys(*erase, '%d,%d' % tuple(fewer), 'Enter')
             terminal.expect('^Reassign the replicas of %s-0$' % TOPIC)
             terminal.expect('^from +%s, leader %d' % (','.join(map(str, before)), leader))
@@ -235,7 +235,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.expect('^replicas +%d,%d, leader' % tuple(fewer))
         self.assertEqual(self.replicas_from_kcat(), fewer)
         terminal.keys('Enter', 'm')
-        terminal.expect('^:reassign %d,%d' % tuple(fewer))
+        terminal.expect('^:partition reassign %d,%d' % tuple(fewer))
         terminal.keys(',%d' % gone, 'Enter')
         terminal.expect('^adds +%d [(]' % gone)
         terminal.keys('y')

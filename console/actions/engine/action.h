@@ -49,7 +49,6 @@ enum {
      * longer than this, the UI shows which node it is waiting for. */
     ACTION_LATE_MS = 3000,
     ACTION_PASSWORD_BYTES = 512,
-    ACTION_PATH_BYTES = 512,
     ACTION_CLUSTER_BYTES = 64,
     ACTION_ENTRY_ID_BYTES = 32
 };

@@ -509,3 +509,26 @@ void action_await_settings(struct action_plan *plan, const struct model_settings
                  text_sanitize(s->error, safe));
     }
 }
+
+int action_batch_find(const struct action_plan *plan, struct action_batch batch,
+                      struct wire_str topic, int32_t partition)
+{
+    for (int i = batch.from; i < batch.to; i++) {
+        const struct action_row *row = &plan->rows[i];
+        if (row->partition == partition && wire_str_is(topic, row->topic) &&
+            action_row_needs(plan, row, batch.phase)) {
+            return i;
+        }
+    }
+    return -1;
+}
+
+void action_format_omission(const struct action_omission *o, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    text_add(out, "%s", text_sanitize(o->name, safe));
+    if (o->partition >= 0) {
+        text_add(out, "-%d", (int)o->partition);
+    }
+    text_add(out, "  left out: %s", text_sanitize(o->reason, safe));
+}

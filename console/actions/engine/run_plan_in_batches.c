@@ -10,22 +10,8 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/wire/wire.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
-
-int action_batch_find(const struct action_plan *plan, struct action_batch batch,
-                      struct wire_str topic, int32_t partition)
-{
-    for (int i = batch.from; i < batch.to; i++) {
-        const struct action_row *row = &plan->rows[i];
-        if (row->partition == partition && wire_str_is(topic, row->topic) &&
-            action_row_needs(plan, row, batch.phase)) {
-            return i;
-        }
-    }
-    return -1;
-}
 
 bool action_has_more(const struct action *a)
 {

@@ -91,16 +91,6 @@ bool undo_restores_number(struct action_plan *plan, const struct action_row *ori
                     number_text(plan, original->after), number_text(plan, current));
 }
 
-void action_format_omission(const struct action_omission *o, char out[TEXT_MAX])
-{
-    char safe[TEXT_MAX];
-    text_add(out, "%s", text_sanitize(o->name, safe));
-    if (o->partition >= 0) {
-        text_add(out, "-%d", (int)o->partition);
-    }
-    text_add(out, "  left out: %s", text_sanitize(o->reason, safe));
-}
-
 void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
 {
     int count = plan->omission_count;
