@@ -444,6 +444,15 @@ static void test_explicit_and_default_command_targets(void **state)
     }
 }
 
+static void test_copying_the_kafka_command(void **state)
+{
+    (void)state;
+    ui_show(&ui, model);
+    keys(":topic delete orders\nc");
+    assert_int_equal(ui.action.state, ACTION_PREVIEW);
+    assert_non_null(strstr(ui.copy, " --delete --topic orders"));
+}
+
 /* Typing ':' in a confirmation dialog must close it and open the command prompt. Otherwise the
  * letters of the command would be taken as shortcut keys. */
 static void test_prompt_key_closes_preview(void **state)
@@ -522,6 +531,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_list_and_describe_commands_open_their_views, start,
                                         stop),
         cmocka_unit_test_setup_teardown(test_cancel_from_reassignments_view, start, stop),
+        cmocka_unit_test_setup_teardown(test_copying_the_kafka_command, start, stop),
         cmocka_unit_test_setup_teardown(test_prompt_key_closes_preview, start, stop),
         cmocka_unit_test_setup_teardown(test_every_completion_is_a_command, start, stop),
     };
