@@ -216,8 +216,7 @@ static void handle_exit(struct jq_filter *f, struct jq_result *result)
     }
     result->outcome = JQ_ABORTED;
     if (code == JQ_EXIT_CPU) {
-        err_set(&result->reason, "the expression exceeded its %d s of CPU time",
-                JQ_MAX_CPU_MS / 1000);
+        err_set(&result->reason, "the expression exceeded its limit on CPU time");
     } else if (code == JQ_EXIT_MEMORY || code == JQ_EXIT_OUTPUT) {
         err_set(&result->reason, "the expression exceeded its %d MiB of %s",
                 code == JQ_EXIT_MEMORY ? JQ_MAX_MEMORY_MIB : JQ_MAX_OUTPUT_MIB,

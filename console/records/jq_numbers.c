@@ -70,13 +70,13 @@ static struct jq_number number_of(struct wire_str digits, bool is_negative)
     double value = fmin(strtod((char *)text.data, NULL), DBL_MAX);
     bool has_exponent = strpbrk((char *)text.data, "eE") != NULL;
     struct jq_number number = {digits, is_negative, .substitute = is_negative ? -value : value};
-    if (has_exponent || digits.size > DBL_DIG) {
+    number.is_wide = !has_exponent && value >= first_wide_integer;
+    if (!number.is_wide && (has_exponent || digits.size > DBL_DIG)) {
         text.size = 0;
         json_text_add_real(&text, value, false);
         struct jq_number printed = {.digits = {(char *)text.data, (int32_t)text.size},
                                     .is_negative = is_negative};
-        number.is_wide = (!has_exponent && value >= first_wide_integer) ||
-                         compare_numbers(&number, &printed) != 0;
+        number.is_wide = compare_numbers(&number, &printed) != 0;
     }
     bytes_free(&text);
     return number;

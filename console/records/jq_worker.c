@@ -11,7 +11,7 @@
 
 #include "console/records/jq_program.h"
 
-enum { SOCKET_FD = 3, TICK_MS = 10 };
+enum { SOCKET_FD = 3, TICK_MS = 10, COMPILE_MS = 3 * JQ_MAX_CPU_MS };
 
 static volatile sig_atomic_t ticks_left;
 static long max_resident_kib;
@@ -67,7 +67,7 @@ static void set_limits(void)
         signal(number, SIG_DFL);
     }
     max_resident_kib = peak_resident_kib() + (JQ_MAX_MEMORY_MIB << 10);
-    allow_cpu_time(0);
+    ticks_left = COMPILE_MS / TICK_MS;
     sigemptyset(&none);
     if (setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) != 0 ||
         sigaction(SIGPROF, &(struct sigaction){.sa_handler = on_tick, .sa_flags = SA_RESTART},

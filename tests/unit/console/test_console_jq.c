@@ -138,13 +138,13 @@ static void test_a_limit_fails_only_its_record(void **state)
 {
     (void)state;
     /* A large record gets more CPU time, so that it reaches the other limits first. */
-    static char large[16 << 20];
+    static char large[4 << 20];
     memset(large, 'x', sizeof large - 1);
     EXPECT("if .value == \"time\" then until(false; .) elif .value == \"ok\" then 1 "
-           "else .value as $v | [range(64) | $v + tostring] | length end",
-           "ok", "1", "time", "the expression exceeded its 1 s of CPU time", large,
+           "else .value as $v | [range(256) | $v + tostring] | length end",
+           "ok", "1", "time", "the expression exceeded its limit on CPU time", large,
            "the expression exceeded its 512 MiB of memory", "ok", "1");
-    EXPECT(".value", large, "the expression exceeded its 16 MiB of output");
+    EXPECT(".value as $v | range(5) | $v", large, "the expression exceeded its 16 MiB of output");
 }
 
 int main(void)
