@@ -1,6 +1,7 @@
 /* Resets a consumer group's committed offsets (KIP-122). As in kafka-consumer-groups.sh, the group
  * must be inactive or new, and targets are clamped to the range of the log. A named topic is reset
  * in all its partitions; without a topic, only the existing commits are. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,10 +11,6 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/offsets_csv.h"
 #include "console/model/time_format.h"
-
-#define USAGE                                                                                      \
-    "expected a reset target: earliest, latest, an offset, +N, -N, " TIME_FORMAT_USAGE             \
-    ", current, @FILE or none; then optionally TOPIC, TOPIC-PARTITION or TOPIC:0,1,2"
 
 enum {
     BY_NAME_MAX = 9, /* The last OffsetCommit version that identifies topics by name. */
@@ -41,11 +38,12 @@ struct reset {
 static bool parse_number(const char *word, int64_t *out)
 {
     char *end = NULL;
-    if (word[strspn(word, "+-")] < '0' || word[strspn(word, "+-")] > '9' || strlen(word) > 18) {
+    if (word[strspn(word, "+-")] < '0' || word[strspn(word, "+-")] > '9') {
         return false;
     }
+    errno = 0;
     *out = strtoll(word, &end, 10);
-    return *end == '\0';
+    return *end == '\0' && errno == 0 && *out != INT64_MIN;
 }
 
 static bool parse_target(struct reset *reset, const char *word, int64_t now_ms)
@@ -96,9 +94,15 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
         return ERR_INVALID;
     }
     reset->target = TO_LIST;
-    if ((!is_file && !parse_target(reset, args[1], spec->now_ms)) ||
-        (count > 2 && !parse_scope(spec, arena_strdup(&spec->arena, args[2]), text))) {
-        err_set(text, "%s", USAGE);
+    if (!is_file && !parse_target(reset, args[1], spec->now_ms)) {
+        err_set(text,
+                "%.200s: expected a reset target: earliest, latest, an offset, +N, "
+                "-N, " TIME_FORMAT_USAGE ", current, @FILE or none",
+                args[1]);
+        return ERR_INVALID;
+    }
+    if (count > 2 && !parse_scope(spec, arena_strdup(&spec->arena, args[2]), text)) {
+        err_set(text, "%.300s: expected TOPIC, TOPIC-PARTITION or TOPIC:0,1,2", args[2]);
         return ERR_INVALID;
     }
     return is_file ? offsets_csv_read(args[1] + 1, &spec->arena, &reset->list, text) : ERR_NONE;

@@ -44,7 +44,9 @@ static void test_parsing(void **state)
     }
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
         assert_int_equal(parse_reset(&w, bad[i], &why), ERR_INVALID);
-        assert_non_null(strstr(why.text, "earliest, latest, an offset, +N, -N, "));
+        assert_non_null(strstr(why.text, strchr(bad[i], ':') != NULL
+                                             ? ": expected TOPIC,"
+                                             : ": expected a reset target"));
     }
     char line[ACTION_GROUP_BYTES + 32];
     snprintf(line, sizeof line, "group reset %0*d earliest", ACTION_GROUP_BYTES, 0);
@@ -68,6 +70,7 @@ static void test_preview_rows(void **state)
         {"5 a:0", "a-0  offset 50 -> 10, new lag 90", 1},
         /* A shift of +900 is clamped to the high watermark, 100. */
         {"+900 a:0", "a-0  offset 50 -> 100, new lag 0", 1},
+        {"9223372036854775807 a:1,0,1", "a-0  offset 50 -> 100, new lag 0", 2},
         {"51 a", "a-1  offset 51 (unchanged), new lag 50", 2},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
