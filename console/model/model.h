@@ -401,8 +401,8 @@ struct model_voter {
     int64_t last_caught_ms; /* When the node was last caught up, or MODEL_UNKNOWN. */
     const char *host;       /* Of a voter's first listener; NULL before DescribeQuorum v2. */
     int32_t port;
-    /* The id of the node's metadata directory, which is zero in a static quorum (KIP-853), and a
-     * voter's listeners as "NAME://HOST:PORT,...", or NULL. They are not recorded. */
+    /* The id of the node's metadata directory, which may be zero in a static quorum (KIP-853), and
+     * a voter's listeners as "NAME://HOST:PORT,...", or NULL. They are not recorded. */
     struct uuid directory_id;
     const char *endpoints;
 };

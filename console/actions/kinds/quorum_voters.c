@@ -73,7 +73,8 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     (void)spec;
-    scope->parts |= 1u << MODEL_QUORUM;
+    scope->parts |= 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS;
+    scope->features = true;
 }
 
 static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
@@ -177,7 +178,7 @@ static bool plan_change(struct action_plan *plan, const struct action_spec *spec
 {
     char safe[TEXT_MAX];
     const struct model_part *part = &m->parts[MODEL_QUORUM];
-    const struct model_voter *leader = find_node(m, m->quorum.leader, true);
+    const struct model_feature *kraft = model_find_feature(m, "kraft.version");
     const char *name = arena_printf(&plan->arena, "node %d", (int)spec->broker);
     bool adds = ((const struct voter_change *)spec->data)->endpoints != NULL;
     int voters = model_count_voters(m).all;
@@ -185,14 +186,15 @@ static bool plan_change(struct action_plan *plan, const struct action_spec *spec
     (void)text;
     text_add(plan->title, adds ? "Add %s to the voters" : "Remove %s from the voters", name);
     action_resource_begin(plan, 1);
-    if (part->state != MODEL_READ || leader == NULL) {
+    if (part->state != MODEL_READ || m->features_read_ms == 0) {
         plan->pending = part->error == NULL;
         text_add(plan->notice, "%s%s.",
                  plan->pending ? "Waiting for the quorum" : "Cannot read the quorum: ",
                  plan->pending ? "" : text_sanitize(part->error, safe));
-    } else if (uuid_is_zero(&leader->directory_id)) {
+    } else if (kraft == NULL || kraft->level == 0) {
         text_add(plan->notice, "Cannot change the voters: the quorum is static (kraft.version 0), "
-                               "so controller.quorum.voters fixes them.");
+                               "so controller.quorum.voters fixes them. `cluster upgrade-feature "
+                               "kraft.version=1` makes it dynamic.");
     } else if (!spec->undo ||
                undo_restores_text(plan, spec->entry->rows,
                                   directory_of(plan, find_node(m, spec->broker, true)))) {
