@@ -449,7 +449,7 @@ class ThreeBrokers(unittest.TestCase):
                                     (('group', 'reset', name, 'soon'), 2, 'expected a reset target: earliest, latest'),
                                     (('evict', partition), 2, 'unknown command evict; did you mean'),
                                     (('127.0.0.1:9092',), 2, 'to connect to a broker, use -b 127.0.0.1:9092'),
-                                    (('--dry-run',), 2, '--dry-run requires a command'),
+                                    (('--dry-run',), 2, '--dry-run needs a command'),
                                     (('partition', 'elect', partition, '-b', '127.0.0.1:1', '--timeout', '0.5'), 3, 'nothing was sent: ')):
             self.assertRegex(self.check(*args)[1], message)
             self.assertEqual(self.check(*args)[0], status, args)
