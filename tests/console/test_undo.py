@@ -17,6 +17,7 @@ from typing import Callable
 
 from apache_kafka_fixture import JARS, ApacheCluster
 from cluster_fixture import BARNABAS, Cluster, free_ports, need, wait_for
+from secure_cluster_fixture import format_node
 from tmux_driver import STATE, Terminal
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -47,8 +48,9 @@ def directory(number):
 
 
 def execute(line, operator='ann', status=0):
-    """Each operator has a journal. {dN} stands for log directory N of broker 1."""
+    """Each operator has a journal. {dN} stands for log directory N of broker 1, and {listener} for node 2's."""
     line = re.sub(r'\{d(\d)\}', lambda match: directory(int(match[1])), line)
+    line = line.replace('{listener}', 'CONTROLLER://' + cluster.broker(2).controller_address)
     state = STATE.name if operator == 'ann' else os.path.join(STATE.name, operator)
     done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, '--timeout', '60', *shlex.split(line)], input='secret\n',
                           capture_output=True, text=True, timeout=180, env=dict(os.environ, XDG_STATE_HOME=state))
@@ -125,6 +127,14 @@ def credentials():
     return {row['principal'] + c['mechanism']: c['iterations'] for row in run('user list') for c in row['credentials']}
 
 
+def features():
+    return {row['name']: row['level'] for row in run('cluster list-features')}
+
+
+def voters():
+    return {row['node']: row['endpoints'] for row in run('quorum describe')['voters']}
+
+
 def commands(*lines):
     return lambda *_: [run(line) for line in lines]
 
@@ -138,6 +148,20 @@ def open_transaction():
     wait_for('an open transaction', lambda: 'Ongoing' in execute('transaction list --sample 0 --format json'))
 
 
+def join_group():
+    consumer = subprocess.Popen(['kcat', '-b', cluster.bootstrap, '-G', 'readers', '-X', 'group.instance.id=one', 't'],
+                                stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    try:
+        wait_for('a member', lambda: any(g['group'] == 'readers' and g['state'] == 'Stable' for g in run('group list --sample 0')))
+    finally:
+        consumer.kill()
+        consumer.wait()
+
+
+def is_up(broker):
+    return any(row['broker'] == broker and row['state'] in ('up', 'slow') for row in run('broker list --sample 0'))
+
+
 def start_fourth_broker():
     settings = dict(setting.split('=', 1) for setting in cluster.broker(1).settings)
     port = free_ports(1)[0]
@@ -147,7 +171,7 @@ def start_fourth_broker():
 
 def stop_fourth_broker():
     start_fourth_broker().stop()
-    wait_for('broker 4 is fenced', lambda: not any(b['id'] == 4 and b['alive'] for b in run('broker list --sample 0')))
+    wait_for('broker 4 is fenced', lambda: not is_up(4))
 
 
 def lose_last_in_sync_replica():
@@ -159,7 +183,28 @@ def lose_last_in_sync_replica():
     fourth.stop()
     cluster.broker(3).start()
     wait_for('lost-0 is offline', lambda: cluster.partitions('lost')[0]['leader'] is None)
-    wait_for('broker 3 is back', lambda: any(b['id'] == 3 and b['alive'] for b in run('broker list --sample 0')))
+    wait_for('broker 3 is back', lambda: is_up(3))
+
+
+def start_dynamic_quorum():
+    """Replaces the cluster with a voter and an observer, unless that has been done."""
+    global cluster
+    if len(cluster.brokers) == 2:
+        return
+    cluster.close()
+    cluster = (ApacheCluster if JARS else Cluster)(2)
+    for node, option in zip(cluster.brokers, ['--standalone', '--no-initial-controllers']):
+        node.settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in node.settings]
+        node.format_args = [option]
+        if not JARS:
+            format_node(node, option)
+    cluster.start()
+
+
+def add_voter(*_):
+    start_dynamic_quorum()
+    wait_for('node 2 follows the quorum', lambda: 2 in voters() or run('quorum describe')['observers'])
+    run('quorum add-voter 2 {listener}')
 
 
 @dataclass
@@ -221,6 +266,17 @@ ACTIONS = {
     'topic alter-config': of_settings('topic', 't', 'max.message.bytes', 'min.cleanable.dirty.ratio=0.250'),
     'broker alter-config': of_settings('broker', '3', 'log.flush.interval.messages', 'log.index.interval.bytes=8192'),
     'cluster alter-config': of_settings('cluster', '', 'log.cleaner.delete.retention.ms', 'message.max.bytes=3000000'),
+    'group alter-config': Reversible('g consumer.session.timeout.ms=50000 consumer.heartbeat.interval.ms=6000',
+                                     settings('group describe-config g'), commands('group alter-config g consumer.session.timeout.ms=55000')),
+    'broker set-log-level': Reversible('2 WARN', lambda: {'root': settings('broker list-loggers 2')()['root']},
+                                       commands('broker set-log-level 2 ERROR'), commands('broker set-log-level 2 INFO')),
+    'cluster downgrade-feature': Reversible('group.version=0 transaction.version=1 --confirm cluster', features,
+                                            commands('cluster downgrade-feature transaction.version=0 --confirm cluster'),
+                                            commands('cluster upgrade-feature group.version=1 transaction.version=2')),
+    'cluster upgrade-feature': Reversible('group.version=1 transaction.version=1', features,
+                                          commands('cluster upgrade-feature transaction.version=2'),
+                                          commands('cluster downgrade-feature group.version=0 transaction.version=0 --confirm cluster'),
+                                          confirm='cluster'),
     'group reset': Reversible('g 2 t', offsets, commands('group reset g 7 t-0'), commands('group reset g 5 t')),
     'user create': Reversible('carol', credentials, commands('user set-password carol scram-sha-256 iterations=8192'),
                               confirm='carol'),
@@ -238,11 +294,16 @@ ACTIONS = {
     'topic create': Irreversible('new 1 1', 'may already hold records'),
     'topic add-partitions': Irreversible('small 2 --confirm small', 'partitions cannot be removed', commands('topic create small 1 1')),
     'topic delete': Irreversible('old --confirm old', 'cannot be restored', commands('topic create old 1 1')),
+    'topic truncate': Irreversible('t-3 2 --confirm t', 'cannot be restored'),
+    'group remove-member': Irreversible('readers one', 'only a consumer can join', join_group),
     'group delete': Irreversible('h --confirm h', "group's offsets", commands('group reset h 1 t')),
     'transaction abort': Irreversible('payments --confirm payments', 'cannot be committed', open_transaction),
     'partition skip-damage': Elsewhere('tests/integration/test_damage.py'),
     'broker unregister': Irreversible('4 --confirm 4', 'start it again', stop_fourth_broker),
     'partition elect-unclean': Irreversible('lost-0 --confirm lost-0', 'are lost', lose_last_in_sync_replica),
+    'quorum add-voter': Reversible('2 {listener}', voters, commands('quorum remove-voter 2 --confirm 2'), start_dynamic_quorum,
+                                   confirm='2', conflicts=False),
+    'quorum remove-voter': Reversible('2 --confirm 2', voters, add_voter, add_voter, conflicts=False),
 }
 
 
