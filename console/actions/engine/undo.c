@@ -94,6 +94,15 @@ bool undo_restores_number(struct action_plan *plan, const struct action_row *ori
 void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
 {
     int count = plan->omission_count;
+    if (spec->undo) {
+        char safe[TEXT_MAX];
+        plan->title[0] = '\0';
+        text_add(plan->title, "Undo: %s", text_sanitize(spec->entry->title, safe));
+    }
+    if (spec->undo && plan->row_count == 0 && !plan->pending && plan->notice[0] == '\0') {
+        plan->already_applied = true;
+        text_add(plan->notice, "Nothing to do: everything already has its old value.");
+    }
     if (count == 0 || plan->pending) {
         return;
     }
