@@ -28,8 +28,7 @@ static struct action_brokers interim_for(struct action_plan *plan, struct action
 }
 
 /* Returns the leader that the partition of `row` should end up with. An undo restores the old
- * leader if the change replaced it: by electing another, by removing its replica, or by preferring
- * the broker that leads now. */
+ * leader if the change replaced it: by electing another, or by removing its replica. */
 static int64_t target_leader(const struct action_spec *spec, const struct action_row *original,
                              const struct action_row *row)
 {
@@ -39,8 +38,7 @@ static int64_t target_leader(const struct action_spec *spec, const struct action
         return elected ? original->after : row->before;
     }
     bool replaced = elected || !action_brokers_contain(set, (int32_t)original->before) ||
-                    !action_brokers_contain(row->to_replicas, (int32_t)row->before) ||
-                    (set.ids[0] == row->before && row->to_replicas.ids[0] != row->before);
+                    !action_brokers_contain(row->to_replicas, (int32_t)row->before);
     return replaced && model_known(original->before) ? original->before : row->before;
 }
 
@@ -124,6 +122,15 @@ static void plan_row(struct action_plan *plan, const struct action_spec *spec,
     }
 }
 
+/* Returns true if the broker that the change made the preferred leader was elected only later, by
+ * an operator or by automatic rebalancing. An undo then restores the replicas, but not the leader.
+ */
+static bool was_elected_since(const struct action_row *original, const struct action_row *row)
+{
+    return row->before == row->after && row->before != original->before &&
+           row->before == original->to_replicas.ids[0] && row->before != row->to_replicas.ids[0];
+}
+
 static void add_row(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                     const struct action_row *original)
 {
@@ -140,7 +147,13 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     if (why[0] != '\0') {
         plan->row_count--;
         action_leave_out(plan, original->topic, original->partition, "%s", why);
-    } else if (!action_row_changes(plan, row)) {
+        return;
+    }
+    if (spec->undo && original->to_replicas.count > 0 && was_elected_since(original, row)) {
+        action_leave_out(plan, original->topic, original->partition,
+                         "its leader, because broker %d has been elected since", (int)row->before);
+    }
+    if (!action_row_changes(plan, row)) {
         row->skip_reason = "already done";
     } else {
         plan->change_count++;
@@ -148,15 +161,14 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     }
 }
 
-static void validate(struct action_plan *plan)
+static void validate(struct action_plan *plan, int total)
 {
     int reordered = 0;
     for (int i = 0; i < plan->row_count; i++) {
         reordered += plan->rows[i].interim.count > 0;
     }
     text_add(action_add_detail(plan, "partitions"),
-             "%d in total: %d to change, %d already done, %d left out",
-             plan->row_count + plan->omission_count, plan->change_count,
+             "%d in total: %d to change, %d already done, %d left out", total, plan->change_count,
              plan->row_count - plan->change_count, plan->omission_count);
     plan->possible = plan->change_count > 0;
     plan->already_applied = !plan->possible;
@@ -190,14 +202,16 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id,
              text_sanitize(entry->user, safe),
              entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
+    int total = 0;
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);
     for (int i = 0; i < entry->row_count; i++) {
         if (entry->rows[i].skip_reason == NULL) {
             add_row(plan, spec, m, &entry->rows[i]);
+            total++;
         }
     }
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
-    validate(plan);
+    validate(plan, total);
     if (plan->copies_data) {
         broker_load_project(plan, m);
     } else if (!plan->possible && m->counted[MODEL_REASON_THROTTLED] > 0) {

@@ -228,6 +228,9 @@ static bool details_head(const struct view *v, int index, struct cell *line)
         text_add(line->text,
                  obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
                  obstacle == NULL ? r->id : obstacle);
+    } else if (index == 4 && v->opened_from != NULL && table_selected(&v->table) != NULL) {
+        note_value(table_selected(&v->table), line); /* A narrow screen cuts it in the table. */
+        return true;
     }
     return index <= 3;
 }

@@ -562,6 +562,7 @@ static void test_config_undo(void **state)
     r->kind = "config";
     r->topic = "orders";
     r->reversible = true;
+    r->title = "Alter configs of topic orders";
     r->phases = 1u << ACTION_PHASE_RESOURCE;
     r->cluster_id = "5L6g3nShT-eMCtK--X86sw";
     r->rows = rows;

@@ -380,6 +380,20 @@ static void test_partial_undo_can_be_repeated(void **state)
     assert_partition(3, 1, (int32_t[]){1, 2, 3});
 }
 
+static void test_undo_keeps_a_leader_that_was_elected_later(void **state)
+{
+    (void)state;
+    struct action_spec spec = spec_of(&action_reassign, "orders-0 2,1,3");
+    bulk_confirm(&cluster, &action, &spec);
+    run();
+    cluster.p[0].leader = 2;
+    replay("last", true);
+    step();
+    assert_int_equal(action.result, ACTION_PARTIAL);
+    assert_true(panel_contains(&action, "its leader, because broker 2 has been elected since"));
+    assert_partition(0, 2, (int32_t[]){1, 2, 3});
+}
+
 /* Kafka 4.4.0 describes a config in its canonical form, which is not another operator's change. */
 static void test_values_are_compared_as_kafka_reports_them(void **state)
 {
@@ -409,6 +423,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_undo_restores_a_leader_that_was_not_preferred, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_partial_undo_can_be_repeated, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_undo_keeps_a_leader_that_was_elected_later, setup,
+                                        teardown),
         cmocka_unit_test(test_values_are_compared_as_kafka_reports_them),
         cmocka_unit_test_setup_teardown(test_failed_resume_stays_resumable, setup, teardown),
         cmocka_unit_test_setup_teardown(test_undo_after_redo, setup, teardown),
