@@ -263,11 +263,30 @@ static int execute(struct restart_run *run, const struct options *o, const struc
     return e == ERR_NONE ? restart_nodes(run, o) : finish(run, o, RUN_ACTION_FAILED, text.text);
 }
 
+/* DescribeQuorum gives no address for an observer, nor does it tell a controller from a broker. */
+static void report_observers(const struct model *m)
+{
+    char ids[TEXT_MAX] = "";
+    for (int i = 0; i < m->quorum.node_count; i++) {
+        const struct model_voter *v = &m->quorum.nodes[i];
+        if (!v->voter && model_voter_is_active(m, v) && model_find_broker(m, v->node) == NULL) {
+            text_add(ids, "%s%d", ids[0] == '\0' ? "" : ",", (int)v->node);
+        }
+    }
+    if (ids[0] != '\0') {
+        fprintf(stderr,
+                "barnabas: left out, because they are neither brokers nor voters: nodes %s\n", ids);
+    }
+}
+
 static int plan_and_execute(struct restart_run *run, const struct options *o, const struct model *m)
 {
     struct err_text text;
     run->active_controller = m->quorum.leader;
     run->plan.timeout_ms = DEFAULT_NODE_TIMEOUT_MS;
+    if (o->rack == NULL && o->brokers == NULL) {
+        report_observers(m);
+    }
     enum err e = restart_plan_select(&run->plan, m, o->rack, o->brokers, &text);
     return e == ERR_NONE ? execute(run, o, m, NULL)
                          : finish(run, o,

@@ -211,6 +211,19 @@ static bool accept_new_process(struct wait *w)
     return restart_record(w->run, node, RESTART_REJOINING);
 }
 
+/* The operator may take hours, and the cluster can change meanwhile. */
+static void explain_operator_wait(const struct wait *w, char why[TEXT_MAX])
+{
+    char danger[TEXT_MAX] = "";
+    const struct model *m = w->seen->model;
+    if (m != NULL && !is_listed_as_down(w->node, m) &&
+        restart_must_wait(&w->run->plan, w->node, m, danger)) {
+        text_add(why, "if you have not begun, do not restart it now: %s", danger);
+    } else {
+        text_add(why, "the operator has not restarted it yet");
+    }
+}
+
 static bool await_new_process(struct wait *w)
 {
     const struct restart_node *node = w->node;
@@ -221,7 +234,7 @@ static bool await_new_process(struct wait *w)
         if (node->has_stopped) {
             text_add(why, "it has stopped, and has not returned. %s", w->seen->node_error);
         } else if (!has_command) {
-            text_add(why, "the operator has not restarted it yet");
+            explain_operator_wait(w, why);
             w->since_ms = now_ms();
         } else if (w->seen->responds) {
             text_add(why, "the command succeeded, but the old process is still running");

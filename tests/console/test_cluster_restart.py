@@ -218,9 +218,14 @@ class Restart(unittest.TestCase):
         self.assertIn('another barnabas process', run(self.cluster, *self.command, status=1))
         self.assertIn('another barnabas process', run(self.cluster, 'change', 'resume', 'last', status=1))
         self.assertEqual(self.changes(), [('Rolling restart of 1 node', 'running')])
+        self.assertNotIn(2, [leader for leader, _ in self.assignments().values()])
+        self.cluster.broker(3).stop(180)
+        self.read_until('do not restart it now')
+        self.cluster.broker(3).start()
+        self.read_until('has not restarted it yet')
         self.restart_node(2)
         self.read_until('Restarted 1 node.')
-        self.assertEqual((self.console.wait(60), self.leading), (0, []))
+        self.assertEqual(self.console.wait(60), 0)
 
     @variant
     def test_refusals(self):

@@ -14,6 +14,7 @@
 static struct options options;
 static struct err_text error;
 
+/* Splits at spaces, except within single quotes. */
 static enum err parse(const char *arguments)
 {
     static char line[256]; /* The parsed options point into this buffer. */
@@ -21,7 +22,8 @@ static enum err parse(const char *arguments)
     char *rest = NULL;
     int argc = 0;
     snprintf(line, sizeof line, "barnabas %s", arguments);
-    for (char *w = strtok_r(line, " ", &rest); w != NULL; w = strtok_r(NULL, " ", &rest)) {
+    for (char *w = strtok_r(line, " ", &rest); w != NULL;
+         w = strtok_r(NULL, *rest == '\'' ? "'" : " ", &rest)) {
         argv[argc++] = w;
     }
     return options_parse(argc, argv, &options, &error);
