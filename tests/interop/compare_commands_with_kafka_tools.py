@@ -415,7 +415,8 @@ def compare_features(s):
             s.servers.until('the level', lambda: all(levels()['transaction.version'] == str(level) for _ in range(6)))
         return setup
     s.compare(set_level(0), levels, *(('cluster upgrade-feature ' + feature, 'features upgrade --feature ' + feature) for feature in (
-        'transaction.version=2', 'transaction.version=0', 'transaction.version=9', 'transaction.version=x', 'no.such.version=1', 'metadata.version=20')))
+        'transaction.version=2', 'transaction.version=9', 'transaction.version=x', 'no.such.version=1', 'metadata.version=20')),
+              ('cluster upgrade-feature transaction.version=0', 'features upgrade --feature transaction.version=0', ACCEPTS))
     s.compare(set_level(2), levels, *(('cluster downgrade-feature --confirm cluster ' + feature, 'features downgrade --feature ' + feature)
                                       for feature in ('transaction.version=1', 'transaction.version=0', 'metadata.version=20')),
               ('cluster upgrade-feature transaction.version=1', 'features upgrade --feature transaction.version=1'))
@@ -458,7 +459,7 @@ def compare_lists(s):
            sorted(re.findall(r'operation=(\w+)', s.must('acls --list --principal User:listed'))))
     s.same('quota list', {row['quota']: row['limit'] for row in listed('quota list user=listed') if row['entity'] == {'user': 'listed'}},
            {name: float(limit) for name, limit in re.findall(r'(\w+)=([\d.]+)', s.must('configs --describe --user listed'))})
-    s.same('cluster list-features', sorted(row['feature'] for row in listed('cluster list-features')),
+    s.same('cluster list-features', sorted(row['name'] for row in listed('cluster list-features')),
            sorted(re.findall(r'Feature: (\S+)', s.must('features describe'))))
 
 
