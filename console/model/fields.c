@@ -9,7 +9,7 @@ char *field_items(const struct field *f, void *object, int *count)
     char *items = (char *)object + f->offset;
     *count = f->length;
     if (f->kind != FIELD_STRUCT) {
-        memcpy(&items, items, sizeof items);
+        items = *(char **)(void *)items;
         *count = items != NULL;
     }
     if (f->kind == FIELD_LIST && items != NULL) {

@@ -44,9 +44,9 @@ def peer_name(connection):
 class Broker:
     """Accepts one connection. `login` is then a description such as "TLSv1.3 alice" or "PLAIN alice secret"."""
 
-    def __init__(self, context, uses_sasl):
-        self.listener = socket.create_server(('127.0.0.1', 0))
-        self.address = '127.0.0.1:%d' % self.listener.getsockname()[1]
+    def __init__(self, host, context, uses_sasl):
+        self.listener = socket.create_server((host, 0))
+        self.address = '%s:%d' % self.listener.getsockname()
         self.login = None
         threading.Thread(target=self.serve, args=(context, uses_sasl), daemon=True).start()
 

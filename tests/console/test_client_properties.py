@@ -24,7 +24,7 @@ OAUTH = KAFKA + 'security.oauthbearer.'
 REJECTED = 'rejected'
 
 # `login` is what Kafka's client presents. The console presents the same, unless `refusal` is a part of its error message.
-Case = namedtuple('Case', 'lines login refusal notice options', defaults=(None, None, ''))
+Case = namedtuple('Case', 'lines login refusal notice options host', defaults=(None, None, '', '127.0.0.1'))
 
 
 def path(name):
@@ -86,6 +86,8 @@ def tls_cases():
     yield Case([*SSL, 'ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384'], 'TLSv1.2 anonymous')
     yield Case([*SSL, 'ssl.protocol=TLS', 'ssl.enabled.protocols=', 'ssl.cipher.suites=', 'ssl.endpoint.identification.algorithm=HTTPS',
                 'ssl.keymanager.algorithm=SunX509', 'ssl.trustmanager.algorithm=PKIX', 'ssl.provider=SunJSSE'], 'TLSv1.3 anonymous')
+    yield Case(SSL, 'disconnected', host='127.0.0.2')
+    yield Case([*SSL, 'ssl.endpoint.identification.algorithm='], 'TLSv1.3 anonymous', host='127.0.0.2')
     yield Case([*SSL, 'ssl.endpoint.identification.algorithm=none'], 'disconnected', 'expected https or an empty value')
     yield Case([*SSL, 'ssl.engine.factory.class=com.example.Factory'], REJECTED, 'cannot load Java classes; remove it')
     yield Case([*SSL, 'ssl.keystore.type=PKCS11'], 'TLSv1.3 anonymous', 'convert the store to PKCS12')
@@ -202,7 +204,7 @@ class ClientProperties(unittest.TestCase):
     def prepare(self, case):
         """Returns a stand-in broker for the case's protocol, and the path of its properties file."""
         protocol = [line.upper() for line in ['PLAINTEXT', *case.lines] if line.startswith(('PLAINTEXT', 'security.protocol'))][-1]
-        broker = Broker(CONTEXT if protocol.endswith('SSL') else None, 'SASL' in protocol or '${' in protocol)
+        broker = Broker(case.host, CONTEXT if protocol.endswith('SSL') else None, 'SASL' in protocol or '${' in protocol)
         self.addCleanup(broker.close)
         return broker, write('client.properties', '\n'.join(case.lines))
 
