@@ -42,7 +42,7 @@ static struct rejection check_producer(const struct log *log, const struct batch
     }
     struct producer_append append = producer_append_of(batch, NULL);
     append.from_coordinator = origin.is_coordinator;
-    int16_t error = producers_check(&log->producers, &append, duplicate);
+    int16_t error = producers_check(log->producers, &append, duplicate);
     if (error == KAFKA_NONE && *duplicate == NULL && origin.account != NULL &&
         !producer_memory_admit(log, &append, origin.account)) {
         return (struct rejection){
@@ -55,7 +55,7 @@ static struct rejection check_producer(const struct log *log, const struct batch
 
 bool log_has_producer(const struct log *log, int64_t producer_id)
 {
-    return !log->producers_loaded || producers_contain(&log->producers, producer_id);
+    return !log->producers_loaded || producers_contain(log->producers, producer_id);
 }
 
 /* Checks the size and producer sequence of every batch before any is appended. If a producer has

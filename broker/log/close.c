@@ -111,11 +111,11 @@ static void submit_final_flush(struct log *log)
             .base_offset = segment->base_offset,
             .file = needs_sync && segment->file != NULL ? env_file_ref(segment->file) : NULL,
             .index = segment->index};
-        txns_encode(&log->producers.aborted, segment->base_offset, segment->end_offset,
+        txns_encode(&log->producers->aborted, segment->base_offset, segment->end_offset,
                     &file->txns);
     }
-    task->writes_snapshot = !log->producers.damage.found;
-    task->producers = producer_table_share(&log->producers.table);
+    task->writes_snapshot = !log->producers->damage.found;
+    task->producers = producer_table_share(&log->producers->table);
     /* Rewrite leader-epoch-checkpoint only if it lacks an epoch. Extra entries outside the log's
      * offset range are harmless, because they are dropped when the log is opened. */
     if (log_has_unsaved_epoch(log, log->assigned)) {
@@ -151,7 +151,7 @@ static void finish_close(struct log *log)
         entry->recovery_point = log_recoverable_end(log);
         manifest_record_log(entry, log);
     } else if (log_is_truncating(log) &&
-               log->dir->checkpoints.completed < log->truncation.checkpoint) {
+               log->dir->checkpoints.completed < log->truncation->checkpoint) {
         /* The log is closing before a pending truncation has changed any file. Keep the recovery
          * point and high watermark that are already checkpointed. */
         entry->recovery_point = entry->checkpointed_recovery_point;

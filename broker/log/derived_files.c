@@ -140,12 +140,12 @@ static void submit_write(struct log *log, struct segment *segment, struct scan_t
                  &t->contents[DERIVED_TIME_INDEX]);
     /* The log lacks transactions if it was opened without a .txnindex that Kafka had written. */
     for (size_t i = 0; i < scan->aborted.count; i++) {
-        txns_add(&log->producers.aborted, &scan->aborted.items[i]);
+        txns_add(&log_edit_producers(log)->aborted, &scan->aborted.items[i]);
     }
     producer_memory_recount(log);
     /* A crash must not leave an entry for a marker that it has lost. */
     int64_t end_offset = segment->end_offset < log->durable ? segment->end_offset : log->durable;
-    txns_encode(&log->producers.aborted, segment->base_offset, end_offset,
+    txns_encode(&log->producers->aborted, segment->base_offset, end_offset,
                 &t->contents[DERIVED_TXN_INDEX]);
     t->contents[DERIVED_SNAPSHOT] = scan->snapshot;
     scan->snapshot = (struct bytes){0};

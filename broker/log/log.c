@@ -92,7 +92,7 @@ size_t log_segment_index(const struct log *log, int64_t offset)
 
 bool log_read_hit_truncation(const struct log *log, enum err error)
 {
-    return error != ERR_NONE && log->truncation.running;
+    return error != ERR_NONE && log->truncation->running;
 }
 
 bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layout, enum err error)
@@ -165,7 +165,9 @@ void log_set_high_watermark(struct log *log, int64_t high_watermark)
         log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
     }
     log->high_watermark = high_watermark;
-    producers_on_high_watermark(&log->producers, high_watermark);
+    if (log->producers->ended.count > 0) {
+        producers_on_high_watermark(log_edit_producers(log), high_watermark);
+    }
 }
 
 void log_begin_epoch(struct log *log, int32_t leader_epoch)
@@ -207,7 +209,7 @@ static struct log_producer describe_producer(const struct producer *producer)
 
 struct log_producer log_find_producer(const struct log *log, int64_t producer_id)
 {
-    const struct producer *producer = producer_table_find(&log->producers.table, producer_id);
+    const struct producer *producer = producer_table_find(&log->producers->table, producer_id);
     return producer != NULL && log->producers_loaded
                ? describe_producer(producer)
                : (struct log_producer){-1, -1, -1, -1, -1, -1, -1};
@@ -215,7 +217,7 @@ struct log_producer log_find_producer(const struct log *log, int64_t producer_id
 
 size_t log_producers(const struct log *log, struct log_producer *out)
 {
-    const struct producer_table *table = &log->producers.table;
+    const struct producer_table *table = &log->producers->table;
     struct producer_iterator iterator = {0};
     for (size_t i = 0; out != NULL && i < table->count; i++) {
         out[i] = describe_producer(producer_table_next(table, &iterator));
@@ -231,7 +233,7 @@ struct producer_list {
 struct producer_list *producer_list_new(const struct log *log, size_t *count)
 {
     struct producer_list *list = mem_zalloc(sizeof *list);
-    list->table = producer_table_share(&log->producers.table);
+    list->table = producer_table_share(&log->producers->table);
     *count = list->table.count;
     return list;
 }
@@ -253,9 +255,8 @@ void producer_list_free(struct producer_list *list)
 
 int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)
 {
-    int64_t stable = log->producers_loaded
-                         ? producers_stable_offset(&log->producers, high_watermark)
-                         : log->truncation.stable_offset;
+    int64_t stable = log->producers_loaded ? producers_stable_offset(log->producers, high_watermark)
+                                           : log->truncation->stable_offset;
     return stable > log->start ? stable : log->start;
 }
 
@@ -268,7 +269,7 @@ size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
                             void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
                             void *ctx)
 {
-    const struct txns *aborted = &log->producers.aborted;
+    const struct txns *aborted = &log->producers->aborted;
     size_t count = 0;
     for (size_t i = txns_count_below(aborted, from); i < aborted->count; i++) {
         const struct txn *txn = &aborted->items[i];
@@ -312,7 +313,7 @@ struct log_view log_view_of(const struct log *log)
 
 bool log_is_truncating(const struct log *log)
 {
-    return log->truncation.state != TRUNCATION_NONE;
+    return log->truncation->state != TRUNCATION_NONE;
 }
 
 bool log_is_swapping(const struct log *log)

@@ -201,7 +201,9 @@ struct log {
     bool created; /* The partition directory exists. The first write creates it. */
     bool has_followers;
     bool failed;
+    bool producers_loaded; /* false while a truncation rebuilds producer state */
     enum err error;
+    int32_t cache_credit_bytes;  /* While this is positive, new batches go to the batch cache. */
     struct err_text *error_text; /* allocated on failure, to keep this struct small */
     enum env_worker append_worker;
     enum env_worker commit_worker; /* The thread pool that fsyncs this log. */
@@ -221,16 +223,15 @@ struct log {
     size_t segment_capacity;
     struct position_cache positions;
     struct epochs epochs;
-    struct producers producers;
     int64_t unsnapshotted_bytes; /* the size of the segments rolled since the last snapshot */
-    bool producers_loaded;       /* false while a truncation rebuilds producer state */
-    int32_t cache_credit_bytes;  /* While this is positive, new batches go to the batch cache. */
 
-    const struct log_activity *activity; /* Never NULL. Modify it through log_activate(). */
+    /* These three are never NULL. Logs that do not need one share a constant, empty instance. */
+    const struct log_activity *activity;     /* Modify it through log_activate(). */
+    const struct producers *producers;       /* Modify it through log_edit_producers(). */
+    const struct log_truncation *truncation; /* Modify it through log_edit_truncation(). */
     struct log_owner owner;
     struct log_opening opening;
     struct log_epoch_file epoch_file;
-    struct log_truncation truncation;
     struct log_removal removal;
     struct log_move_hooks *move; /* NULL unless the log is moving to another log directory */
     struct damage_list *damage;  /* NULL until the log needs it (repair/damage_list.h) */
@@ -246,6 +247,15 @@ static inline struct log_activity *log_activate(struct log *log)
     return log->activity == &log_no_activity ? log_activity_new(log)
                                              : (struct log_activity *)(uintptr_t)log->activity;
 }
+
+/* Sets the log's activity, producers and truncation to the shared, empty instances. */
+void log_init_optional_state(struct log *log);
+/* These return the state for modification, and allocate it if the log had none. */
+struct producers *log_edit_producers(struct log *log);
+struct log_truncation *log_edit_truncation(struct log *log);
+/* These free the state, and leave the empty instance in its place. */
+void log_clear_producers(struct log *log);
+void log_clear_truncation(struct log *log);
 
 /* Returns the log of a node in dir_active_logs.logs. */
 static inline struct log *active_log_of(struct list *node)
@@ -394,7 +404,7 @@ bool producer_memory_admit(const struct log *log, const struct producer_append *
  * sent the batch to this broker. */
 void producer_memory_append(struct log *log, const struct producer_append *append,
                             struct memory_account *account);
-/* Updates the charges after any other change of the producer state. */
+/* Updates the charges after any other change of the producer state, and frees it if it is empty. */
 void producer_memory_recount(struct log *log);
 
 /* Starts removing the producers that have been idle for producer.id.expiration.ms. */

@@ -47,16 +47,16 @@ static void apply_load(struct log *log, struct load *load)
     load->epochs = (struct epochs){0};
     log->epoch_file.dirty = true;
     log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
-    producers_swap(&log->producers, &load->producers);
+    producers_swap(log_edit_producers(log), &load->producers);
     log->producers_loaded = true;
-    producer_memory_recount(log);
     int64_t high_watermark = load->high_watermark;
     if (high_watermark < log->start) {
         high_watermark = log->start;
     }
     log->opening.high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
     log->high_watermark = log->opening.high_watermark;
-    producers_on_high_watermark(&log->producers, log->high_watermark);
+    producers_on_high_watermark(log_edit_producers(log), log->high_watermark);
+    producer_memory_recount(log);
     log->created = !load->fresh;
     log->entry->on_disk = log->created;
     log->entry->topic_id = log->topic_id;
@@ -249,14 +249,12 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
     log->append_worker = append;
     log->has_followers = append == ENV_WORKER_META;
     log->commit_worker = commit;
-    log->truncation.offset = -1;
     log->owner.events = intern(&dir->shared, events, sizeof *events);
     log->opening.done = opened;
     log->opening.counted = log->entry->on_disk && append != ENV_WORKER_META;
     dir->loads.started += log->opening.counted;
     log->owner.ctx = ctx;
-    log->activity = &log_no_activity;
-    list_init(&log->truncation.deferred);
+    log_init_optional_state(log);
     list_push(&dir->opening.waiting, &log->opening.node);
     log_open_step(log);
     return log;
@@ -317,7 +315,9 @@ void log_destroy(struct log *log)
     damage_list_free(log);
     position_cache_free(&log->positions);
     epochs_free(&log->epochs);
-    producers_free(&log->producers);
+    log_clear_producers(log);
+    log_clear_truncation(log);
+    removal_destroy(log);
     log_activity_free(log);
     list_remove(&log->opening.node);
     intern_release(&log->dir->shared, log->config);

@@ -6,7 +6,7 @@ enum { STEP_PAGES = 32, STEP_INTERVAL_MS = 1 };
 
 static bool expire_pages(struct log *log, int64_t *next_id, size_t *pages)
 {
-    bool finished = producers_expire(&log->producers, env_now_ms(log->env),
+    bool finished = producers_expire(log_edit_producers(log), env_now_ms(log->env),
                                      log->config->producer_id_expiration_ms, next_id, pages);
     producer_memory_recount(log);
     return finished;
@@ -31,7 +31,7 @@ static void run_step(struct env_timer *timer)
 void producer_expiry_start(struct log *log)
 {
     struct dir_expiry *expiry = &log->dir->expiry;
-    if (producers_count(&log->producers) <= FEW_PRODUCERS) {
+    if (producers_count(log->producers) <= FEW_PRODUCERS) {
         (void)expire_pages(log, &(int64_t){0}, &(size_t){SIZE_MAX});
     } else if (list_empty(&log->activity->expiry.node)) {
         log_activate(log)->expiry.next_id = 0;

@@ -30,7 +30,7 @@ static void charge_owner(struct producers *p, struct producer_owner *owner)
 
 static void charge_unowned(struct log *log)
 {
-    struct producers *p = &log->producers;
+    struct producers *p = log_edit_producers(log);
     memory_charge_set(&p->unowned, memory_unowned(log->env), MEMORY_PRODUCER_STATE,
                       bytes_of(p->table.count, p->aborted.count) - p->owned_bytes);
 }
@@ -55,7 +55,7 @@ static uint32_t find_or_add_owner(struct producers *p, struct memory_account *ac
 bool producer_memory_admit(const struct log *log, const struct producer_append *append,
                            struct memory_account *account)
 {
-    const struct producers *p = &log->producers;
+    const struct producers *p = log->producers;
     const struct producer *producer = producer_table_find(&p->table, append->id);
     if (producer == NULL) {
         return memory_admit(account, MEMORY_PRODUCER_STATE, PRODUCER_BYTES);
@@ -69,7 +69,7 @@ bool producer_memory_admit(const struct log *log, const struct producer_append *
 void producer_memory_append(struct log *log, const struct producer_append *append,
                             struct memory_account *account)
 {
-    struct producers *p = &log->producers;
+    struct producers *p = log_edit_producers(log);
     size_t count = p->table.count;
     size_t aborted = p->aborted.count;
     struct producer *producer = producers_update(p, append);
@@ -86,9 +86,19 @@ void producer_memory_append(struct log *log, const struct producer_append *appen
     charge_unowned(log);
 }
 
+static bool is_empty(const struct producers *p)
+{
+    return p->table.count == 0 && p->open.count == 0 && p->aborted.count == 0 &&
+           p->ended.count == 0 && !p->damage.found;
+}
+
 void producer_memory_recount(struct log *log)
 {
-    struct producers *p = &log->producers;
+    if (is_empty(log->producers)) {
+        log_clear_producers(log);
+        return;
+    }
+    struct producers *p = log_edit_producers(log);
     size_t owned = 0;
     for (size_t i = 0; i < p->owner_count; i++) {
         owned += p->owners[i].aborted;

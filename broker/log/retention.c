@@ -106,7 +106,7 @@ static void drop_finished(struct task *task)
     log->segment_count -= t->base_count;
     memmove(log->segments, log->segments + t->base_count,
             log->segment_count * sizeof *log->segments);
-    txns_keep(&log->producers.aborted, log->segments[0]->base_offset, INT64_MAX);
+    txns_keep(&log_edit_producers(log)->aborted, log->segments[0]->base_offset, INT64_MAX);
     producer_memory_recount(log);
     /* If the job deleted every segment, it also created the file of a new, empty active segment.
      * Record that this file exists. */

@@ -110,7 +110,7 @@ void roll_submit(struct log *log, struct segment *segment)
     task->end_offset = segment->end_offset;
     task->index = segment->index;
     task->producers = segment->snapshot == SNAPSHOT_PENDING ? &segment->producers : NULL;
-    txns_encode(&log->producers.aborted, segment->base_offset, segment->end_offset, &task->txns);
+    txns_encode(&log->producers->aborted, segment->base_offset, segment->end_offset, &task->txns);
     segment->busy = true;
     log_activate(log)->jobs.segment_changes++;
     log->entry->clean = false;

@@ -31,7 +31,7 @@ static bool has_large_pending(const struct log *log)
 static void begin_snapshot(struct log *log, struct segment *segment)
 {
     segment->snapshot = SNAPSHOT_PENDING;
-    segment->producers = producer_table_share(&log->producers.table);
+    segment->producers = producer_table_share(&log->producers->table);
     log->unsnapshotted_bytes = 0;
 }
 
@@ -43,16 +43,16 @@ void snapshot_end(struct segment *segment, enum snapshot_state state)
 
 void snapshot_on_roll(struct log *log, struct segment *segment)
 {
-    if (log->producers.damage.found) {
+    if (log->producers->damage.found) {
         return;
     }
     log->unsnapshotted_bytes += segment->size;
     /* During a truncation the state may include later batches. A crash could lose those batches,
      * and the snapshot would then cause the producer's retries to be dropped as duplicates. */
-    bool is_current = log->producers_loaded && list_empty(&log->truncation.deferred);
+    bool is_current = log->producers_loaded && list_empty(&log->truncation->deferred);
     bool is_affordable =
-        producers_count(&log->producers) <= FEW_PRODUCERS ||
-        (log->unsnapshotted_bytes >= producers_snapshot_max_bytes(&log->producers) &&
+        producers_count(log->producers) <= FEW_PRODUCERS ||
+        (log->unsnapshotted_bytes >= producers_snapshot_max_bytes(log->producers) &&
          !has_large_pending(log));
     if (is_current && is_affordable) {
         begin_snapshot(log, segment);
@@ -74,7 +74,7 @@ static const struct segment *next_with_snapshot(const struct log *log, size_t i)
 
 size_t snapshot_covered_segments(const struct log *log, size_t count)
 {
-    if (count == 0 || log->producers.damage.found) {
+    if (count == 0 || log->producers->damage.found) {
         return count;
     }
     const struct segment *next = next_with_snapshot(log, count - 1);
@@ -144,7 +144,7 @@ void snapshot_cover_segments(struct log *log, size_t count)
 {
     ASSERT(!log_is_truncating(log));
     if (count == 0 || next_with_snapshot(log, count - 1) != NULL || has_large_pending(log) ||
-        log->producers.damage.found || !log->producers_loaded || log->move != NULL ||
+        log->producers->damage.found || !log->producers_loaded || log->move != NULL ||
         log->dir->space.full) {
         return;
     }

@@ -19,7 +19,7 @@ void log_fail_alone(struct log *log, enum err error, const struct err_text *text
     log->assigned = log->written;
     position_cache_truncate(&log->positions, log->written);
     (void)epochs_truncate_end(&log->epochs, log->written + 1);
-    if (!producers_truncate(&log->producers, log->written)) {
+    if (!producers_truncate(log_edit_producers(log), log->written)) {
         log->producers_loaded = false;
     }
     producer_memory_recount(log);

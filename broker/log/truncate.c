@@ -234,12 +234,12 @@ static void truncate_run(struct task *task, struct env_fs *fs)
 
 static void replay_deferred(struct log *log)
 {
-    LIST_FOREACH(node, &log->truncation.deferred) {
+    LIST_FOREACH(node, &log->truncation->deferred) {
         struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
         if (pending->batch.producer_id >= 0) {
             struct producer_append append =
                 producer_append_of(&pending->batch, pending->buf->data + pending->at);
-            producers_update(&log->producers, &append);
+            producers_update(log_edit_producers(log), &append);
         }
     }
 }
@@ -259,16 +259,16 @@ static void drop_segments_from(struct log *log, int64_t base_offset)
  */
 static void adopt_file_end(struct log *log, const struct segment *segment)
 {
-    log->truncation.file_end_offset = segment->end_offset;
+    log_edit_truncation(log)->file_end_offset = segment->end_offset;
     int64_t end = segment->end_offset > log->start ? segment->end_offset : log->start;
-    bool has_deferred = !list_empty(&log->truncation.deferred);
+    bool has_deferred = !list_empty(&log->truncation->deferred);
     if (has_deferred) {
         end = batch_next_offset(
-            &CONTAINER_OF(log->truncation.deferred.prev, struct pending_batch, node)->batch);
+            &CONTAINER_OF(log->truncation->deferred.prev, struct pending_batch, node)->batch);
     }
     if (end < log->assigned) {
         /* The truncation offset was inside a batch or an offset gap, so the log ends earlier. */
-        log->truncation.offset = has_deferred ? log->truncation.offset : end;
+        log_edit_truncation(log)->offset = has_deferred ? log->truncation->offset : end;
         log->assigned = end;
         log->written = min_i64(log->written, end);
         log->durable = min_i64(log->durable, end);
@@ -283,7 +283,7 @@ static void truncate_finished(struct task *task)
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     struct log *log = task->log;
     log_activate(log)->writer.busy = false;
-    log->truncation.running = false;
+    log_edit_truncation(log)->running = false;
     log->layout++;
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot truncate %s to offset %lld", log->name, (long long)t->offset);
@@ -315,7 +315,7 @@ static void truncate_finished(struct task *task)
         write_queue_schedule(log); /* Another truncation may have been requested meanwhile. */
         return;
     }
-    log->truncation.state = TRUNCATION_NONE;
+    log_edit_truncation(log)->state = TRUNCATION_NONE;
     if (t->fully && log->entry->first_dirty_offset == 0) {
         /* The log is now empty, so mark it as never compacted. */
         log->entry->first_dirty_offset = -1;
@@ -323,9 +323,9 @@ static void truncate_finished(struct task *task)
     }
     adopt_file_end(log, segment);
     if (t->rebuild_producers) {
-        producers_swap(&log->producers, &t->producers);
+        producers_swap(log_edit_producers(log), &t->producers);
         log->producers_loaded = true;
-        log->truncation.stable_offset = 0;
+        log_edit_truncation(log)->stable_offset = 0;
         replay_deferred(log);
         producer_memory_recount(log);
     }
@@ -341,17 +341,17 @@ static void truncate_submit(struct log *log)
 {
     static const struct task_ops task_ops = {truncate_run, truncate_finished, truncate_release};
     struct truncate_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
-    task->offset = log->truncation.offset;
-    task->fully = log->truncation.state == TRUNCATION_FULL;
+    task->offset = log->truncation->offset;
+    task->fully = log->truncation->state == TRUNCATION_FULL;
     task->generation = log->generation;
     task->index_interval_bytes = log->config->index_interval_bytes;
     task->start_offset = log->start;
     task->rebuild_producers = !log->producers_loaded;
-    task->saves_txns = log->producers.damage.found;
+    task->saves_txns = log->producers->damage.found;
     int64_t keep = -1;
     for (size_t i = 0; i < log->segment_count; i++) {
         int64_t base = log->segments[i]->base_offset;
-        if (log->truncation.state == TRUNCATION_FULL || base >= log->truncation.offset) {
+        if (log->truncation->state == TRUNCATION_FULL || base >= log->truncation->offset) {
             *MEM_PUSH(task->bases, task->base_count, task->base_capacity) = base;
         } else {
             *MEM_PUSH(task->kept_bases, task->kept_count, task->kept_capacity) = base;
@@ -364,18 +364,18 @@ static void truncate_submit(struct log *log)
         segment_reader_prepare(&task->reader, log, log->segments[task->kept_count - 1]);
     }
     /* If no segment remains, the log ends at its start offset. */
-    task->summary.base_offset = task->keep ? keep : min_i64(log->truncation.offset, log->start);
+    task->summary.base_offset = task->keep ? keep : min_i64(log->truncation->offset, log->start);
     log_activate(log)->writer.busy = true;
-    log->truncation.running = true;
+    log_edit_truncation(log)->running = true;
     log->entry->clean = false;
     task_submit(&task->task, log_queue(log, LOG_QUEUE_LIFECYCLE));
 }
 
 static void check_truncation(const struct log *log)
 {
-    ASSERT(log_is_truncating(log) || list_empty(&log->truncation.deferred));
-    ASSERT(!log_is_truncating(log) || log->truncation.offset >= 0);
-    ASSERT(log->truncation.checkpoint <= log->dir->checkpoints.requested);
+    ASSERT(log_is_truncating(log) || list_empty(&log->truncation->deferred));
+    ASSERT(!log_is_truncating(log) || log->truncation->offset >= 0);
+    ASSERT(log->truncation->checkpoint <= log->dir->checkpoints.requested);
 }
 
 bool truncation_step(struct log *log)
@@ -387,7 +387,7 @@ bool truncation_step(struct log *log)
     ASSERT(!log->activity->writer.busy && list_empty(&log->activity->writer.batches));
     if (log->activity->jobs.segment_changes == 0 &&
         log->activity->epoch_write.state != SYNC_RUNNING &&
-        log->dir->checkpoints.completed >= log->truncation.checkpoint) {
+        log->dir->checkpoints.completed >= log->truncation->checkpoint) {
         truncate_submit(log);
     }
     return true;
@@ -401,7 +401,7 @@ static int64_t batch_start(const struct log *log, int64_t offset)
     if (cached != NULL && !cached->merged && cached->base_offset < offset) {
         return cached->base_offset;
     }
-    const struct list *lists[2] = {&log->activity->writer.batches, &log->truncation.deferred};
+    const struct list *lists[2] = {&log->activity->writer.batches, &log->truncation->deferred};
     for (int i = 0; i < 2; i++) {
         LIST_FOREACH(node, lists[i]) {
             const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
@@ -435,7 +435,7 @@ static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
 /* Returns true if no record appended after the latest truncation is durable yet. */
 static bool ends_at_truncation(const struct log *log)
 {
-    return log_is_truncating(log) || log->durable <= log->truncation.offset;
+    return log_is_truncating(log) || log->durable <= log->truncation->offset;
 }
 
 int64_t log_recoverable_end(const struct log *log)
@@ -445,7 +445,7 @@ int64_t log_recoverable_end(const struct log *log)
     }
     /* Truncation fsyncs only the last segment. If an earlier segment has not been flushed yet, only
      * the records before that segment are certain to survive a crash. */
-    int64_t end = min_i64(log->durable, log->truncation.file_end_offset);
+    int64_t end = min_i64(log->durable, log->truncation->file_end_offset);
     size_t i = log_first_unflushed(log);
     return log->activity->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
                ? end
@@ -468,11 +468,11 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     if (log->move != NULL) {
         invalidate_moved_segments(log, fully ? 0 : offset);
     }
-    log->truncation.file_end_offset =
-        min_i64(ends_at_truncation(log) ? log->truncation.file_end_offset : offset,
+    log_edit_truncation(log)->file_end_offset =
+        min_i64(ends_at_truncation(log) ? log->truncation->file_end_offset : offset,
                 min_end_after_truncation(log, offset));
     log->generation++;
-    log->truncation.stable_offset = 0;
+    log_edit_truncation(log)->stable_offset = 0;
     damage_list_remove(log, fully ? 0 : offset, INT64_MAX);
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
     cleaner_cancel(log);
@@ -485,25 +485,26 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
     write_queue_drop(log, fully ? -1 : offset);
-    if (log->truncation.state == TRUNCATION_FULL) {
+    if (log->truncation->state == TRUNCATION_FULL) {
         /* The whole log is already about to be discarded, so just update the offset at which it
          * will restart. */
-        log->truncation.offset =
-            fully || offset < log->truncation.offset ? offset : log->truncation.offset;
+        log_edit_truncation(log)->offset =
+            fully || offset < log->truncation->offset ? offset : log->truncation->offset;
     } else {
-        log->truncation.offset = log_is_truncating(log) && !fully && log->truncation.offset < offset
-                                     ? log->truncation.offset
-                                     : offset;
-        log->truncation.state = fully ? TRUNCATION_FULL : TRUNCATION_TO_OFFSET;
+        log_edit_truncation(log)->offset =
+            log_is_truncating(log) && !fully && log->truncation->offset < offset
+                ? log->truncation->offset
+                : offset;
+        log_edit_truncation(log)->state = fully ? TRUNCATION_FULL : TRUNCATION_TO_OFFSET;
     }
     const struct dir_entry *entry = log->entry;
     /* A checkpointed recovery point or high watermark above the new log end must be lowered before
      * the files are truncated. Check both the values on disk and those still being written. */
-    if (fully || entry->submitted_recovery_point > log->truncation.file_end_offset ||
-        entry->submitted_high_watermark > log->truncation.file_end_offset ||
-        entry->checkpointed_recovery_point > log->truncation.file_end_offset ||
-        entry->checkpointed_high_watermark > log->truncation.file_end_offset) {
-        log->truncation.checkpoint =
+    if (fully || entry->submitted_recovery_point > log->truncation->file_end_offset ||
+        entry->submitted_high_watermark > log->truncation->file_end_offset ||
+        entry->checkpointed_recovery_point > log->truncation->file_end_offset ||
+        entry->checkpointed_high_watermark > log->truncation->file_end_offset) {
+        log_edit_truncation(log)->checkpoint =
             dir_request_checkpoint(log->dir, CHECKPOINT_HIGH_WATERMARK | CHECKPOINT_RECOVERY_POINT |
                                                  (fully ? CHECKPOINT_START : 0));
     }
@@ -518,7 +519,7 @@ void log_rebuild_producers(struct log *log)
     log->producers_loaded = false;
     log_report_change(log);
     request_truncation(log, log->assigned, false);
-    log->truncation.stable_offset = stable_offset;
+    log_edit_truncation(log)->stable_offset = stable_offset;
 }
 
 void log_truncate(struct log *log, int64_t offset)
@@ -547,7 +548,7 @@ void log_truncate(struct log *log, int64_t offset)
     log->high_watermark = min_i64(log->high_watermark, offset);
     position_cache_truncate(&log->positions, offset);
     epoch_checkpoint_truncate(log, offset);
-    if (!producers_truncate(&log->producers, offset)) {
+    if (!producers_truncate(log_edit_producers(log), offset)) {
         log->producers_loaded = false;
     }
     producer_memory_recount(log);
@@ -571,7 +572,7 @@ void log_truncate_fully(struct log *log, int64_t offset)
     position_cache_free(&log->positions);
     log->epoch_file.dirty = log->epochs.count > 0 || log->epoch_file.dirty;
     epochs_free(&log->epochs);
-    producers_free(&log->producers);
+    log_clear_producers(log);
     log->producers_loaded = true;
     request_truncation(log, offset, true);
 }

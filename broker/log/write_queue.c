@@ -67,7 +67,9 @@ void pending_batches_free_spare(struct log_dir *dir)
 void write_queue_drop(struct log *log, int64_t offset)
 {
     pending_batches_drop(log->dir, &log_activate(log)->writer.batches, offset);
-    pending_batches_drop(log->dir, &log->truncation.deferred, offset);
+    if (!list_empty(&log->truncation->deferred)) {
+        pending_batches_drop(log->dir, &log_edit_truncation(log)->deferred, offset);
+    }
 }
 
 void write_queue_roll(struct log *log, int64_t base_offset)
@@ -175,7 +177,7 @@ void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct b
     ASSERT(batch->base_offset >= log->assigned);
     struct pending_batch *pending = pending_new(&log->dir->appends, buf, at, batch);
     if (log_is_truncating(log)) {
-        list_push(&log->truncation.deferred, &pending->node);
+        list_push(&log_edit_truncation(log)->deferred, &pending->node);
     } else {
         assign_position(log, pending);
     }
@@ -186,14 +188,14 @@ void write_queue_add(struct log *log, struct buf *buf, size_t at, const struct b
 void write_queue_add_deferred(struct log *log)
 {
     ASSERT(!log_is_truncating(log));
-    while (!list_empty(&log->truncation.deferred)) {
+    while (!list_empty(&log->truncation->deferred)) {
         /* Queuing this batch may roll the segment. That roll must not take a producer snapshot,
          * because the producer state already includes the unwritten batch. A roll skips the
          * snapshot while the deferred list is non-empty, so keep a dummy node in the list. */
         struct pending_batch *pending =
-            CONTAINER_OF(log->truncation.deferred.next, struct pending_batch, node);
+            CONTAINER_OF(log->truncation->deferred.next, struct pending_batch, node);
         struct list marker;
-        list_push(&log->truncation.deferred, &marker);
+        list_push(&log_edit_truncation(log)->deferred, &marker);
         list_remove(&pending->node);
         assign_position(log, pending);
         list_remove(&marker);
@@ -206,8 +208,8 @@ void write_queue_put_back(struct log *log, struct list *batches)
     list_splice(&log_activate(log)->writer.batches, batches);
     if (log_is_truncating(log)) {
         pending_batches_drop(log->dir, &log_activate(log)->writer.batches,
-                             log->truncation.state == TRUNCATION_FULL ? -1
-                                                                      : log->truncation.offset);
+                             log->truncation->state == TRUNCATION_FULL ? -1
+                                                                       : log->truncation->offset);
     }
 }
 

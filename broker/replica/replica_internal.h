@@ -78,15 +78,12 @@ struct leader_recoveries {
 
 struct replica {
     struct replica_key key;
+    int32_t change_slot; /* In manager->changes. */
     const char *topic;
     struct replica_manager *manager;
     struct log_dir *dir; /* The replica's log directory, or NULL if none is assigned. */
     /* The partition's log. The pointer is set as soon as the log starts opening. */
     struct log *log;
-    /* True once a directory left by a deleted topic of the same name has been renamed to
-     * "-stray". */
-    bool stray_removed;
-    bool verify_log; /* The log was reported as lost, so opening it must check every batch. */
     /* Why the directory must be renamed to "-stray" before the log opens, or NULL. */
     const char *stray_reason;
     struct outdated_copy *outdated_copy; /* NULL unless the partition is being copied again. */
@@ -99,15 +96,19 @@ struct replica {
     /* A log directory ID that the controller has accepted for this replica but that is not in the
      * metadata image yet, or DIRECTORY_MIGRATING if there is none. */
     struct uuid reported_dir;
+    bool deleting;      /* The metadata no longer assigns the partition to this broker. */
+    bool awaits_update; /* A change of the partition is pending in the manager's update. */
+    bool throttled_leader;
+    bool throttled_follower;
     /* Links the replica into manager->misplaced while its log directory still has to be reported to
      * the controller. */
     struct list misplaced;
     struct dir_move *move; /* NULL unless the replica is moving to another log directory. */
     struct repair *repair; /* NULL unless the log has damaged ranges. */
-    bool deleting;         /* The metadata no longer assigns the partition to this broker. */
-    bool awaits_update;    /* A change of the partition is pending in the manager's update. */
-    bool throttled_leader;
-    bool throttled_follower;
+    /* True once a directory left by a deleted topic of the same name has been renamed to
+     * "-stray". */
+    bool stray_removed;
+    bool verify_log; /* The log was reported as lost, so opening it must check every batch. */
     const struct replica_settings *settings;
     /* Partition state from the metadata image. */
     int32_t leader_id;
@@ -120,14 +121,15 @@ struct replica {
     /* The following fields are used while this broker leads the partition. */
     bool leading;  /* This broker has begun its leader epoch in the log. */
     bool resigned; /* Leadership was lost, but the metadata does not show it yet. */
-    /* Until this time, a resigned leader expects the metadata update and does not disconnect
-     * clients or report that the partition has no leader. */
-    int64_t redirect_after_ms;
     /* True if another broker should take over as leader, because a full disk made this broker
      * reject an append. */
     bool needs_handoff;
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
+    bool announce_leader;
+    /* Until this time, a resigned leader expects the metadata update and does not disconnect
+     * clients or report that the partition has no leader. */
+    int64_t redirect_after_ms;
     struct leader_recovery *recovery; /* NULL unless the log is being compared with others. */
     int64_t epoch_start;
     struct followers followers;
@@ -140,8 +142,6 @@ struct replica {
     struct list watches;
     /* A deferred callback that updates the high watermark and completes waiting requests. */
     struct env_post advance_post;
-    bool announce_leader;
-    int32_t change_slot; /* In manager->changes. */
     struct replica_traffic traffic;
     struct list removed_node; /* Entry in manager->removed during deletion. */
     UT_hash_handle hh;

@@ -342,7 +342,10 @@ static void test_source_unavailable(void **state)
 /* Makes broker `id` report that it has removed tombstones without waiting for the others. */
 static void pretend_compaction(struct three_brokers *t, int32_t id)
 {
-    replica_log(brokers_replica(t, id, "t"))->removal.record.removed_offset = RECORDS / 2;
+    struct log *log = replica_log(brokers_replica(t, id, "t"));
+    removal_destroy(log);
+    log->removal.state = mem_zalloc(sizeof *log->removal.state);
+    log->removal.state->record.removed_offset = RECORDS / 2;
 }
 
 /* A damaged leader that has missed a compaction hands over, and copies the partition again. */

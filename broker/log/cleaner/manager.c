@@ -62,7 +62,7 @@ static bool may_be_cleaned(const struct log *log)
 {
     return log->state == LOG_OPEN && !log->failed && !log_is_truncating(log) &&
            (log->move == NULL || !log->move->suspends_cleaning) && log->config->compacted &&
-           log->producers_loaded && !log->producers.damage.found &&
+           log->producers_loaded && !log->producers->damage.found &&
            log->activity->retention.checkpoint == 0 && log->activity->cleaning.compaction == NULL;
 }
 
@@ -212,12 +212,12 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
                                        .end_offset = segment->end_offset,
                                        .size = segment->size};
     }
-    c->producers = producer_table_share(&log->producers.table);
+    c->producers = producer_table_share(&log->producers->table);
     c->snapshot_offset = snapshot_newest_if_sparse(log);
     for (size_t i = 0; i < log->epochs.count; i++) {
         *MEM_PUSH(c->epochs.entries, c->epochs.count, c->epochs.capacity) = log->epochs.entries[i];
     }
-    const struct txns *aborted = &log->producers.aborted;
+    const struct txns *aborted = &log->producers->aborted;
     if (aborted->count > 0) {
         c->aborted = (struct txns){mem_dup(aborted->items, aborted->count * sizeof *aborted->items),
                                    aborted->count, aborted->count};
@@ -311,7 +311,7 @@ static void end_swap(struct log *log)
     log->segment_count -= count - 1;
     log_resize(log, segment->size);
     damage_list_remove(log, segment->base_offset, end_offset);
-    txn_tracker_prune(&c->txns, &log->producers.aborted);
+    txn_tracker_prune(&c->txns, &log_edit_producers(log)->aborted);
     producer_memory_recount(log);
     log->layout++;
     log_activate(log)->jobs.segment_changes--;

@@ -30,6 +30,36 @@ static int64_t max_i64(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
+static const struct removal_state *state_of(const struct log *log)
+{
+    static const struct removal_state never_compacted;
+    return log->removal.state != NULL ? log->removal.state : &never_compacted;
+}
+
+static struct removal_state *edit_state(struct log *log)
+{
+    if (log->removal.state == NULL) {
+        log->removal.state = mem_zalloc(sizeof *log->removal.state);
+    }
+    return log->removal.state;
+}
+
+void removal_destroy(struct log *log)
+{
+    mem_free(log->removal.state);
+    log->removal.state = NULL;
+}
+
+/* Returns true if the record differs from the one that the log had. */
+static bool set_record(struct log *log, const struct removal_record *record)
+{
+    bool differs = memcmp(record, &state_of(log)->record, sizeof *record) != 0;
+    if (differs) {
+        edit_state(log)->record = *record;
+    }
+    return differs;
+}
+
 bool expired_set_contains(struct expired_set set, const struct batch *batch)
 {
     return (batch->attributes & BATCH_DELETE_HORIZON) && batch->base_timestamp <= set.time_ms &&
@@ -97,12 +127,12 @@ static void save_run(struct task *task, struct env_fs *fs)
 static void save_finished(struct task *task)
 {
     struct log *log = task->log;
-    ASSERT(log->removal.running_saves > 0);
-    log->removal.running_saves--;
+    ASSERT(state_of(log)->running_saves > 0);
+    edit_state(log)->running_saves--;
     if (task->error == ERR_NONE) {
         return;
     }
-    log->removal.changed = true;
+    edit_state(log)->changed = true;
     err_wrap(&task->text, "cannot save the compaction state of %s", log->name);
     if (task->error == ERR_NO_SPACE) {
         disk_space_mark_full(log->dir, &task->text);
@@ -120,27 +150,28 @@ static void save_release(struct task *task)
 static void save_record(struct log *log)
 {
     static const struct task_ops task_ops = {save_run, save_finished, save_release};
-    if (!log->removal.changed || log->state != LOG_OPEN || log->failed || log_is_paused(log) ||
+    if (!state_of(log)->changed || log->state != LOG_OPEN || log->failed || log_is_paused(log) ||
         !partition_ensure_created(log)) {
         return;
     }
     struct save_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
-    encode_record(&log->removal.record, &task->content);
-    log->removal.changed = false;
-    log->removal.running_saves++;
+    encode_record(&state_of(log)->record, &task->content);
+    edit_state(log)->changed = false;
+    edit_state(log)->running_saves++;
     task_submit(&task->task, cleaner_queue(log->dir));
 }
 
 static void update_record(struct log *log, const struct removal_record *record)
 {
-    log->removal.changed |= memcmp(record, &log->removal.record, sizeof *record) != 0;
-    log->removal.record = *record;
+    if (set_record(log, record)) {
+        edit_state(log)->changed = true;
+    }
     save_record(log);
 }
 
 bool removal_is_saved(const struct log *log)
 {
-    return !log->removal.changed && log->removal.running_saves == 0;
+    return !state_of(log)->changed && state_of(log)->running_saves == 0;
 }
 
 /* Returns the offset up to which this log's own compaction has come. */
@@ -153,7 +184,9 @@ static int64_t compacted_offset(const struct log *log)
 void removal_init(struct log *log, const struct removal_record *record)
 {
     int64_t assumed = compacted_offset(log);
-    log->removal = (struct log_removal){.record = *record, .replicas = {INT64_MAX, INT64_MAX}};
+    ASSERT(log->removal.state == NULL);
+    log->removal = (struct log_removal){.replicas = {INT64_MAX, INT64_MAX}};
+    (void)set_record(log, record);
     if (record->removed_offset < 0) {
         /* The offset may have come from another replica, so only the high watermark bounds it. */
         assumed = max_i64(assumed, log->high_watermark);
@@ -163,9 +196,9 @@ void removal_init(struct log *log, const struct removal_record *record)
                    log->path, (long long)assumed);
     }
     if (record->removed_offset < 0 || assumed > record->mapped_offset) {
-        log->removal.record = (struct removal_record){
+        edit_state(log)->record = (struct removal_record){
             .removed_offset = max_i64(assumed, record->removed_offset), .mapped_offset = assumed};
-        log->removal.changed = record->removed_offset < 0;
+        edit_state(log)->changed = record->removed_offset < 0;
     }
 }
 
@@ -177,12 +210,12 @@ int64_t log_clean_offset(const struct log *log)
 
 int64_t log_removed_offset(const struct log *log)
 {
-    return log->removal.record.removed_offset;
+    return state_of(log)->record.removed_offset;
 }
 
 int64_t log_highest_clean_offset(const struct log *log)
 {
-    const struct removal_record *record = &log->removal.record;
+    const struct removal_record *record = &state_of(log)->record;
     return max_i64(log_clean_offset(log), max_i64(record->mapped_offset, record->removed_offset));
 }
 
@@ -205,18 +238,19 @@ bool log_may_mix_batches(const struct log *log, int64_t offset, int64_t highest_
 static bool in_sync_replica_needs_held(const struct log *log)
 {
     int64_t in_sync = log->removal.replicas.in_sync;
-    return in_sync > 0 && in_sync < log->removal.record.held.end_offset;
+    return in_sync > 0 && in_sync < state_of(log)->record.held.end_offset;
 }
 
 static bool consumers_need_held(const struct log *log)
 {
-    return in_sync_replica_needs_held(log) || env_now_ms(log->env) < log->removal.visible_until_ms;
+    return in_sync_replica_needs_held(log) ||
+           env_now_ms(log->env) < state_of(log)->visible_until_ms;
 }
 
 void log_set_replica_clean_offsets(struct log *log, struct replica_clean_offsets offsets)
 {
     if (in_sync_replica_needs_held(log)) {
-        log->removal.visible_until_ms =
+        edit_state(log)->visible_until_ms =
             env_deadline_ms(env_now_ms(log->env), log->config->delete_retention_ms);
     }
     log->removal.replicas = offsets;
@@ -229,7 +263,7 @@ struct replica_clean_offsets log_replica_clean_offsets(const struct log *log)
 
 struct expired_set removal_hidden_set(const struct log *log)
 {
-    struct expired_set hidden = log->removal.record.held;
+    struct expired_set hidden = state_of(log)->record.held;
     hidden.end_offset =
         consumers_need_held(log) ? 0 : min_i64(hidden.end_offset, compacted_offset(log));
     return hidden;
@@ -237,7 +271,7 @@ struct expired_set removal_hidden_set(const struct log *log)
 
 int64_t log_removal_wait_ms(const struct log *log)
 {
-    const struct removal_record *record = &log->removal.record;
+    const struct removal_record *record = &state_of(log)->record;
     bool waits = log->config->compacted &&
                  max_i64(log->removal.replicas.all, log->start) < record->held.end_offset;
     return waits ? max_i64(env_wall_ms(log->env) - record->waiting.time_ms, 0) : -1;
@@ -245,7 +279,7 @@ int64_t log_removal_wait_ms(const struct log *log)
 
 struct removal_rule removal_rule_for(const struct log *log, int64_t dirty_offset)
 {
-    const struct removal_record *record = &log->removal.record;
+    const struct removal_record *record = &state_of(log)->record;
     int64_t timeout_ms = log->dir->cleaner.config.replica_timeout_ms;
     int64_t now_ms = env_wall_ms(log->env);
     int64_t mapped = max_i64(record->mapped_offset, dirty_offset);
@@ -266,7 +300,7 @@ struct removal_rule removal_rule_for(const struct log *log, int64_t dirty_offset
 
 void removal_on_step(struct log *log, const struct compaction *c)
 {
-    struct removal_record record = log->removal.record;
+    struct removal_record record = state_of(log)->record;
     if (c->phase == COMPACTION_MAP) {
         return;
     }
@@ -287,7 +321,7 @@ void removal_on_step(struct log *log, const struct compaction *c)
 
 void removal_on_truncate(struct log *log, int64_t offset)
 {
-    struct removal_record record = log->removal.record;
+    struct removal_record record = state_of(log)->record;
     log->removal.copied_clean_offset = min_i64(log->removal.copied_clean_offset, offset);
     record.removed_offset = min_i64(record.removed_offset, offset);
     record.held.end_offset = min_i64(record.held.end_offset, offset);
@@ -304,7 +338,7 @@ bool log_copy_from(struct log *log, int64_t clean_offset, int64_t removed_offset
     if (removed_offset <= log->assigned) {
         return true;
     }
-    struct removal_record record = log->removal.record;
+    struct removal_record record = state_of(log)->record;
     record.removed_offset = max_i64(record.removed_offset, removed_offset);
     update_record(log, &record);
     return removal_is_saved(log);

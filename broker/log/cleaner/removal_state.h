@@ -26,15 +26,19 @@ struct removal_record {
     struct expired_set waiting;
 };
 
-struct log_removal {
+struct removal_state {
     struct removal_record record;
+    int64_t visible_until_ms; /* Consumers see the held batches until this monotonic time. */
+    int32_t running_saves;
+    bool changed; /* `record` differs from what the last save was given. */
+};
+
+struct log_removal {
+    struct removal_state *state; /* NULL while all its fields are zero, as without compaction. */
     struct replica_clean_offsets replicas;
     /* The clean offset of the logs that this log was copied from. It is not saved, because a crash
      * could lose a decrease. */
     int64_t copied_clean_offset;
-    int64_t visible_until_ms; /* Consumers see the held batches until this monotonic time. */
-    int32_t running_saves;
-    bool changed; /* `record` differs from what the last save was given. */
 };
 
 /* What one compaction pass may remove. */
@@ -53,6 +57,7 @@ enum err removal_read(struct env_fs *fs, const char *log_path, struct removal_re
                       struct err_text *text);
 /* Initializes the state of a log that has just been loaded. `record` is zero without a file. */
 void removal_init(struct log *log, const struct removal_record *record);
+void removal_destroy(struct log *log);
 /* Returns the rule for a pass that starts now, at the first dirty offset `dirty_offset`. */
 struct removal_rule removal_rule_for(const struct log *log, int64_t dirty_offset);
 /* Records what the pass has done so far, and saves it ahead of the pass's next step. */

@@ -38,7 +38,7 @@ static int64_t recovery_point_of(const struct log *log)
 
 static void copy_offsets(struct dir_entry *entry, const struct log *log)
 {
-    if (log->truncation.state == TRUNCATION_FULL) {
+    if (log->truncation->state == TRUNCATION_FULL) {
         /* The whole log is being discarded and restarted at a new offset. Until the old segments
          * are gone, checkpoint a recovery point and high watermark of 0, which are valid after any
          * crash. Checkpoint the lower of the old and new log start offsets, so that recovery does

@@ -142,8 +142,8 @@ static void advance_log_end(struct log *log, const struct segment_write *write)
 {
     int64_t end = write->end_offset;
     if (log_is_truncating(log) &&
-        (log->truncation.state == TRUNCATION_FULL || end > log->truncation.offset)) {
-        end = log->truncation.offset;
+        (log->truncation->state == TRUNCATION_FULL || end > log->truncation->offset)) {
+        end = log->truncation->offset;
     }
     if (end > log->written) {
         log->written = end;

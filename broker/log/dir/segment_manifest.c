@@ -17,7 +17,7 @@ void manifest_record_log(struct dir_entry *entry, const struct log *log)
 {
     ASSERT(log->activity->closing.state == CLOSING_FLUSHED);
     dir_entry_clear_manifest(entry);
-    int64_t producers = (int64_t)(producers_count(&log->producers) + log->producers.aborted.count);
+    int64_t producers = (int64_t)(producers_count(log->producers) + log->producers->aborted.count);
     for (size_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         if (segment->exists) {

@@ -181,9 +181,7 @@ void producers_mark_damage(struct producers *p, int64_t offset, bool may_hold_ma
 
 void producers_on_high_watermark(struct producers *p, int64_t high_watermark)
 {
-    if (p->ended.count > 0) {
-        txns_keep(&p->ended, high_watermark, INT64_MAX);
-    }
+    txns_keep(&p->ended, high_watermark, INT64_MAX);
 }
 
 static void end_txn(struct producers *p, struct producer *producer,

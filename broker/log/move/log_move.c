@@ -303,7 +303,7 @@ static void switch_directory(struct log_move *move)
     struct log *log = move->log;
     struct log_dir *source = log->dir;
     int64_t unwritten_bytes = size_of_batches(&log->activity->writer.batches) +
-                              size_of_batches(&log->truncation.deferred);
+                              size_of_batches(&log->truncation->deferred);
     source->appends.unwritten_bytes -= unwritten_bytes;
     move->destination->appends.unwritten_bytes += unwritten_bytes;
     log_close_queues(log);
@@ -320,7 +320,7 @@ static void switch_directory(struct log_move *move)
     dir_purge_checkpoints(source);
     log_change_dir(log, move->destination, move->entry);
     /* A pending truncation or deletion now has to wait for the destination's checkpoints. */
-    log->truncation.checkpoint =
+    log_edit_truncation(log)->checkpoint =
         log_is_truncating(log) ? dir_request_checkpoint(log->dir, CHECKPOINT_ALL) : 0;
     if (log->activity->retention.checkpoint != 0) {
         log_activate(log)->retention.checkpoint =

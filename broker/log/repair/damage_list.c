@@ -114,7 +114,7 @@ bool damage_hides_timestamps(const struct log *log, const struct segment *segmen
 
 bool damage_blocks_producers(const struct log *log)
 {
-    const struct producers_damage *damage = &log->producers.damage;
+    const struct producers_damage *damage = &log->producers->damage;
     return damage->found && (log_damage_from(log, damage->first_offset) == NULL ||
                              is_being_repaired_above(log, damage->first_offset));
 }
@@ -122,14 +122,14 @@ bool damage_blocks_producers(const struct log *log)
 /* Returns true until the producer state includes the batches that have been repaired. */
 static bool awaits_producers(const struct log *log)
 {
-    return log->producers.damage.found &&
+    return log->producers->damage.found &&
            (log->damage->producers_outdated || !log->producers_loaded);
 }
 
 void damage_list_on_patch(struct log *log, int64_t first_offset, int64_t next_offset)
 {
     struct damage_list *list = damage_list_of(log);
-    if (!log->producers.damage.found || next_offset <= log->producers.damage.first_offset) {
+    if (!log->producers->damage.found || next_offset <= log->producers->damage.first_offset) {
         return;
     }
     bool extends = awaits_producers(log);
@@ -145,8 +145,8 @@ void damage_list_on_patch(struct log *log, int64_t first_offset, int64_t next_of
 static bool rebuild_producers_step(struct log *log)
 {
     struct damage_list *list = log->damage;
-    int64_t offset = log->producers.damage.first_offset;
-    bool due = log->producers.damage.found && !is_being_repaired_above(log, offset) &&
+    int64_t offset = log->producers->damage.first_offset;
+    bool due = log->producers->damage.found && !is_being_repaired_above(log, offset) &&
                (list->producers_outdated || log_damage_from(log, offset) == NULL);
     if (!due) {
         return false;
@@ -316,7 +316,7 @@ void damage_list_adopt(struct log *log, const struct damage_findings *findings)
             log->damage->entries[k].unindexed = true;
         }
     }
-    const struct producers_damage *replayed = &log->producers.damage;
+    const struct producers_damage *replayed = &log->producers->damage;
     if (replayed->found && damage_list_find(log, replayed->first_offset) == NULL) {
         log_check_segment(log, replayed->first_offset);
     }

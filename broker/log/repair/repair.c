@@ -290,7 +290,7 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
     }
     t->removes_snapshots = may_revive && t->patch.transactional;
     if (t->removes_snapshots) {
-        producers_mark_damage(&log->producers, t->entry.range.first_offset, false);
+        producers_mark_damage(log_edit_producers(log), t->entry.range.first_offset, false);
     }
     return ERR_NONE;
 }
@@ -461,5 +461,5 @@ void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,
         t->task.error = ERR_NOT_FOUND;
         return;
     }
-    patch_for_skip(&t->patch, &entry->range, &log->epochs, &log->producers);
+    patch_for_skip(&t->patch, &entry->range, &log->epochs, log->producers);
 }

@@ -86,7 +86,7 @@ static void note_start(struct partition *p)
 static void note_end(struct partition *p, bool is_exact)
 {
     int64_t durable = log_recoverable_end(p->log);
-    if (p->log->truncation.state == TRUNCATION_FULL) {
+    if (p->log->truncation->state == TRUNCATION_FULL) {
         /* The full truncation is unfinished, so the old records may or may not be there on
          * reopening. */
         durable = 0;
