@@ -156,7 +156,7 @@ bool log_failed(const struct log *log)
 
 int64_t log_recovered_high_watermark(const struct log *log)
 {
-    return log->opening.high_watermark;
+    return log->recovered_high_watermark;
 }
 
 void log_set_high_watermark(struct log *log, int64_t high_watermark)

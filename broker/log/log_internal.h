@@ -46,11 +46,12 @@ struct log_pending_events {
     bool damaged;
 };
 
+/* A call of log_open() that has not finished. */
 struct log_opening {
+    struct log *log;
     void (*done)(void *ctx, struct log *log, const struct log_open_result *opened);
-    struct list node;       /* links the log into a list of dir_opening until its job starts */
-    int64_t high_watermark; /* recovered from the checkpoint file */
-    bool counted;           /* The log counts towards struct log_load_progress. */
+    struct list node; /* links the log into a list of dir_opening until its job starts */
+    bool counted;     /* The log counts towards struct log_load_progress. */
 };
 
 /* The write queue, which runs one write or truncation job at a time. */
@@ -213,7 +214,8 @@ struct log {
     int64_t written;  /* log end offset */
     int64_t durable;  /* end offset of the synced batches */
     int64_t high_watermark;
-    int64_t bytes; /* total size of the segments */
+    int64_t recovered_high_watermark; /* from the checkpoint file */
+    int64_t bytes;                    /* total size of the segments */
     /* incremented by every truncation, so that jobs can detect stale results */
     uint32_t generation;
     uint32_t layout; /* incremented when segment files are rewritten */
@@ -230,7 +232,7 @@ struct log {
     const struct producers *producers;       /* Modify it through log_edit_producers(). */
     const struct log_truncation *truncation; /* Modify it through log_edit_truncation(). */
     struct log_owner owner;
-    struct log_opening opening;
+    struct log_opening *opening; /* NULL once the result has been reported */
     struct log_epoch_file epoch_file;
     struct log_removal removal;
     struct log_move_hooks *move; /* NULL unless the log is moving to another log directory */

@@ -14,7 +14,7 @@ enum { LOADS_MAX = 128 };
 static void start_waiting_loads(struct log_dir *dir)
 {
     while (dir->opening.running < LOADS_MAX && !list_empty(&dir->opening.waiting)) {
-        log_open_step(CONTAINER_OF(dir->opening.waiting.next, struct log, opening.node));
+        log_open_step(CONTAINER_OF(dir->opening.waiting.next, struct log_opening, node)->log);
     }
 }
 
@@ -53,8 +53,8 @@ static void apply_load(struct log *log, struct load *load)
     if (high_watermark < log->start) {
         high_watermark = log->start;
     }
-    log->opening.high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
-    log->high_watermark = log->opening.high_watermark;
+    log->recovered_high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
+    log->high_watermark = log->recovered_high_watermark;
     producers_on_high_watermark(log_edit_producers(log), log->high_watermark);
     producer_memory_recount(log);
     log->created = !load->fresh;
@@ -75,6 +75,14 @@ static bool is_partition_error(enum err error)
            error == ERR_NO_SPACE || error == ERR_CANCELLED || error == ERR_UNSUPPORTED;
 }
 
+static void report_opened(struct log *log, const struct log_open_result *opened)
+{
+    struct log_opening opening = *log->opening;
+    mem_free(log->opening);
+    log->opening = NULL;
+    opening.done(log->owner.ctx, log, opened); /* This may free the log. */
+}
+
 static void load_finished(struct task *task)
 {
     struct load *load = CONTAINER_OF(task, struct load, task);
@@ -90,7 +98,7 @@ static void load_finished(struct task *task)
         load->opened.error = log->dir->error;
         load->opened.text = log->dir->text;
     }
-    if (log->opening.counted) {
+    if (log->opening->counted) {
         log->dir->loads.finished++;
         log->dir->loads.failed += load->opened.error != ERR_NONE;
     }
@@ -102,7 +110,7 @@ static void load_finished(struct task *task)
         if (!is_partition_error(task->error)) {
             dir_fail(log->dir, task->error, &load->opened.text);
         }
-        log->opening.done(log->owner.ctx, log, &load->opened);
+        report_opened(log, &load->opened);
         return;
     }
     apply_load(log, load);
@@ -127,7 +135,7 @@ static void load_finished(struct task *task)
                    log->name, load->opened.truncated_bytes, log->assigned,
                    load->opened.recovered_bytes);
     }
-    log->opening.done(log->owner.ctx, log, &load->opened);
+    report_opened(log, &load->opened);
 }
 
 void log_deliver_events(struct env_post *post)
@@ -177,7 +185,7 @@ static void copy_entry(struct load *load, const struct log *log)
 {
     struct dir_entry *entry = log->entry;
     load->fresh = !entry->on_disk && log->append_worker != ENV_WORKER_META;
-    load->counted = log->opening.counted;
+    load->counted = log->opening->counted;
     load->clean = entry->clean;
     load->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
     load->old_time_indexes = log->dir->old_time_indexes;
@@ -250,32 +258,34 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
     log->has_followers = append == ENV_WORKER_META;
     log->commit_worker = commit;
     log->owner.events = intern(&dir->shared, events, sizeof *events);
-    log->opening.done = opened;
-    log->opening.counted = log->entry->on_disk && append != ENV_WORKER_META;
-    dir->loads.started += log->opening.counted;
+    log->opening = mem_zalloc(sizeof *log->opening);
+    log->opening->log = log;
+    log->opening->done = opened;
+    log->opening->counted = log->entry->on_disk && append != ENV_WORKER_META;
+    dir->loads.started += log->opening->counted;
     log->owner.ctx = ctx;
     log_init_optional_state(log);
-    list_push(&dir->opening.waiting, &log->opening.node);
+    list_push(&dir->opening.waiting, &log->opening->node);
     log_open_step(log);
     return log;
 }
 
 void log_open_step(struct log *log)
 {
-    if (list_empty(&log->opening.node)) {
+    if (log->opening == NULL || list_empty(&log->opening->node)) {
         return;
     }
     struct log_dir *dir = log->dir;
     const struct dir_entry *entry = log->entry;
     bool awaits_purge = !entry->on_disk && dir->checkpoints.completed < dir->checkpoints.purge;
     bool cannot_wait = awaits_purge && dir->space.full && dir->shutting_down;
-    list_remove(&log->opening.node);
+    list_remove(&log->opening->node);
     if (!dir->failed && (entry->renaming || (awaits_purge && !cannot_wait))) {
-        list_push(&dir->opening.blocked, &log->opening.node);
+        list_push(&dir->opening.blocked, &log->opening->node);
         return;
     }
     if (dir->opening.running >= LOADS_MAX) {
-        list_push(&dir->opening.waiting, &log->opening.node);
+        list_push(&dir->opening.waiting, &log->opening->node);
         return;
     }
     dir->opening.running++;
@@ -319,7 +329,10 @@ void log_destroy(struct log *log)
     log_clear_truncation(log);
     removal_destroy(log);
     log_activity_free(log);
-    list_remove(&log->opening.node);
+    if (log->opening != NULL) {
+        list_remove(&log->opening->node);
+        mem_free(log->opening);
+    }
     intern_release(&log->dir->shared, log->config);
     intern_release(&log->dir->shared, log->owner.events);
     mem_free(log->error_text);

@@ -109,7 +109,7 @@ void roll_submit(struct log *log, struct segment *segment)
     task->base_offset = segment->base_offset;
     task->end_offset = segment->end_offset;
     task->index = segment->index;
-    task->producers = segment->snapshot == SNAPSHOT_PENDING ? &segment->producers : NULL;
+    task->producers = segment->producers;
     txns_encode(&log->producers->aborted, segment->base_offset, segment->end_offset, &task->txns);
     segment->busy = true;
     log_activate(log)->jobs.segment_changes++;

@@ -42,7 +42,7 @@ struct segment {
      * check closes it. */
     bool idle;
     enum snapshot_state snapshot;
-    struct producer_table producers; /* the content of a pending snapshot */
+    struct producer_table *producers; /* the content of a pending snapshot, or NULL */
     struct segment_index index;
     struct env_file *file; /* NULL while the file is closed */
     struct list lru;       /* links the segment into the file cache's LRU list of evictable files */

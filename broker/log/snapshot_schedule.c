@@ -21,7 +21,8 @@ static bool has_large_pending(const struct log *log)
 {
     size_t first = log_first_unflushed(log);
     for (size_t i = first > 0 ? first - 1 : 0; i < log->segment_count; i++) {
-        if (log->segments[i]->producers.count > FEW_PRODUCERS) {
+        const struct producer_table *pending = log->segments[i]->producers;
+        if (pending != NULL && pending->count > FEW_PRODUCERS) {
             return true;
         }
     }
@@ -31,14 +32,20 @@ static bool has_large_pending(const struct log *log)
 static void begin_snapshot(struct log *log, struct segment *segment)
 {
     segment->snapshot = SNAPSHOT_PENDING;
-    segment->producers = producer_table_share(&log->producers->table);
+    struct producer_table table = producer_table_share(&log->producers->table);
+    ASSERT(segment->producers == NULL);
+    segment->producers = mem_dup(&table, sizeof table);
     log->unsnapshotted_bytes = 0;
 }
 
 void snapshot_end(struct segment *segment, enum snapshot_state state)
 {
     segment->snapshot = state;
-    producer_table_free(&segment->producers);
+    if (segment->producers != NULL) {
+        producer_table_free(segment->producers);
+        mem_free(segment->producers);
+        segment->producers = NULL;
+    }
 }
 
 void snapshot_on_roll(struct log *log, struct segment *segment)
@@ -133,7 +140,7 @@ static void submit_snapshot(struct log *log, struct segment *segment)
     static const struct task_ops task_ops = {snapshot_run, snapshot_finished, NULL};
     struct snapshot_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     t->segment = segment;
-    t->producers = &segment->producers;
+    t->producers = segment->producers;
     t->offset = segment->end_offset;
     segment->busy = true;
     log_activate(log)->jobs.segment_changes++;

@@ -244,6 +244,6 @@ void segment_free(struct segment *segment)
 {
     file_cache_evict(segment);
     index_free(&segment->index);
-    producer_table_free(&segment->producers);
+    snapshot_end(segment, segment->snapshot);
     mem_free(segment);
 }

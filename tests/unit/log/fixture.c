@@ -153,7 +153,7 @@ static void on_done(void *ctx, enum err error, const struct err_text *text)
     fx->completed = true;
 }
 
-static void on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
+void fixture_on_opened(void *ctx, struct log *log, const struct log_open_result *opened)
 {
     struct log_fixture *fx = ctx;
     fx->opened = *opened;
@@ -231,7 +231,7 @@ bool fixture_open_log(struct log_fixture *fx)
                                       .damaged = fx->repairs_damage ? on_damaged : NULL};
     fx->completed = false;
     fx->log = log_open(fx->dir, "topic", 3, &fx->topic_id, &fx->config, ENV_WORKER_APPEND,
-                       ENV_WORKER_COMMIT, &events, on_opened, fx);
+                       ENV_WORKER_COMMIT, &events, fixture_on_opened, fx);
     return fixture_wait(fx);
 }
 

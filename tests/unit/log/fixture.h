@@ -86,6 +86,8 @@ bool fixture_close_dir(struct log_fixture *fx);
 bool fixture_wait_durable(struct log_fixture *fx);
 bool fixture_wait_written(struct log_fixture *fx);
 bool fixture_wait(struct log_fixture *fx); /* Waits until fx->completed is set. */
+/* The callback for log_open(), whose context is the fixture. */
+void fixture_on_opened(void *ctx, struct log *log, const struct log_open_result *opened);
 bool fixture_run(struct log_fixture *fx, int64_t for_ms);
 
 /* fixture_build() returns a new batch. The append functions also append it as leader and return a

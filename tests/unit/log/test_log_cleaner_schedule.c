@@ -71,7 +71,7 @@ static void test_no_backoff_between_logs(void **state)
     add_segment(fx, "aa", 0);
     fx->completed = false;
     fx->log = log_open(fx->dir, "second", 0, &fx->topic_id, &fx->config, ENV_WORKER_APPEND,
-                       ENV_WORKER_COMMIT, first->owner.events, first->opening.done, fx);
+                       ENV_WORKER_COMMIT, first->owner.events, fixture_on_opened, fx);
     assert_true(fixture_wait(fx));
     add_segment(fx, "bb", 0);
     assert_true(fixture_run(fx, ONE_BACKOFF_MS));
@@ -92,7 +92,7 @@ static void test_always_dirty_log_starves_no_other(void **state)
     add_segment(fx, "a", 0);
     fx->completed = false;
     fx->log = log_open(fx->dir, "second", 0, &fx->topic_id, &fx->config, ENV_WORKER_APPEND,
-                       ENV_WORKER_COMMIT, first->owner.events, first->opening.done, fx);
+                       ENV_WORKER_COMMIT, first->owner.events, fixture_on_opened, fx);
     assert_true(fixture_wait(fx));
     add_segment(fx, "bb", 0);
     for (int ms = 0; ms < 2 * ONE_BACKOFF_MS; ms++) {
