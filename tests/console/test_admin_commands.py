@@ -16,6 +16,7 @@ import cluster_fixture
 from kafka_client import Conn, text
 from record_batch_builder import batch_of
 from secure_cluster_fixture import format_node
+from tmux_driver import Terminal
 from workload_fixture import by_topic, read_by_topic
 
 IS_KAFKA = bool(apache_kafka_fixture.JARS)
@@ -230,6 +231,33 @@ class Voters(AdminTest):
         self.assertEqual(self.voters(), {1: first, 2: second})
         self.barnabas('quorum', 'remove-voter', '1', '--confirm', '1')  # The leader removes itself.
         self.assertEqual(self.voters(), {2: second})
+
+
+class Prompt(AdminTest):
+    def setUp(self):
+        self.terminal = Terminal('env XDG_STATE_HOME=%s %s -b %s' % (self.cluster.root, os.path.abspath(cluster_fixture.BARNABAS),
+                                                                     self.cluster.bootstrap), columns=130)
+        self.addCleanup(self.terminal.close)
+
+    def press(self, *steps):
+        for keys, expected in steps:
+            self.terminal.keys(*keys)
+            self.terminal.expect(expected)
+
+    def test_truncate_keeps_records_that_follow_the_preview(self):
+        self.create('orders', 5)
+        self.terminal.expect('orders')
+        self.press(([':', 'topic truncate orders', 'Enter'], 'log start offset 0 -> 5'))
+        self.append('orders', 0, 3)
+        self.press((['y'], '(?i)type'), (['orders', 'Enter'], 'Done: Delete records'))
+        self.assertEqual(self.log_starts('orders', 1), [5])
+
+    def test_listings(self):
+        self.terminal.expect('broker 1')
+        self.press(([':', 'cluster list-features', 'Enter'], r'group\.version +1 +0'),
+                   ([':', 'broker list-loggers 1', 'Enter'], '(?i)logger +level'),
+                   ([':', 'group describe-config billing', 'Enter'], r'consumer\.session\.timeout\.ms +45s'),
+                   (['/', 'consumer.session', 'Enter', 'Enter'], ':group alter-config billing consumer.session.timeout.ms=45s'))
 
 
 class ThreeNodes(AdminTest):
