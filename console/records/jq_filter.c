@@ -11,6 +11,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/cluster/config/client_config.h"
 #include "console/records/format.h"
 #include "console/records/jq_worker.h"
 #include "console/records/json_text.h"
@@ -20,6 +21,7 @@ enum { WAIT_MS = 10, READ_BYTES = 64 << 10 };
 struct jq_filter {
     const char *expression;
     const char *topic;
+    struct jq_limits limits;
     pid_t worker; /* 0 if there is none. */
     int socket_fd;
     bool has_answered; /* The worker has answered a request. */
@@ -30,10 +32,18 @@ struct jq_filter {
     size_t parsed_bytes;
 };
 
-struct jq_filter *jq_filter_new(const char *expression, const char *topic)
+struct jq_filter *jq_filter_new(const char *expression, const char *topic,
+                                const struct settings *settings)
 {
+    struct settings *defaults = settings == NULL ? client_config_new() : NULL;
+    settings = settings == NULL ? defaults : settings;
     struct jq_filter *f = mem_alloc(sizeof *f);
-    *f = (struct jq_filter){.expression = expression, .topic = topic};
+    *f = (struct jq_filter){.expression = expression,
+                            .topic = topic,
+                            .limits = {.cpu_ms = settings_int(settings, "jq.cpu.ms"),
+                                       .memory_mib = settings_int(settings, "jq.memory.mib"),
+                                       .output_mib = settings_int(settings, "jq.output.mib")}};
+    client_config_free(defaults);
     return f;
 }
 
@@ -51,7 +61,7 @@ static bool start_worker(struct jq_filter *f)
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t pid = fork();
     if (pid == 0) {
-        jq_worker_run(fds[1], f->expression);
+        jq_worker_run(fds[1], f->expression, f->limits);
     }
     int fork_errno = errno;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
@@ -216,11 +226,14 @@ static void handle_exit(struct jq_filter *f, struct jq_result *result)
     }
     result->outcome = JQ_ABORTED;
     if (code == JQ_EXIT_CPU) {
-        err_set(&result->reason, "the expression exceeded its limit on CPU time");
+        err_set(&result->reason,
+                "the expression exceeded its limit on CPU time; raise jq.cpu.ms in console.ini");
     } else if (code == JQ_EXIT_MEMORY || code == JQ_EXIT_OUTPUT) {
-        err_set(&result->reason, "the expression exceeded its %d MiB of %s",
-                code == JQ_EXIT_MEMORY ? JQ_MAX_MEMORY_MIB : JQ_MAX_OUTPUT_MIB,
-                code == JQ_EXIT_MEMORY ? "memory" : "output");
+        const char *resource = code == JQ_EXIT_MEMORY ? "memory" : "output";
+        err_set(&result->reason,
+                "the expression exceeded its %d MiB of %s; raise jq.%s.mib in console.ini",
+                (int)(code == JQ_EXIT_MEMORY ? f->limits.memory_mib : f->limits.output_mib),
+                resource, resource);
     } else {
         err_set(&result->reason, "the process that runs the expression ended: %s",
                 WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "internal error");
@@ -256,7 +269,7 @@ void jq_filter_next(struct jq_filter *f, struct jq_result *result)
 
 bool jq_filter_check(const char *expression, struct err_text *error)
 {
-    struct jq_filter *f = jq_filter_new(expression, NULL);
+    struct jq_filter *f = jq_filter_new(expression, NULL, NULL);
     struct jq_result result;
     jq_filter_submit(f, NULL);
     do {

@@ -29,11 +29,14 @@ struct jq_result {
 };
 
 struct jq_filter;
+struct settings;
 
 /* Returns false and sets `error` if the expression does not compile. */
 bool jq_filter_check(const char *expression, struct err_text *error);
-/* Both strings must outlive the filter. */
-struct jq_filter *jq_filter_new(const char *expression, const char *topic);
+/* Both strings must outlive the filter. The limits are the jq.* entries of `settings`
+ * (client_config.h), or their defaults if it is NULL. */
+struct jq_filter *jq_filter_new(const char *expression, const char *topic,
+                                const struct settings *settings);
 /* Ends the process, even in the middle of a record. Accepts NULL. */
 void jq_filter_free(struct jq_filter *f);
 /* Queues a copy of the record. The caller limits how many records await their results. */

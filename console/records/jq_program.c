@@ -1,5 +1,6 @@
 #include "console/records/jq_program.h"
 
+#include <ctype.h>
 #include <jq.h>
 #include <string.h>
 
@@ -9,8 +10,8 @@
 #include "console/records/json_text.h"
 
 /* Replaces the functions that make no sense for one record. Definitions before the expression also
- * rule out `import` and `include`. The built-in `debug` reports a string that parses to a wide
- * number. */
+ * rule out `import` and `include`. `tonumber` and `fromjson` call the built-in `debug`, and so
+ * on_debug(), when they round a number. */
 static const char prelude[] =
     "def _refuse(name): error(name + \" is not available\");"
     "def input: _refuse(\"input\"); def inputs: _refuse(\"inputs\"); def env: _refuse(\"env\");"
@@ -26,6 +27,7 @@ static const char prelude[] =
 struct jq_program {
     jq_state *jq;
     bool computes;
+    size_t max_output_bytes;
     struct jq_numbers literals;
     struct jq_numbers numbers; /* Those of the expression and the current record. */
     struct jq_result *result;
@@ -69,17 +71,26 @@ static void on_debug(void *ctx, jv text)
     jv_free(text);
 }
 
+/* The worker has no environment, so $ENV would silently give null for every name. */
 static bool names_environment(const char *expression)
 {
-    for (const char *at = expression; (at = strchr(at, '$')) != NULL; at++) {
-        if (strncmp(at + 1 + strspn(at + 1, " \t\n"), "ENV", 3) == 0) {
+    bool is_quoted = false;
+    for (const char *at = expression; *at != '\0'; at++) {
+        if (!is_quoted && strncmp(at, "$ENV", 4) == 0 && !isalnum((unsigned char)at[4]) &&
+            at[4] != '_') {
             return true;
         }
+        if (is_quoted && strncmp(at, "\\(", 2) == 0) {
+            return strstr(at, "$ENV") != NULL; /* The end of an interpolation is not looked for. */
+        }
+        is_quoted = is_quoted != (*at == '"');
+        at += at[0] == '\\' && at[1] != '\0';
     }
     return false;
 }
 
-struct jq_program *jq_program_compile(const char *expression, struct err_text *error)
+struct jq_program *jq_program_compile(const char *expression, size_t max_output_bytes,
+                                      struct err_text *error)
 {
     struct bytes text = {0};
     jq_state *jq = jq_init();
@@ -99,6 +110,7 @@ struct jq_program *jq_program_compile(const char *expression, struct err_text *e
     }
     struct jq_program *p = mem_zalloc(sizeof *p);
     p->jq = jq;
+    p->max_output_bytes = max_output_bytes;
     p->computes = jq_numbers_add_expression(&p->literals, expression);
     jq_set_debug_cb(jq, on_debug, p);
     return p;
@@ -255,13 +267,13 @@ static enum jq_outcome evaluate(struct jq_program *p, jv input, const char *quot
             jv_free(value);
             continue;
         }
-        for (; repeats > 0 && out->size <= JQ_MAX_OUTPUT_MIB << 20; repeats--) {
+        for (; repeats > 0 && out->size <= p->max_output_bytes; repeats--) {
             add_output(&p->numbers, jv_copy(input), quote, out);
             bytes_printf(out, "\n");
         }
         add_output(&p->numbers, value, quote, out);
         bytes_printf(out, "\n");
-        outcome = out->size > JQ_MAX_OUTPUT_MIB << 20 ? JQ_ABORTED : JQ_PROJECTION;
+        outcome = out->size > p->max_output_bytes ? JQ_ABORTED : JQ_PROJECTION;
     }
     if (outcome != JQ_ABORTED && jv_invalid_has_msg(jv_copy(value))) {
         describe_error(value, error);

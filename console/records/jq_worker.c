@@ -11,10 +11,10 @@
 
 #include "console/records/jq_program.h"
 
-enum { SOCKET_FD = 3, TICK_MS = 10, COMPILE_MS = 3 * JQ_MAX_CPU_MS };
+enum { SOCKET_FD = 3, TICK_MS = 10, COMPILE_MS = 3000, COMPILE_MIB = 512 };
 
 static volatile sig_atomic_t ticks_left;
-static long max_resident_kib;
+static volatile long max_resident_kib;
 
 static long peak_resident_kib(void)
 {
@@ -35,9 +35,14 @@ static void on_tick(int signal_number)
     }
 }
 
-static void allow_cpu_time(size_t record_bytes)
+static void allow_cpu_time(int32_t ms, size_t record_bytes)
 {
-    ticks_left = (sig_atomic_t)(JQ_MAX_CPU_MS / TICK_MS * (1 + (record_bytes >> 20)));
+    ticks_left = ms / TICK_MS * (int32_t)(1 + (record_bytes >> 20));
+}
+
+static void allow_more_memory(long mib)
+{
+    max_resident_kib = peak_resident_kib() + (mib << 10);
 }
 
 /* Leaves the console's terminal, connections and environment, which can hold passwords. libjq would
@@ -66,8 +71,8 @@ static void set_limits(void)
     for (int number = 1; number < NSIG; number++) {
         signal(number, SIG_DFL);
     }
-    max_resident_kib = peak_resident_kib() + (JQ_MAX_MEMORY_MIB << 10);
-    ticks_left = COMPILE_MS / TICK_MS;
+    allow_more_memory(COMPILE_MIB);
+    allow_cpu_time(COMPILE_MS, 0);
     sigemptyset(&none);
     if (setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0}) != 0 ||
         sigaction(SIGPROF, &(struct sigaction){.sa_handler = on_tick, .sa_flags = SA_RESTART},
@@ -115,19 +120,21 @@ static void respond(const struct jq_result *result, struct bytes *buffer)
     }
 }
 
-_Noreturn void jq_worker_run(int socket_fd, const char *expression)
+_Noreturn void jq_worker_run(int socket_fd, const char *expression, struct jq_limits limits)
 {
     struct bytes buffer = {0};
     struct jq_result result = {0};
     isolate(socket_fd);
     set_limits();
     FILE *in = fdopen(SOCKET_FD, "r");
-    struct jq_program *program = jq_program_compile(expression, &result.reason);
+    struct jq_program *program =
+        jq_program_compile(expression, (size_t)limits.output_mib << 20, &result.reason);
+    allow_more_memory(limits.memory_mib);
     for (;;) {
         struct jq_request request;
         receive(in, &request, sizeof request);
         size_t size = jq_worker_body_bytes(&request);
-        allow_cpu_time(size);
+        allow_cpu_time(limits.cpu_ms, size);
         buffer.size = 0;
         receive(in, bytes_extend(&buffer, size + 1), size);
         result.outcome = program == NULL ? JQ_ERROR : JQ_NO_MATCH;

@@ -5,10 +5,11 @@
 
 #include "console/records/jq_filter.h"
 
-enum {
-    JQ_MAX_CPU_MS = 1000, /* For a record, and again for each MiB of it. */
-    JQ_MAX_MEMORY_MIB = 512,
-    JQ_MAX_OUTPUT_MIB = 16
+/* What the expression may use for one record. */
+struct jq_limits {
+    int32_t cpu_ms; /* It gets as much again for each MiB of the record. */
+    int32_t memory_mib;
+    int32_t output_mib;
 };
 
 /* The exit statuses of a worker that has exceeded a limit. */
@@ -34,6 +35,6 @@ struct jq_response {
 /* Returns the size of the parts that follow the request. */
 size_t jq_worker_body_bytes(const struct jq_request *request);
 /* Call this right after fork(), with all signals blocked. It closes all other descriptors. */
-_Noreturn void jq_worker_run(int socket_fd, const char *expression);
+_Noreturn void jq_worker_run(int socket_fd, const char *expression, struct jq_limits limits);
 
 #endif

@@ -173,7 +173,7 @@ struct scanner *scanner_new(struct uv_loop_s *loop, const struct target *target,
     admin_client_set_max_response(s->client.admin, BATCH_READER_MAX_BYTES);
     s->decoder = record_decoder_new(target->settings, query->topic, timeout_ms);
     list_init(&s->requests);
-    s->jq = query->jq == NULL ? NULL : jq_filter_new(query->jq, query->topic);
+    s->jq = query->jq == NULL ? NULL : jq_filter_new(query->jq, query->topic, target->settings);
     uv_idle_init(loop, &s->idle);
     uv_timer_init(loop, &s->timer);
     s->idle.data = s->timer.data = s;

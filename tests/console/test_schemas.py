@@ -5,6 +5,7 @@ import base64
 import json
 import os
 import pathlib
+import re
 import struct
 import subprocess
 import unittest
@@ -193,7 +194,7 @@ class Schemas(RecordsTest):
                                                '/schemas/ids/2?subject=%s-value' % self.topic])
         self.assert_not_decoded('/apis/ccompat/v7', '--schema-registry', self.registry.url + '/apis')
 
-    def test_protoc_ends_with_the_scan(self):
+    def test_protoc_is_limited_and_ends_with_the_scan(self):
         stub = pathlib.Path(self.home, 'protoc')
         stub.write_text('#!/bin/sh\necho $$ >%s/pid\nexec /bin/sleep 100\n' % self.home)
         stub.chmod(0o755)
@@ -202,6 +203,8 @@ class Schemas(RecordsTest):
         scan = self.start('consume', *self.url)
         pid = pathlib.Path(self.home, 'pid')
         cluster_fixture.wait_for('protoc', lambda: pid.exists() and pid.read_text())
+        limits = pathlib.Path('/proc', pid.read_text().strip(), 'limits')
+        cluster_fixture.wait_for('the limits', lambda: re.search('(?s)cpu time +20 .*file size +16777216 .*address space +1073741824 ', limits.read_text()))
         scan.terminate()
         self.assertIn('INCOMPLETE', scan.communicate()[1])
         self.assertFalse(os.path.exists('/proc/' + pid.read_text().strip()))

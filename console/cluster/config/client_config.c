@@ -15,6 +15,11 @@
         .name = (name_), .type = SETTING_INT, .default_text = (default_), .max = 86400,            \
         .unit = "seconds", .doc = (doc_)                                                           \
     }
+#define LIMIT(name_, default_, min_, max_, doc_)                                                   \
+    {                                                                                              \
+        .name = (name_), .type = SETTING_INT, .default_text = (default_), .min = (min_),           \
+        .max = (max_), .unit = "", .flags = SETTING_BARNABAS_ONLY, .doc = (doc_)                   \
+    }
 /* Selects a part of the Java client. The values that mean what the console does are accepted. */
 #define JAVA(name_, accepted_, remedy_)                                                            \
     {                                                                                              \
@@ -148,6 +153,10 @@ const struct setting_def client_config_defs[] = {
     ROW("protobuf.value.message", SETTING_LIST, NULL, NULL, SETTING_BARNABAS_ONLY,
         "the message in the Protobuf files that values hold, such as shop.Order, or "
         "orders=shop.Order for one topic"),
+    LIMIT("jq.cpu.ms", "1000", 50, 600000,
+          "CPU time that a jq expression gets for a record, and again for each MiB of it"),
+    LIMIT("jq.memory.mib", "512", 1, 65536, "memory that a jq expression may use"),
+    LIMIT("jq.output.mib", "16", 1, 256, "output that a jq expression may produce for a record"),
 
     TEXT("schema.registry.ssl.keystore.location",
          "client certificate and key for the schema registry"),

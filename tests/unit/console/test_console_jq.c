@@ -5,6 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/cluster/config/client_config.h"
 #include "console/model/text_format.h"
 #include "console/records/jq_filter.h"
 
@@ -31,9 +32,9 @@ static void assert_next(struct jq_filter *f, const char *expected)
 }
 
 /* `cases` is an expression, then pairs of a value and its result, then NULL. */
-static void assert_results(const char *const cases[])
+static void assert_results(const struct settings *settings, const char *const cases[])
 {
-    struct jq_filter *f = jq_filter_new(cases[0], "orders");
+    struct jq_filter *f = jq_filter_new(cases[0], "orders", settings);
     for (int i = 1; cases[i] != NULL; i += 2) {
         jq_filter_submit(f, &(struct message){.key.raw = message_text_bytes(NULL),
                                               .value.raw = message_text_bytes(cases[i])});
@@ -44,7 +45,7 @@ static void assert_results(const char *const cases[])
     jq_filter_free(f);
 }
 
-#define EXPECT(...) assert_results((const char *const[]){__VA_ARGS__, NULL})
+#define EXPECT(...) assert_results(NULL, (const char *const[]){__VA_ARGS__, NULL})
 
 static void test_input_object(void **state)
 {
@@ -61,7 +62,7 @@ static void test_input_object(void **state)
                                   .schema_id = 1},
                         .headers = headers,
                         .header_count = 4};
-    struct jq_filter *f = jq_filter_new("[.]", "orders");
+    struct jq_filter *f = jq_filter_new("[.]", "orders", NULL);
     jq_filter_submit(f, &m);
     assert_next(f, "[{\"topic\":\"orders\",\"partition\":2,\"offset\":9223372036854775807,"
                    "\"timestamp\":null,\"transaction\":\"aborted\","
@@ -121,6 +122,7 @@ static void test_the_environment_is_out_of_reach(void **state)
     (void)state;
     static const char *const invalid[][2] = {
         {"$ENV.PATH", "$ENV is not available"},
+        {"\"a\\($ENV.PATH)\"", "$ENV is not available"},
         {"", "it is empty"},
         {"nothing", "nothing/0 is not defined"},
         {"import \"a\" as a; .", "syntax error, unexpected import"}};
@@ -129,22 +131,33 @@ static void test_the_environment_is_out_of_reach(void **state)
         assert_false(jq_filter_check(invalid[i][0], &error));
         assert_non_null(strstr(error.text, invalid[i][1]));
     }
-    assert_true(jq_filter_check(". # comment", &error));
+    EXPECT("1 as $ENVELOPE | [$ENVELOPE, \"\\\"$ENV\"] # comment", "", "[1,\"\\\"$ENV\"]");
     EXPECT("[(try input catch .), (try halt catch .), (try env catch .)] | debug | stderr", "",
            "[\"input is not available\",\"halt is not available\",\"env is not available\"]");
+}
+
+/* `work` is finite and small; only the lowered limit stops it. */
+static void assert_limit(const char *name, const char *value, const char *work, const char *error)
+{
+    char expression[TEXT_MAX] = "";
+    struct settings *settings = client_config_new();
+    assert_int_equal(settings_set(settings, name, value, SETTING_FROM_FILE, "test", NULL),
+                     ERR_NONE);
+    text_add(expression, "if .value == \"work\" then %s else 1 end", work);
+    assert_results(settings,
+                   (const char *const[]){expression, "", "1", "work", error, "", "1", NULL});
+    client_config_free(settings);
 }
 
 static void test_a_limit_fails_only_its_record(void **state)
 {
     (void)state;
-    /* A large record gets more CPU time, so that it reaches the other limits first. */
-    static char large[4 << 20];
-    memset(large, 'x', sizeof large - 1);
-    EXPECT("if .value == \"time\" then until(false; .) elif .value == \"ok\" then 1 "
-           "else .value as $v | [range(256) | $v + tostring] | length end",
-           "ok", "1", "time", "the expression exceeded its limit on CPU time", large,
-           "the expression exceeded its 512 MiB of memory", "ok", "1");
-    EXPECT(".value as $v | range(5) | $v", large, "the expression exceeded its 16 MiB of output");
+    assert_limit("jq.cpu.ms", "50", "reduce range(3000000) as $i (0; . + $i)",
+                 "the expression exceeded its limit on CPU time; raise jq.cpu.ms in console.ini");
+    assert_limit("jq.memory.mib", "2", "[range(300000) | [.]] | length",
+                 "the expression exceeded its 2 MiB of memory; raise jq.memory.mib in console.ini");
+    assert_limit("jq.output.mib", "1", "(\"x\" * 1000) as $text | range(1100) | $text",
+                 "the expression exceeded its 1 MiB of output; raise jq.output.mib in console.ini");
 }
 
 int main(void)
