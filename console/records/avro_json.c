@@ -7,19 +7,24 @@
 #include "console/records/json_text.h"
 #include "console/records/message.h"
 
-enum { BASE_OUTPUT_BYTES = 64 << 10, MAX_EXPANSION = 100, MAX_OUTPUT_BYTES = 16 << 20 };
+/* A null takes at most a byte, so a few bytes of a wide record can stand for much output. */
+enum { BASE_OUTPUT_BYTES = 1 << 20, MAX_EXPANSION = 1000, MAX_OUTPUT_BYTES = 16 << 20 };
+
+static const char too_large[] = "the decoded data is too large";
 
 struct decoder {
     struct wire_in in;
     struct bytes *out;
     size_t max_output_bytes;  /* Every datum adds output, so this also limits the time spent. */
     const char *failed_field; /* The innermost field that could not be read, or NULL. */
+    const char *problem;      /* NULL if in.error says enough. */
 };
 
-static bool require(struct decoder *d, bool condition, enum err error)
+static bool require(struct decoder *d, bool condition, enum err error, const char *problem)
 {
     if (!condition && d->in.error == ERR_NONE) {
         d->in.error = error;
+        d->problem = problem;
     }
     return d->in.error == ERR_NONE;
 }
@@ -31,8 +36,9 @@ static void put(struct decoder *d, const char *text)
 
 static struct wire_bytes read_bytes(struct decoder *d, int64_t size)
 {
-    if (!require(d, size >= 0 && (uint64_t)size <= wire_in_left(&d->in), ERR_TRUNCATED) ||
-        !require(d, size <= MAX_OUTPUT_BYTES, ERR_TOO_LARGE)) {
+    if (!require(d, size >= 0 && (uint64_t)size <= wire_in_left(&d->in), ERR_TRUNCATED,
+                 "a length exceeds the rest of the data") ||
+        !require(d, size <= MAX_OUTPUT_BYTES, ERR_TOO_LARGE, too_large)) {
         return message_text_bytes("");
     }
     return (struct wire_bytes){wire_get_raw(&d->in, (size_t)size), (int32_t)size};
@@ -40,7 +46,7 @@ static struct wire_bytes read_bytes(struct decoder *d, int64_t size)
 
 static void put_string(struct decoder *d, struct wire_bytes text)
 {
-    require(d, json_text_add_string(d->out, text), ERR_CORRUPT);
+    require(d, json_text_add_string(d->out, text), ERR_CORRUPT, "a string is not UTF-8");
 }
 
 static void decode_binary(struct decoder *d, const struct avro_type *type, int64_t size)
@@ -132,7 +138,8 @@ static void decode_record(struct decoder *d, const struct avro_type *type, int d
 static void decode_choice(struct decoder *d, const struct avro_type *type, int depth)
 {
     int64_t index = wire_get_varint(&d->in);
-    if (!require(d, index >= 0 && index < type->count, ERR_CORRUPT)) {
+    if (!require(d, index >= 0 && index < type->count, ERR_CORRUPT,
+                 "the schema has no such enum symbol or union branch")) {
         return;
     }
     if (type->kind == AVRO_ENUM) {
@@ -144,8 +151,8 @@ static void decode_choice(struct decoder *d, const struct avro_type *type, int d
 
 static void decode(struct decoder *d, const struct avro_type *type, int depth)
 {
-    if (!require(d, depth <= AVRO_MAX_DEPTH && d->out->size <= d->max_output_bytes,
-                 ERR_TOO_LARGE)) {
+    if (!require(d, depth <= AVRO_MAX_DEPTH, ERR_TOO_LARGE, "values are nested too deeply") ||
+        !require(d, d->out->size <= d->max_output_bytes, ERR_TOO_LARGE, too_large)) {
         return;
     }
     switch (type->kind) {
@@ -199,13 +206,11 @@ enum err avro_json_decode(const struct avro_schema *schema, struct wire_bytes da
     } else {
         decode(&d, schema->root, 0);
     }
-    if (d.in.error != ERR_NONE) {
-        err_set(error, "%s", err_name(d.in.error));
+    if (!require(&d, wire_in_left(&d.in) == 0, ERR_CORRUPT, "data follows the end of the datum")) {
+        err_set(error, "%s", d.problem != NULL ? d.problem : err_name(d.in.error));
         if (d.failed_field != NULL) {
             err_wrap(error, "field %.200s", d.failed_field);
         }
-    } else if (!require(&d, wire_in_left(&d.in) == 0, ERR_CORRUPT)) {
-        err_set(error, "data follows the end of the datum");
     }
     return d.in.error;
 }

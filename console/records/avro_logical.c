@@ -1,6 +1,7 @@
 #include "console/records/avro_logical.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <openssl/bn.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,6 +23,25 @@ static void add_date(const struct tm *tm, struct bytes *out)
     bytes_printf(out, "%s%04d-%02d-%02d", sign, abs(year), tm->tm_mon + 1, tm->tm_mday);
 }
 
+bool avro_logical_add_time(enum avro_logical logical, int64_t seconds, int64_t fraction, int digits,
+                           struct bytes *out)
+{
+    struct tm tm;
+    if (gmtime_r(&(time_t){seconds}, &tm) == NULL || tm.tm_year > INT_MAX - 1900) {
+        return false;
+    }
+    bytes_printf(out, "\"");
+    if (logical != AVRO_TIME) {
+        add_date(&tm, out);
+    }
+    if (logical != AVRO_DATE) {
+        bytes_printf(out, "%s%02d:%02d:%02d.%0*" PRId64, logical == AVRO_TIME ? "" : "T",
+                     tm.tm_hour, tm.tm_min, tm.tm_sec, digits, fraction);
+    }
+    bytes_printf(out, "%s\"", logical == AVRO_TIMESTAMP ? "Z" : "");
+    return true;
+}
+
 bool avro_logical_add_integer(const struct avro_type *type, int64_t value, struct bytes *out)
 {
     int64_t per_second = 1;
@@ -33,23 +53,10 @@ bool avro_logical_add_integer(const struct avro_type *type, int64_t value, struc
         return false;
     }
     int64_t fraction = value % per_second;
-    time_t seconds =
+    int64_t seconds =
         type->logical == AVRO_DATE ? value * SECONDS_PER_DAY : value / per_second - (fraction < 0);
-    struct tm tm;
-    if (gmtime_r(&seconds, &tm) == NULL) {
-        return false;
-    }
-    bytes_printf(out, "\"");
-    if (type->logical != AVRO_TIME) {
-        add_date(&tm, out);
-    }
-    if (type->logical != AVRO_DATE) {
-        bytes_printf(out, "%s%02d:%02d:%02d.%0*" PRId64, type->logical == AVRO_TIME ? "" : "T",
-                     tm.tm_hour, tm.tm_min, tm.tm_sec, (int)type->scale,
-                     fraction < 0 ? fraction + per_second : fraction);
-    }
-    bytes_printf(out, "%s\"", type->logical == AVRO_TIMESTAMP ? "Z" : "");
-    return true;
+    return avro_logical_add_time(type->logical, seconds,
+                                 fraction < 0 ? fraction + per_second : fraction, type->scale, out);
 }
 
 /* Returns the digits of the magnitude of a two's-complement number. Use OPENSSL_free(). */

@@ -18,4 +18,9 @@ bool avro_logical_add_integer(const struct avro_type *type, int64_t value, struc
 bool avro_logical_add_bytes(const struct avro_type *type, struct wire_bytes value,
                             struct bytes *out);
 
+/* Appends a date, a time or a timestamp, given as Unix seconds and a fraction of `digits` digits.
+ * Returns false, and appends nothing, if the year does not fit an int. */
+bool avro_logical_add_time(enum avro_logical logical, int64_t seconds, int64_t fraction, int digits,
+                           struct bytes *out);
+
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "console/records/json_text.h"
 
 struct parser {
     struct arena *arena;
@@ -56,8 +57,9 @@ static const char *string_member(const json_t *object, const char *name)
 static int32_t count_member(const json_t *object, const char *name, int32_t fallback)
 {
     const json_t *member = json_object_get(object, name);
-    json_int_t value = json_is_integer(member) ? json_integer_value(member) : -1;
-    return member == NULL ? fallback : value >= 0 && value <= INT32_MAX ? (int32_t)value : -1;
+    double value = json_is_number(member) ? json_number_value(member) : -1;
+    bool is_count = value >= 0 && value <= INT32_MAX && value == (int32_t)value;
+    return member == NULL ? fallback : is_count ? (int32_t)value : -1;
 }
 
 static void set_logical_type(struct avro_type *type, const json_t *json)
@@ -220,10 +222,14 @@ static const struct avro_type *parse_type(struct parser *p, const json_t *json, 
 
 static const struct avro_type *parse_text(struct parser *p, const char *text)
 {
-    /* The default of a decimal often has a zero byte. */
-    enum { FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL };
+    /* The default of a decimal often has a zero byte, and that of a double can exceed 64 bits. */
+    enum { FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL };
     json_error_t syntax;
-    json_t *json = json_loads(text, FLAGS, &syntax);
+    struct bytes strict = {0};
+    json_text_quote_non_finite(&strict,
+                               (struct wire_bytes){(const uint8_t *)text, (int32_t)strlen(text)});
+    json_t *json = json_loadb((const char *)strict.data, strict.size, FLAGS, &syntax);
+    bytes_free(&strict);
     if (json == NULL) {
         err_set(p->error, "invalid JSON: %s", syntax.text);
         return NULL;

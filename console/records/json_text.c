@@ -3,6 +3,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/utf8.h"
 #include "console/records/format.h"
@@ -50,4 +51,35 @@ void json_text_add_real(struct bytes *out, double value, bool single)
         }
     }
     bytes_printf(out, "%s", text);
+}
+
+/* Returns the size of the word for a non-finite number that starts at `at`, or 0. */
+static size_t non_finite_size(const uint8_t *at, size_t left)
+{
+    static const char *const words[] = {"NaN", "Infinity", "-Infinity"};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        size_t size = strlen(words[i]);
+        if (size <= left && memcmp(at, words[i], size) == 0) {
+            return size;
+        }
+    }
+    return 0;
+}
+
+void json_text_quote_non_finite(struct bytes *out, struct wire_bytes json)
+{
+    size_t copied = 0;
+    bool is_quoted = false;
+    for (size_t at = 0; at < (size_t)json.size; at++) {
+        size_t size = is_quoted ? 0 : non_finite_size(json.data + at, (size_t)json.size - at);
+        if (size > 0) {
+            bytes_append(out, json.data + copied, at - copied);
+            json_text_add_string(out, (struct wire_bytes){json.data + at, (int32_t)size});
+            copied = at + size;
+            at = copied - 1;
+        }
+        is_quoted = is_quoted != (json.data[at] == '"');
+        at += json.data[at] == '\\';
+    }
+    bytes_append(out, json.data + copied, (size_t)json.size - copied);
 }

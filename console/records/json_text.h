@@ -12,4 +12,8 @@ void json_text_add_hex(struct bytes *out, struct wire_bytes data);
  * that it was a float. The values that JSON lacks become "NaN", "Infinity" and "-Infinity". */
 void json_text_add_real(struct bytes *out, double value, bool single);
 
+/* Appends JSON text, with quotes added to NaN, Infinity and -Infinity. JSON lacks these words, but
+ * Python's json module, and so confluent-kafka, writes and reads them. */
+void json_text_quote_non_finite(struct bytes *out, struct wire_bytes json);
+
 #endif

@@ -204,14 +204,9 @@ static bool put_timestamp(struct decoder *d, const struct protobuf_message *m)
 {
     int64_t fraction = value_of(m, 1).integer;
     int64_t per_second;
-    int64_t units;
-    struct avro_type type = {.kind = AVRO_LONG,
-                             .logical = AVRO_TIMESTAMP,
-                             .scale = shorten_nanos(&fraction, &per_second)};
+    int digits = shorten_nanos(&fraction, &per_second);
     return fraction >= 0 && fraction < per_second &&
-           !__builtin_mul_overflow(value_of(m, 0).integer, per_second, &units) &&
-           !__builtin_add_overflow(units, fraction, &units) &&
-           avro_logical_add_integer(&type, units, d->out);
+           avro_logical_add_time(AVRO_TIMESTAMP, value_of(m, 0).integer, fraction, digits, d->out);
 }
 
 static bool put_duration(struct decoder *d, const struct protobuf_message *m)

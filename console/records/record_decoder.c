@@ -10,7 +10,8 @@
 enum {
     MAGIC_ID = 0,
     MAGIC_GUID = 1,
-    /* Other binary data can resemble an id, and must not cause a request for every record. */
+    /* Other binary data can resemble an id, and must not cause a request for every record. Keys and
+     * values each have this many, so that binary keys do not keep values from being decoded. */
     MAX_SCHEMAS = 1000,
     MAX_CACHED_BYTES = 64 << 20
 };
@@ -43,8 +44,8 @@ struct record_decoder {
     const char *subjects[MESSAGE_PART_COUNT];
     const char *local_messages[MESSAGE_PART_COUNT];
     struct schema local; /* The files of protobuf.files. */
-    struct schema *schemas[MAX_SCHEMAS];
-    int schema_count;
+    struct schema *schemas[MESSAGE_PART_COUNT][MAX_SCHEMAS];
+    int schema_counts[MESSAGE_PART_COUNT];
     size_t cached_bytes;
     struct schema *loading;
     /* Failures expire only between records. Otherwise a record whose two schemas each take long to
@@ -120,11 +121,12 @@ void record_decoder_free(struct record_decoder *d)
     }
     schema_registry_free(d->registry);
     clear_schema(d, &d->local);
-    for (int i = 0; i < d->schema_count; i++) {
-        clear_schema(d, d->schemas[i]);
+    for (enum message_part part = 0; part < MESSAGE_PART_COUNT; part++) {
+        for (int i = 0; i < d->schema_counts[part]; i++) {
+            clear_schema(d, d->schemas[part][i]);
+        }
+        bytes_free(&d->decoded[part]);
     }
-    bytes_free(&d->decoded[MESSAGE_KEY]);
-    bytes_free(&d->decoded[MESSAGE_VALUE]);
     bytes_free(&d->definition);
     arena_free(&d->arena);
     mem_free(d);
@@ -250,17 +252,17 @@ static struct wire_bytes find_id_header(const struct message *m, enum message_pa
 
 static struct schema *find_or_add_schema(struct record_decoder *d, const struct schema_name *name)
 {
-    for (int i = 0; i < d->schema_count; i++) {
-        const struct schema_name *known = &d->schemas[i]->name;
-        if (known->id == name->id && known->part == name->part &&
-            uuid_equal(&known->guid, &name->guid)) {
-            return d->schemas[i];
+    struct schema **schemas = d->schemas[name->part];
+    int *count = &d->schema_counts[name->part];
+    for (int i = 0; i < *count; i++) {
+        if (schemas[i]->name.id == name->id && uuid_equal(&schemas[i]->name.guid, &name->guid)) {
+            return schemas[i];
         }
     }
-    if (d->schema_count == MAX_SCHEMAS) {
+    if (*count == MAX_SCHEMAS) {
         return NULL;
     }
-    struct schema *s = d->schemas[d->schema_count++] = arena_alloc(&d->arena, sizeof *s);
+    struct schema *s = schemas[(*count)++] = arena_alloc(&d->arena, sizeof *s);
     s->name = *name;
     return s;
 }
@@ -305,8 +307,8 @@ static enum err look_up(struct record_decoder *d, const struct message *m, enum 
     if (l->data.has_id && d->registry != NULL) {
         l->schema = find_or_add_schema(d, &l->name);
         if (l->schema == NULL) {
-            err_set(error, "the records name more than %d schemas; read a smaller range",
-                    MAX_SCHEMAS);
+            err_set(error, "the %ss name more than %d schemas; read a smaller range",
+                    message_part_name(part), MAX_SCHEMAS);
             return ERR_TOO_LARGE;
         }
     } else if (d->local_messages[part] != NULL) {

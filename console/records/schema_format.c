@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "console/records/avro_json.h"
+#include "console/records/json_text.h"
 #include "console/records/protobuf_format.h"
 
 enum { MAX_JSON_BYTES = 16 << 20 };
@@ -47,16 +48,16 @@ static enum err decode_json(const void *state, const struct schema_data *data, s
         err_set(error, "it is larger than %d MiB", MAX_JSON_BYTES >> 20);
         return ERR_TOO_LARGE;
     }
+    out->size = 0;
+    json_text_quote_non_finite(out, data->payload);
     json_t *value =
-        json_loadb((const char *)data->payload.data, (size_t)data->payload.size,
+        json_loadb((const char *)out->data, out->size,
                    JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &failure);
     if (value == NULL) {
         err_set(error, "it is not valid JSON at byte %d", failure.position);
         return ERR_CORRUPT;
     }
     json_decref(value);
-    out->size = 0;
-    bytes_append(out, data->payload.data, (size_t)data->payload.size);
     return ERR_NONE;
 }
 

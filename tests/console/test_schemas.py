@@ -104,6 +104,22 @@ class Schemas(RecordsTest):
         self.append(framed(moved, b'\4\0\2\x08\1'), framed(spelled, b'\0\n\5\n\1a\x10\2'))
         self.assertEqual(self.values(*self.url), ['{"id":1}', '{"tags":{"a":2}}'])
 
+    def test_extreme_values(self):
+        """confluent-kafka 2.16.2 writes and reads all of these."""
+        stamp = self.registry.add('stamp', 'syntax = "proto3"; import "google/protobuf/timestamp.proto"; '
+                                           'message A { google.protobuf.Timestamp at = 1; }', 'PROTOBUF')
+        fields = ['%s%d' % ('x' * 200, i) for i in range(1000)]
+        wide = self.registry.add('wide', dict(CITY, fields=[{'name': name, 'type': ['null', 'int']} for name in fields]))
+        self.append(framed(stamp, bytes.fromhex('000a0d08ff82d1ffaf0710ff93ebdc03')), framed(wide, bytes(len(fields))),
+                    framed(self.registry.add('notes', {}, 'JSON'), b'[NaN,"NaN",-Infinity]'))
+        self.assertEqual([json.loads(value) for value in self.values(*self.url)],
+                         [{'at': '9999-12-31T23:59:59.999999999Z'}, dict.fromkeys(fields), ['NaN', 'NaN', '-Infinity']])
+
+    def test_binary_keys_that_resemble_ids(self):
+        self.append(*[b'plain'] * 1001, keys=[struct.pack('>bi', 0, 100 + i) for i in range(1001)])
+        self.append(framed(self.registry.add('a', '"long"'), b'\2'))
+        self.assertEqual(self.values('--value', '1', *self.url), ['1'])
+
     def test_guids_and_headers(self):
         trip, order = self.add_trip(), self.add_order()
         self.append(b'\x08\5', keys=[b'\x08Oslo'], headers={b'__key_schema_id': guid(trip), b'__value_schema_id': guid(order) + b'\0'})

@@ -118,6 +118,17 @@ static void test_named_types_keep_their_logical_type(void **state)
         "{'a':'0x01','b':'0x02','c':[0.3,null],'d':{'e':{'k':0.4}}}");
 }
 
+/* confluent-kafka 2.16.2 registers and reads such schemas. */
+static void test_defaults_are_ignored(void **state)
+{
+    (void)state;
+    assert_decoded("{'type':'record','name':'R','doc':'\\'NaN','fields':["
+                   "{'name':'NaN','type':'float','default':NaN},"
+                   "{'name':'b','type':'float','default':-Infinity},"
+                   "{'name':'c','type':'float','default':100000000000000000000}]}",
+                   "0000c07f000080ff0000803f", "{'NaN':'NaN','b':'-Infinity','c':1}");
+}
+
 static void test_errors_name_their_cause(void **state)
 {
     (void)state;
@@ -125,6 +136,8 @@ static void test_errors_name_their_cause(void **state)
         "{'type':'record','name':'R','fields':[{'name':'n','type':'int'}]}";
     assert_decoded(record, "", "field n: unexpected end of input");
     assert_decoded(record, "0202", "data follows the end of the datum");
+    assert_decoded("'string'", "02ff", "a string is not UTF-8");
+    assert_decoded("'string'", "0461", "a length exceeds the rest of the data");
     assert_decoded("['null','shop.Money']", "", "type shop.Money is not defined");
     assert_decoded("{'type':'array'}", "",
                    "a type is missing, or is not a name, an object or a list");
@@ -142,10 +155,11 @@ static void test_limits(void **state)
         nodes[i] = i % 2 == 1 && i < sizeof nodes - 2 ? '2' : '0';
     }
     assert_decoded(linked_list, nodes + 296, "{'n':{'n':null}}");
-    assert_decoded(linked_list, nodes, "field n: larger than allowed");
-    assert_decoded(linked_list, "04", "field n: corrupt data");
-    /* An array of 16,384 nulls is valid, but its JSON is out of proportion to its four bytes. */
-    assert_decoded("{'type':'array','items':'null'}", "80800200", "larger than allowed");
+    assert_decoded(linked_list, nodes, "field n: values are nested too deeply");
+    assert_decoded(linked_list, "04",
+                   "field n: the schema has no such enum symbol or union branch");
+    /* An array of 262,144 nulls is valid, but its JSON is out of proportion to its four bytes. */
+    assert_decoded("{'type':'array','items':'null'}", "80802000", "the decoded data is too large");
 }
 
 int main(void)
@@ -153,6 +167,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_logical_types),
         cmocka_unit_test(test_named_types_keep_their_logical_type),
+        cmocka_unit_test(test_defaults_are_ignored),
         cmocka_unit_test(test_errors_name_their_cause),
         cmocka_unit_test(test_limits),
     };
