@@ -59,18 +59,22 @@ static size_t on_data(char *data, size_t size, size_t count, void *ctx)
     return size * count;
 }
 
-static bool apply_setting(CURL *request, CURLoption option, const struct settings *settings,
-                          const char *name)
-{
-    const char *value = settings_string(settings, name);
-    return value != NULL && curl_easy_setopt(request, option, value) == CURLE_OK;
-}
-
-static const char *find_tls_setting(const void *settings, const char *name)
+static const char *find_prefixed_setting(const void *settings, const char *name)
 {
     char prefixed[100];
     snprintf(prefixed, sizeof prefixed, "schema.registry.%s", name);
     return tls_config_find_setting(settings, prefixed);
+}
+
+/* Confluent's clients accept credentials with and without the prefix. Templates leave them empty.
+ */
+static bool apply_credentials(CURL *request, CURLoption option, const struct settings *settings,
+                              const char *name)
+{
+    const char *value = find_prefixed_setting(settings, name);
+    value = value != NULL && value[0] != '\0' ? value : settings_string(settings, name);
+    return value != NULL && value[0] != '\0' &&
+           curl_easy_setopt(request, option, value) == CURLE_OK;
 }
 
 struct schema_registry *schema_registry_new(const struct settings *settings, int64_t timeout_ms)
@@ -81,7 +85,7 @@ struct schema_registry *schema_registry_new(const struct settings *settings, int
     struct schema_registry *r = mem_zalloc(sizeof *r);
     r->urls = settings_list(settings, "schema.registry.url");
     CURL *request = r->request = http_request_new(settings, (long)timeout_ms);
-    if (client_tls_apply(find_tls_setting, settings, request, &r->failure) != ERR_NONE) {
+    if (client_tls_apply(find_prefixed_setting, settings, request, &r->failure) != ERR_NONE) {
         err_wrap(&r->failure, "schema registry");
         r->retry_at_ms = INT64_MAX;
     }
@@ -89,8 +93,8 @@ struct schema_registry *schema_registry_new(const struct settings *settings, int
     ASSERT(r->multi != NULL);
     curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(request, CURLOPT_WRITEDATA, &r->response);
-    apply_setting(request, CURLOPT_USERPWD, settings, "basic.auth.user.info");
-    if (apply_setting(request, CURLOPT_XOAUTH2_BEARER, settings, "bearer.auth.token")) {
+    apply_credentials(request, CURLOPT_USERPWD, settings, "basic.auth.user.info");
+    if (apply_credentials(request, CURLOPT_XOAUTH2_BEARER, settings, "bearer.auth.token")) {
         curl_easy_setopt(request, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
     }
     return r;

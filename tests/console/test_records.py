@@ -304,8 +304,10 @@ class Records(RecordsTest):
             self.configure(settings)
             self.assertEqual(self.consume('--value', 'SHIPPED', status=1), [])
             self.assertRegex(self.stderr, '(?s)INCOMPLETE.*4 not decoded.*' + remedy)
-        for credentials in 'basic.auth.user.info = alice:secret', 'bearer.auth.token = token':
-            self.configure(trusted + credentials)
+        inline = url + 'schema.registry.ssl.truststore.certificates = %s\n' % cluster_fixture.read(pem).replace('\n', ' ')
+        for settings in (inline + 'schema.registry.basic.auth.user.info = alice:secret\nbearer.auth.token =',
+                         trusted + 'basic.auth.user.info = alice:secret', trusted + 'bearer.auth.token = token'):
+            self.configure(settings)
             server.paths.clear()
             self.assertEqual([json.loads(value) for value in self.values('--value', '"state":"SHIPPED"', status=1)], [ORDER] * 2)
             self.assertIn('1 not decoded: schema 3: it is not in the registry', self.stderr)
