@@ -6,7 +6,7 @@
  *   timestamp-*            "2024-02-29T13:45:00.250Z"; local-timestamp-* has no Z
  *   duration               {"months":1,"days":2,"milliseconds":3}
  *
- * Both functions append to `out`. They append nothing and return false if the type is plain or the
+ * The functions append to `out`. They append nothing and return false if the type is plain or the
  * value is not valid for it; the caller then shows the underlying value. */
 #ifndef CONSOLE_RECORDS_AVRO_LOGICAL_H
 #define CONSOLE_RECORDS_AVRO_LOGICAL_H

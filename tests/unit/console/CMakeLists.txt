@@ -43,7 +43,7 @@ endforeach()
 foreach(test test_console_records test_console_avro test_console_jq)
   unit_test(${test}
     SOURCES ${test}.c
-    USES console_records console_model wire base)
+    USES console_records console_config console_model wire base)
 endforeach()
 
 unit_test(test_console_key_bindings

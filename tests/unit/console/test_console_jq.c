@@ -154,8 +154,8 @@ static void test_a_limit_fails_only_its_record(void **state)
     (void)state;
     assert_limit("jq.cpu.ms", "50", "reduce range(3000000) as $i (0; . + $i)",
                  "the expression exceeded its limit on CPU time; raise jq.cpu.ms in console.ini");
-    assert_limit("jq.memory.mib", "2", "[range(300000) | [.]] | length",
-                 "the expression exceeded its 2 MiB of memory; raise jq.memory.mib in console.ini");
+    assert_limit("jq.memory.mib", "8", "[range(300000) | [.]] | length",
+                 "the expression exceeded its 8 MiB of memory; raise jq.memory.mib in console.ini");
     assert_limit("jq.output.mib", "1", "(\"x\" * 1000) as $text | range(1100) | $text",
                  "the expression exceeded its 1 MiB of output; raise jq.output.mib in console.ini");
 }
