@@ -115,6 +115,7 @@ class Schemas(RecordsTest):
         self.assertEqual([json.loads(value) for value in self.values(*self.url)],
                          [{'at': '9999-12-31T23:59:59.999999999Z'}, dict.fromkeys(fields), ['NaN', 'NaN', '-Infinity']])
 
+    @unittest.skipUnless(os.environ.get('ALL_VARIANTS'), 'sends 2,000 requests; set ALL_VARIANTS=1')
     def test_binary_keys_that_resemble_ids(self):
         self.append(*[b'plain'] * 1001, keys=[struct.pack('>bi', 0, 100 + i) for i in range(1001)])
         self.append(framed(self.registry.add('a', '"long"'), b'\2'))

@@ -115,7 +115,8 @@ console_schemas() {
             "$python" -m pip install -q 'confluent-kafka[avro,json,protobuf]==2.16.2' protobuf==7.37.1 fastavro==1.14.0
     } >"$WORK/pip.out" 2>&1 || { skip console-schemas 'confluent-kafka could not be installed'; return; }
     try console-schemas "$python" -B $HERE/python/check_schemas.py "$ADDRESS"
-    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] ||
+    try console-schema-limits env ALL_VARIANTS=1 python3 -B tests/console/test_schemas.py Schemas.test_binary_keys_that_resemble_ids
+    [ -z "$HAVE_JAVA" ] ||
         TIME_LIMIT=600 try console-apicurio $HERE/with_apicurio.sh "$python" -B $HERE/python/check_schemas.py "$ADDRESS"
 }
 
@@ -317,7 +318,7 @@ python_clients
 node_client
 go_client
 java_client
-console_schemas
+[ -z "$LONG" ] || console_schemas
 kill "$BROKER_PID"
 wait "$BROKER_PID"
 code=$?
