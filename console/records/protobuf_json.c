@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "console/records/avro_logical.h"
 #include "console/records/json_text.h"
@@ -10,10 +11,12 @@ enum {
     MAX_DEPTH = 100, /* As in Protobuf's own parsers. */
     NANOS_PER_SECOND = 1000000000,
     /* Absent fields are shown, so a few bytes can stand for much output. */
-    BASE_BYTES = 1 << 20,
+    BASE_OUTPUT_BYTES = 1 << 20,
     MAX_EXPANSION = 1000,
     MAX_OUTPUT_BYTES = 16 << 20,
-    MAX_MEMORY_BYTES = 128 << 20 /* Parsing allocates as it works, so this limits its time too. */
+    /* Each parsed message needs memory for all fields of its type, so these limit the time too. */
+    BASE_MEMORY_BYTES = 16 << 20,
+    MAX_MEMORY_BYTES = 128 << 20
 };
 
 struct decoder {
@@ -336,11 +339,11 @@ static void put_message(struct decoder *d, const struct protobuf_type *type, str
 enum err protobuf_json_decode(const struct protobuf_pool *pool, const struct protobuf_type *type,
                               struct wire_bytes data, struct bytes *out, struct err_text *error)
 {
-    size_t limit = BASE_BYTES + (size_t)data.size * MAX_EXPANSION;
+    size_t expanded = (size_t)data.size * MAX_EXPANSION;
     struct decoder d = {.pool = pool,
-                        .memory.max_bytes = limit < MAX_MEMORY_BYTES ? limit : MAX_MEMORY_BYTES,
+                        .memory.max_bytes = MIN(BASE_MEMORY_BYTES + expanded, MAX_MEMORY_BYTES),
                         .out = out,
-                        .max_output_bytes = limit < MAX_OUTPUT_BYTES ? limit : MAX_OUTPUT_BYTES,
+                        .max_output_bytes = MIN(BASE_OUTPUT_BYTES + expanded, MAX_OUTPUT_BYTES),
                         .error = error};
     out->size = 0;
     if (require(&d, data.size <= MAX_OUTPUT_BYTES, ERR_TOO_LARGE, type,

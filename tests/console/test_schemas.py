@@ -110,10 +110,13 @@ class Schemas(RecordsTest):
                                            'message A { google.protobuf.Timestamp at = 1; }', 'PROTOBUF')
         fields = ['%s%d' % ('x' * 200, i) for i in range(1000)]
         wide = self.registry.add('wide', dict(CITY, fields=[{'name': name, 'type': ['null', 'int']} for name in fields]))
-        self.append(framed(stamp, bytes.fromhex('000a0d08ff82d1ffaf0710ff93ebdc03')), framed(wide, bytes(len(fields))),
+        sparse = self.registry.add('sparse', 'message A { repeated B b = 1; } message B { %s }' %
+                                   ''.join('optional int32 f%d = %d;' % (i, i) for i in range(1, 200)), 'PROTOBUF')
+        self.append(framed(sparse, b'\0' + delimited(1, b'\x08\1') * 2000),
+                    framed(stamp, bytes.fromhex('000a0d08ff82d1ffaf0710ff93ebdc03')), framed(wide, bytes(len(fields))),
                     framed(self.registry.add('notes', {}, 'JSON'), b'[NaN,"NaN",-Infinity]'))
         self.assertEqual([json.loads(value) for value in self.values(*self.url)],
-                         [{'at': '9999-12-31T23:59:59.999999999Z'}, dict.fromkeys(fields), ['NaN', 'NaN', '-Infinity']])
+                         [{'b': [{'f1': 1}] * 2000}, {'at': '9999-12-31T23:59:59.999999999Z'}, dict.fromkeys(fields), ['NaN', 'NaN', '-Infinity']])
 
     @unittest.skipUnless(os.environ.get('ALL_VARIANTS'), 'sends 2,000 requests; set ALL_VARIANTS=1')
     def test_binary_keys_that_resemble_ids(self):
