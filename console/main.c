@@ -62,6 +62,10 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
     enum err e = context_apply(&o->target, &context, &text);
     if (e == ERR_NONE && needs_cluster(o)) {
         e = connection_options_new(context.settings, &o->target.connection, &text);
+        /* An ignored property is often the cause. */
+        if (e != ERR_NONE && o->target.notice[0] != '\0') {
+            report_usage_error(o->target.notice, o->check);
+        }
     }
     if (e == ERR_NONE && may_change_cluster(o)) {
         identify_contexts(&o->target, &context);

@@ -91,6 +91,7 @@ def tls_cases():
     yield Case([*SSL, 'ssl.endpoint.identification.algorithm=none'], 'disconnected', 'expected https or an empty value')
     yield Case([*SSL, 'ssl.engine.factory.class=com.example.Factory'], REJECTED, 'cannot load Java classes; remove it')
     yield Case([*SSL, 'ssl.keystore.type=PKCS11'], 'TLSv1.3 anonymous', 'convert the store to PKCS12')
+    yield Case(['\xef\xbb\xbfsecurity.protocol=SSL'], 'connected', notice='line 1 (save the file without a byte order mark)')
     yield Case(authority.settings(), 'connected', notice='security.protocol is PLAINTEXT, so these have no effect: ssl.truststore.type, ssl')
     yield Case([*SSL, 'acks=all', 'request.timeout.ms=20000', 'ssl.key.pasword=x', 'MIIEvQIBADAN'], 'TLSv1.3 anonymous',
                notice='acks, request.timeout.ms (use --timeout), ssl.key.pasword (did you mean ssl.key.password?), line 7')
@@ -136,6 +137,7 @@ def sasl_cases():
     yield Case(PLAIN, 'PLAIN alice from-file', options=options)
     yield Case([*PLAIN, jaas('own')], 'PLAIN alice own', options=options)
     yield Case(PLAIN, REJECTED, 'needs sasl.jaas.config')
+    yield Case([*PLAIN, jaas('a').replace('config', 'confg', 1)], REJECTED, 'sasl.jaas.confg (did you mean sasl.jaas.config?)')
     yield Case(['security.protocol=SASL_PLAINTEXT', 'sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required;'], REJECTED,
                'Kerberos is not supported')
     for setting in 'sasl.client.callback.handler.class', 'sasl.login.callback.handler.class', 'sasl.login.class':

@@ -151,8 +151,11 @@ static void note_unknown(struct loader *l, const struct entry *entry)
     const char *suggestion = settings_table_nearest(settings_table_of(l->settings), name);
     /* After a missing backslash, a line of a private key is read as a name. Do not show it. */
     bool is_name = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._-") == strlen(name);
-    if (!is_name) {
-        bytes_printf(&l->ignored, ", line %s", strrchr(entry->origin, ':') + 1);
+    if (!is_name || name[0] == '\0') {
+        /* Like Java, the reader takes a byte order mark for three ISO 8859-1 letters. */
+        bool has_mark = has_prefix(name, "\u00ef\u00bb\u00bf");
+        bytes_printf(&l->ignored, ", line %s%s", strrchr(entry->origin, ':') + 1,
+                     has_mark ? " (save the file without a byte order mark)" : "");
         return;
     }
     bytes_printf(&l->ignored, ", %.80s", name);
