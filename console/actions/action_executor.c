@@ -8,6 +8,7 @@
 #include "console/actions/action_executor.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
 #include "common/wire/wire.h"
@@ -82,8 +83,9 @@ static void check_cluster_id(struct executor *executor)
 {
     /* Request metadata for no topics, because only the cluster id is needed. */
     wire_defaults(&wire_metadata_request, &executor->metadata);
-    struct client_request r = client_request_of(WIRE_METADATA, &executor->metadata,
-                                                METADATA_TIMEOUT_MS, on_cluster_id, executor);
+    struct client_request r =
+        client_request_of(WIRE_METADATA, &executor->metadata,
+                          MAX(METADATA_TIMEOUT_MS, executor->timeout_ms), on_cluster_id, executor);
     r.min_version = WITH_CLUSTER_ID;
     r.max_version = INT16_MAX;
     admin_client_send(executor->client, cluster_any(), &r);

@@ -16,6 +16,8 @@ struct executor {
     bool ended;
     struct admin_request request;
     struct action_query *query; /* The query in flight, or NULL. */
+    /* Lengthens the wait for the cluster id. The caller may set it after executor_init(). */
+    int64_t timeout_ms;
 };
 
 /* Initializes the executor. The callback receives each admin response, and must call

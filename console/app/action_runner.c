@@ -344,6 +344,7 @@ static void run_loop(struct runner *p)
     p->terminate.data = p;
     uv_signal_start(&p->terminate, on_interrupt, SIGTERM);
     executor_init(&p->executor, p->run->journal, p->client, p->action, on_response, p);
+    p->executor.timeout_ms = p->options->timeout_ms;
     poll_set_interval(p->poll, POLL_MIN_GAP_MS);
     set_poll_scope(p);
     uv_run(&p->loop, UV_RUN_DEFAULT);

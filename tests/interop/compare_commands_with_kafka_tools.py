@@ -449,7 +449,7 @@ def compare_lists(s):
     def listed(command):
         return json.loads(s.console(command + ' --format json').stdout)
     s.create('listed')
-    s.servers.kcat('-P', '-t', 'listed', '-X', 'transactional.id=listed', data=b'x\n')
+    s.servers.kcat('-P', '-t', 'listed', '-m', '60', '-X', 'transactional.id=listed', data=b'x\n')
     s.must('acls --add --force --allow-principal User:listed --consumer --topic a --group g --resource-pattern-type prefixed')
     s.must('configs --alter --user listed --add-config request_percentage=12.5,producer_byte_rate=1000')
     time.sleep(1.5)
@@ -502,7 +502,7 @@ SUBJECTS = {function.__name__[len('compare_'):]: function for function in (
 def start_cluster():
     servers = (apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else Cluster)(
         3, *views.SETTINGS, 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS',
-        'auto.create.topics.enable=false')
+        'auto.create.topics.enable=false', 'transaction.state.log.num.partitions=2')
     servers.proxies = [DelayingProxy(broker.port) for broker in servers.brokers]
     for broker, proxy in zip(servers.brokers, servers.proxies):
         broker.settings.append('advertised.listeners=PLAINTEXT://%s,CONTROLLER://%s' % (proxy.address, broker.controller_address))
