@@ -46,6 +46,9 @@ HEALTHY = [
     ('users', 'Escape', 'u', 'j'), ('acls', 'u'), ('quotas', 'u'), ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
     ('acl-preview', '+', 'audit consumer topic:orders group:audit-*', 'Enter'),
     ('transactions', 'Escape', '2', 'T'), ('transaction', 'Enter'), ('abort-preview', 'A'),
+    ('what-if', 'Escape', ':cluster what-if --rack eu-central-1a', 'Enter'), ('changes', 'H'), ('change', 'Enter'),
+    ('truncate-preview', 'Escape', ':topic truncate ' + TOPICS[0], 'Enter'), ('features', 'Escape', ':cluster list-features', 'Enter'),
+    ('certificates', ':cluster list-certificates', 'Enter'), ('damage', ':partition list-damage', 'Enter'),
     ('overview-notice', 'Escape', '1', 'Home', 'j'),
 ]
 BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/records/json_text.h"
 
@@ -251,6 +252,7 @@ void jq_numbers_rewrite(const struct jq_numbers *n, struct wire_bytes json, bool
         } else {
             const struct jq_number *entry =
                 bsearch(&number, n->items, n->count, sizeof number, compare_numbers);
+            ASSERT(entry != NULL);
             bytes_printf(out, "%.17g", entry->substitute);
         }
     }

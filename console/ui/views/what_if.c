@@ -140,7 +140,6 @@ static bool head(const struct view *v, int index, struct cell *line)
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
 {
-    const struct outage_partition_risk *p = partition_of(row);
     (void)v;
     if (row->id.number == GROUP_ROW) {
         to->id = VIEW_GROUP;
@@ -149,6 +148,7 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
         to->id = VIEW_TRANSACTION;
         to->transaction = row->id.name;
     } else {
+        const struct outage_partition_risk *p = row->item;
         to->id = VIEW_PARTITION;
         to->topic = row->id.name;
         to->partition = p->partition->partition;
