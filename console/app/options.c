@@ -475,6 +475,21 @@ static const struct option_row *row_for(const struct given_option *g, const stru
 }
 
 /* Stores the options that `c` accepts, and reports the first that it would have to ignore. */
+/* Returns true if the option would silently replace the value of an earlier one. A general option
+ * may, so that a command line can override a shell alias. */
+static bool replaces_value(const struct arguments *a, const struct given_option *g,
+                           const struct option_row *row)
+{
+    for (const struct given_option *earlier = a->options;
+         !row->is_general && row->parse == NULL && earlier < g; earlier++) {
+        if (earlier->row != NULL && strcmp(earlier->row->name, g->row->name) == 0 &&
+            strcmp(earlier->value, g->value) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err store_options(struct options *o, const struct arguments *a, const struct command *c,
                               struct err_text *text)
 {
@@ -487,6 +502,11 @@ static enum err store_options(struct options *o, const struct arguments *a, cons
                 err_set(text, "--%s does not apply to %s; see barnabas %s --help", row->name,
                         c->name, c->name);
             }
+            return ERR_INVALID;
+        }
+        if (row != NULL && replaces_value(a, g, row)) {
+            err_set(text, "--%s is given twice; use it once, as --%s %s", row->name, row->name,
+                    row->value);
             return ERR_INVALID;
         }
         const char *expected = row == NULL ? NULL : store_option(o, row, g->value);

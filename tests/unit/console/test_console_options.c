@@ -85,6 +85,16 @@ static void test_errors_name_the_option(void **state)
     }
 }
 
+static void test_a_repeated_option_does_not_lose_a_value(void **state)
+{
+    (void)state;
+    assert_int_equal(parse("cluster what-if --broker 1 --broker 2"), ERR_INVALID);
+    assert_string_equal(error.text,
+                        "--broker is given twice; use it once, as --broker BROKER[,...]");
+    assert_int_equal(parse("cluster restart --rack a --rack b"), ERR_INVALID);
+    assert_int_equal(parse("-b x:1 cluster what-if --rack a --broker 2 -b y:1"), ERR_NONE);
+}
+
 static void test_a_mistaken_check_is_still_a_check(void **state)
 {
     (void)state;
@@ -233,6 +243,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_negative_numbers_are_operands),
         cmocka_unit_test(test_errors_name_the_option),
+        cmocka_unit_test(test_a_repeated_option_does_not_lose_a_value),
         cmocka_unit_test(test_a_mistaken_check_is_still_a_check),
         cmocka_unit_test(test_help_fits_the_screen),
         cmocka_unit_test(test_every_row_is_well_formed),
