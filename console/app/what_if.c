@@ -45,7 +45,7 @@ static void print_moves(const struct outage_report *r, const char *options, int 
 static void print_omitted(int count, const char *option)
 {
     if (count > MAX_ROWS) {
-        printf("... and %d more; %s lists all\n", count - MAX_ROWS, option);
+        printf("... and %s more; %s lists all\n", TEXT_COUNT(count - MAX_ROWS), option);
     }
 }
 
@@ -68,7 +68,7 @@ static void print_partitions(const struct outage_report *r)
                outage_effect_name(risk->predicted.effect), risk->predicted.in_sync_left,
                risk->replica_count > 0 ? "reassign it"
                : risk->advice != NULL  ? risk->advice
-                                       : "keep the quorum");
+                                       : "run a majority of the voters on other nodes");
     }
     print_omitted(r->partition_count, "--format json");
 }
@@ -107,8 +107,8 @@ static void print_table(const struct outage_report *r, const char *options, stru
     print_clients("group", r->groups, r->group_count, outage_group_text);
     print_clients("transaction", r->transactions, r->transaction_count, outage_transaction_text);
     if (r->move_count > 0) {
-        printf("\nMoves that remove the risk (%d of %d partitions):\n", r->move_count,
-               r->partition_count);
+        printf("\nMoves that remove the risk (%s of %s partitions):\n", TEXT_COUNT(r->move_count),
+               TEXT_COUNT(r->partition_count));
         print_moves(r, options, MAX_ROWS, arena);
         print_omitted(r->move_count, "--commands");
     }
@@ -117,8 +117,8 @@ static void print_table(const struct outage_report *r, const char *options, stru
 static void print_commands(const struct outage_report *r, const char *options, struct arena *arena)
 {
     print_summary(r, "# ");
-    printf("# Moves that remove the risk (%d of %d partitions):\nset -e\n", r->move_count,
-           r->partition_count);
+    printf("# Moves that remove the risk (%s of %s partitions):\nset -e\n",
+           TEXT_COUNT(r->move_count), TEXT_COUNT(r->partition_count));
     print_moves(r, options, r->move_count, arena);
 }
 

@@ -148,8 +148,8 @@ static void explain(struct outage_verdict *v, const char *brief, const char *why
 static void explain_count(struct outage_verdict *v, int64_t count, const char *brief,
                           const char *effect)
 {
-    snprintf(v->brief, sizeof v->brief, "no: %lld %s", (long long)count, brief);
-    snprintf(v->why, sizeof v->why, "%lld partition%s would %s", (long long)count,
+    snprintf(v->brief, sizeof v->brief, "no: %.16s %s", TEXT_COUNT(count), brief);
+    snprintf(v->why, sizeof v->why, "%.16s partition%s would %s", TEXT_COUNT(count),
              count == 1 ? "" : "s", effect);
 }
 
@@ -159,6 +159,11 @@ const char *outage_find_doubt(const struct outage *o, const struct model_impact 
         const struct model_broker *b = model_find_broker(o->model, o->nodes[i]);
         if (b != NULL && model_has_hidden_replicas(o->model, b)) {
             return "ACLs hide some of its partitions from this user";
+        }
+        if (b != NULL && b->dir_count == 0 && o->model->security.restricted &&
+            o->model->parts[MODEL_LOG_DIRS].error != NULL &&
+            model_broker_responds(o->model, b->id)) {
+            return "its log directories, which show whether ACLs hide partitions, cannot be read";
         }
     }
     struct model_freshness freshness = model_freshness_of(o->model, OUTAGE_PARTS);

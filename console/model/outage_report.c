@@ -122,29 +122,28 @@ static void list_partitions(struct outage_report *r, struct arena *arena)
 static void note_unlisted_partitions(struct outage_report *r, struct arena *arena)
 {
     const struct model *m = r->outage.model;
-    int faulty = 0;
     int later = 0;
     for (int i = 0; i < m->topic_count; i++) {
         for (int j = 0; j < m->topics[i].partition_count; j++) {
             const struct model_partition *p = &m->topics[i].partitions[j];
             if (outage_predict(&r->outage, p).effect == OUTAGE_NONE) {
-                faulty += model_partition_fault(p) >= MODEL_UNDER_MIN_ISR;
+                r->faulty_count += model_partition_fault(p) >= MODEL_UNDER_MIN_ISR;
                 later += model_is_reassigning(p) && !outage_target_survives(&r->outage, p);
             }
         }
     }
-    if (faulty > 0) {
+    if (r->faulty_count > 0) {
         add_note(
             r,
             arena_printf(
                 arena,
-                "Not counted, because they are offline or under min ISR already: %d partition%s.",
-                faulty, plural(faulty)));
+                "Not counted, because they are offline or under min ISR already: %s partition%s.",
+                TEXT_COUNT(r->faulty_count), plural(r->faulty_count)));
     }
     if (later > 0) {
         add_note(r, arena_printf(arena,
-                                 "A reassignment in progress will put %d more partition%s at risk.",
-                                 later, plural(later)));
+                                 "A reassignment in progress will put %s more partition%s at risk.",
+                                 TEXT_COUNT(later), plural(later)));
     }
 }
 
@@ -239,9 +238,15 @@ static void note_other_nodes(struct outage_report *r, struct arena *arena)
     const struct model *m = r->outage.model;
     char down[TEXT_MAX] = "";
     char dedicated[TEXT_MAX] = "";
+    char rackless[TEXT_MAX] = "";
+    bool has_racks = false;
     for (int i = 0; i < m->broker_count; i++) {
-        if (!model_broker_responds(m, m->brokers[i].id)) {
-            text_add(down, "%s%d", down[0] == '\0' ? "" : ",", (int)m->brokers[i].id);
+        const struct model_broker *b = &m->brokers[i];
+        has_racks |= b->rack != NULL;
+        if (!model_broker_responds(m, b->id)) {
+            text_add(down, "%s%d", down[0] == '\0' ? "" : ",", (int)b->id);
+        } else if (b->rack == NULL && !outage_includes(&r->outage, b->id)) {
+            text_add(rackless, "%s%d", rackless[0] == '\0' ? "" : ",", (int)b->id);
         }
     }
     for (int i = 0; i < m->quorum.node_count; i++) {
@@ -252,7 +257,12 @@ static void note_other_nodes(struct outage_report *r, struct arena *arena)
         }
     }
     if (down[0] != '\0') {
-        add_note(r, arena_printf(arena, "Brokers that are down already: %s.", down));
+        add_note(r,
+                 arena_printf(arena, "Brokers that are unresponsive or down already: %s.", down));
+    }
+    if (has_racks && rackless[0] != '\0') {
+        add_note(r, arena_printf(arena, "Brokers without broker.rack, assumed to survive: %s.",
+                                 rackless));
     }
     if (dedicated[0] != '\0') {
         add_note(
@@ -295,8 +305,10 @@ static void add_verdict(const struct outage_report *r, char out[TEXT_MAX])
              is_one ? "" : "s");
     outage_ids_text(r->outage.nodes, r->outage.node_count, out);
     text_add(out, " fail%s: %s.", is_one ? "s" : "",
-             r->verdict.safety == OUTAGE_SAFE ? "every partition and the quorum keep working"
-                                              : r->verdict.why);
+             r->verdict.safety != OUTAGE_SAFE ? r->verdict.why
+             : r->faulty_count > 0
+                 ? "nothing more is affected, but some partitions are unavailable already"
+                 : "every partition and the quorum keep working");
 }
 
 static void add_quorum(const struct outage_report *r, char out[TEXT_MAX])
@@ -309,7 +321,7 @@ static void add_quorum(const struct outage_report *r, char out[TEXT_MAX])
     }
     text_add(out, "Quorum: %d of %d voter%s left", r->outage.voters_left, voters, plural(voters));
     if (r->outage.loses_quorum) {
-        text_add(out, "; no leader can be elected. A majority must run on other nodes");
+        text_add(out, ", which is not a majority, so no leader can be elected");
     } else if (outage_includes(&r->outage, m->quorum.leader)) {
         text_add(out, "; another becomes the active controller");
     }
@@ -321,16 +333,17 @@ bool outage_report_line(const struct outage_report *r, int index, char out[TEXT_
     if (index == VERDICT) {
         add_verdict(r, out);
     } else if (index == PARTITIONS) {
-        text_add(out, "Partitions: %lld offline, %lld without acks=all writes",
-                 (long long)r->impact.offline, (long long)r->impact.unwritable);
+        text_add(out, "Partitions: %s offline, %s unable to accept acks=all writes",
+                 TEXT_COUNT(r->impact.offline), TEXT_COUNT(r->impact.unwritable));
         if (r->impact.unclean > 0) {
-            text_add(out, ", %lld with an unclean election", (long long)r->impact.unclean);
+            text_add(out, ", %s with an unclean election", TEXT_COUNT(r->impact.unclean));
         }
     } else if (index == QUORUM) {
         add_quorum(r, out);
     } else if (index == CLIENTS) {
-        text_add(out, "Affected: %d group%s, %d transactional id%s", r->group_count,
-                 plural(r->group_count), r->transaction_count, plural(r->transaction_count));
+        text_add(out, "Affected: %s group%s, %s transactional id%s", TEXT_COUNT(r->group_count),
+                 plural(r->group_count), TEXT_COUNT(r->transaction_count),
+                 plural(r->transaction_count));
     }
     return index < OUTAGE_SUMMARY_LINES;
 }
@@ -346,8 +359,8 @@ static void add_client_text(const struct outage_client_risk *risk, const char *c
         text_add(out, "cannot %s", commit);
     }
     if (risk->partition_count > 0) {
-        text_add(out, "%s%s %d affected partition%s", risk->coordinator == OUTAGE_NONE ? "" : "; ",
-                 use, risk->partition_count, plural(risk->partition_count));
+        text_add(out, "%s%s %s affected partition%s", risk->coordinator == OUTAGE_NONE ? "" : "; ",
+                 use, TEXT_COUNT(risk->partition_count), plural(risk->partition_count));
     }
 }
 

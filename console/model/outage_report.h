@@ -39,7 +39,8 @@ struct outage_report {
     struct outage_verdict verdict;
     struct outage_partition_risk *partitions; /* The worst effect first, then in snapshot order. */
     int partition_count;
-    int move_count; /* The partitions that have a new assignment. */
+    int faulty_count; /* The other partitions that are offline or under min ISR already. */
+    int move_count;   /* The partitions that have a new assignment. */
     struct outage_client_risk *groups;
     int group_count;
     struct outage_client_risk *transactions;

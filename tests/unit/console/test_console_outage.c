@@ -131,6 +131,40 @@ static void test_unclean_elections_and_brokers_that_are_down(void **state)
     check_report(m, "4", "under-min-isr: start broker 5");
 }
 
+/* Frees `m`. Looks for `expected` in the summary and the notes for the loss of broker 4. */
+static void check_summary(struct model *m, const char *expected)
+{
+    static const int32_t lost = 4;
+    struct arena arena = {0};
+    char text[TEXT_MAX] = "";
+    model_freeze(m);
+    struct outage o = outage_of(m, &lost, 1);
+    struct outage_report r = outage_report_of(&o, &arena);
+    outage_report_line(&r, 0, text);
+    for (int i = 0; i < r.note_count; i++) {
+        text_add(text, " %s", r.notes[i]);
+    }
+    if (strstr(text, expected) == NULL) {
+        fail_msg("%s", text);
+    }
+    arena_free(&arena);
+    model_unref(m);
+}
+
+static void test_safe_is_qualified(void **state)
+{
+    (void)state;
+    check_summary(new_cluster("456", 2), "every partition and the quorum keep working");
+    check_summary(new_cluster("56o", 2), "some partitions are unavailable already");
+    struct model *m = new_cluster("456", 2);
+    model_find_broker(m, 5)->rack = NULL;
+    check_summary(m, "without broker.rack, assumed to survive: 5.");
+    m = new_cluster("456", 2);
+    m->security.restricted = true;
+    m->parts[MODEL_LOG_DIRS] = (struct model_part){.state = MODEL_FAILED, .error = "timed out"};
+    check_summary(m, "Unknown if node 4 fails: its log directories");
+}
+
 static void test_invalid_selections(void **state)
 {
     static const char *const malformed[] = {"",   "1,",  ",1", "1,,2",
@@ -257,6 +291,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_effects_and_remedies),
         cmocka_unit_test(test_unclean_elections_and_brokers_that_are_down),
+        cmocka_unit_test(test_safe_is_qualified),
         cmocka_unit_test(test_invalid_selections),
         cmocka_unit_test(test_restart_order),
         cmocka_unit_test(test_allowing_an_outage_still_waits_for_replicas),
