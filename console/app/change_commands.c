@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "console/actions/journal/change_history.h"
+#include "console/app/cluster_restart.h"
 #include "console/app/print_view_once.h"
 #include "console/app/run_action.h"
 
@@ -84,5 +85,8 @@ int change_commands_forget(const struct options *o)
     struct journal *journal = journal_new();
     enum err e = journal_forget(journal, o->words[0], &text);
     journal_free(journal);
+    if (e == ERR_NONE) {
+        cluster_restart_report_forgotten(o, o->words[0]);
+    }
     return e == ERR_NONE ? RUN_ACTION_DONE : run_action_fail(o, RUN_ACTION_FAILED, text.text);
 }

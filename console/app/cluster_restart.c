@@ -3,7 +3,7 @@
  * caught up, and restore its leaders.
  *
  * Failure modes: any failure ends the run at the current node, and leaves the journal entry
- * unfinished. The same holds if the console is killed, so no signal is handled here. */
+ * unfinished. The same holds if the console is interrupted or killed. */
 #include "console/app/cluster_restart.h"
 
 #include <string.h>
@@ -72,6 +72,26 @@ static json_t *json_nodes(const struct restart_plan *plan)
     return list;
 }
 
+/* Names the broker whose leaders the restart `id` has left on other brokers, if there is one.
+ * `broker restore` would undo only the newest of its evacuations, so this lists them all. */
+static void report_evacuations(const struct restart_run *run, const char *id,
+                               const struct options *o, bool can_resume)
+{
+    const struct restart_node *node = restart_plan_next(&run->plan, MODEL_NO_BROKER);
+    char step[ACTION_ENTRY_ID_BYTES] = "";
+    if (node == NULL || !journal_previous_step(run->journal, id, "evacuate", node->id, step)) {
+        return;
+    }
+    fprintf(stderr, "barnabas: broker %d is still evacuated; %s\n", (int)node->id,
+            can_resume ? "resuming the restart restores its leaders"
+                       : "when it is up and in sync, restore its leaders as follows");
+    if (!can_resume) {
+        do {
+            print_change_command("undo", step, &o->target, stderr);
+        } while (journal_previous_step(run->journal, id, "evacuate", node->id, step));
+    }
+}
+
 /* Prints the result, and returns `status`. */
 static int finish(const struct restart_run *run, const struct options *o, int status,
                   const char *message)
@@ -87,6 +107,7 @@ static int finish(const struct restart_run *run, const struct options *o, int st
         fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
     }
     if (is_unfinished) {
+        report_evacuations(run, id, o, true);
         print_change_command("resume", id, &o->target, stderr);
     }
     if (o->format == FORMAT_JSON) {
@@ -140,8 +161,8 @@ static int finish_complete_run(const struct restart_run *run, const struct optio
     if (unrestored > 0) {
         text_add(
             message,
-            " The leadership of %d partition%s was not restored; see `cluster balance-leaders`.",
-            unrestored, action_plural(unrestored));
+            " The leadership of %s partition%s was not restored; see `cluster balance-leaders`.",
+            TEXT_COUNT(unrestored), action_plural(unrestored));
     }
     return finish(run, o, unrestored > 0 ? RUN_ACTION_FAILED : RUN_ACTION_DONE, message);
 }
@@ -206,7 +227,8 @@ static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text 
     return e == ERR_NONE;
 }
 
-/* Prints why nodes cannot be restarted. Returns false, and sets `text`, if there are any. */
+/* Prints why nodes cannot be restarted, and the outages that --allow-outage accepts. Returns false,
+ * and sets `text`, if a node cannot be restarted. */
 static bool check_nodes(const struct restart_plan *plan, const struct model *m,
                         struct err_text *text)
 {
@@ -215,9 +237,12 @@ static bool check_nodes(const struct restart_plan *plan, const struct model *m,
     for (int i = 0; i < plan->node_count; i++) {
         const struct restart_node *node = &plan->nodes[i];
         char why[TEXT_MAX] = "";
-        if ((restart_is_refused(plan, node, m, why) ||
-             restart_command_rejects(plan->command, node, why)) &&
-            ++count <= MAX_OBSTACLES) {
+        bool is_refused = restart_is_refused(plan, node, m, why) ||
+                          restart_command_rejects(plan->command, node, why);
+        if (!is_refused && restart_causes_outage(node, m, why)) {
+            text_add(why, " while it restarts (--allow-outage)");
+        }
+        if (is_refused ? ++count <= MAX_OBSTACLES : why[0] != '\0') {
             fprintf(stderr, "barnabas: %s %d: %s\n", restart_node_role(node), (int)node->id,
                     text_sanitize(why, safe));
         }
@@ -346,6 +371,20 @@ static int resume(struct restart_run *run, const struct options *o,
         return finish(run, o, RUN_ACTION_FAILED, text.text);
     }
     return execute(run, o, NULL, entry);
+}
+
+void cluster_restart_report_forgotten(const struct options *o, const char *id)
+{
+    struct restart_run run = new_run(o);
+    struct err_text text;
+    struct journal_entry *entry = NULL;
+    if (journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
+        strcmp(entry->kind, RESTART_JOURNAL_KIND) == 0 &&
+        restart_journal_read(entry, &run.plan, &text) == ERR_NONE) {
+        report_evacuations(&run, entry->id, o, false);
+    }
+    journal_entry_free(entry);
+    free_run(&run);
 }
 
 int cluster_restart_resume(const struct options *o)

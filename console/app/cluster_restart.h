@@ -10,5 +10,8 @@ int cluster_restart_run(const struct options *o);
 /* Runs `change resume`: continues a rolling restart, and passes any other change to run_action().
  */
 int cluster_restart_resume(const struct options *o);
+/* If the change `id` is a rolling restart that has left a broker evacuated, prints the commands
+ * that restore its leaders. */
+void cluster_restart_report_forgotten(const struct options *o, const char *id);
 
 #endif

@@ -81,13 +81,13 @@ bool restart_leaders_evacuate(struct restart_run *run, struct restart_node *node
     if (!run_move(run, node, o, &move)) {
         return false;
     }
-    restart_report(run, node, "moved the leadership of %d partition%s away", move.changed,
-                   action_plural(move.changed));
+    restart_report(run, node, "moved the leadership of %s partition%s away",
+                   TEXT_COUNT(move.changed), action_plural(move.changed));
     if (move.skipped > 0) {
         restart_report(
             run, node,
-            "%d partition%s cannot move, for lack of another replica or because of a reassignment",
-            move.skipped, action_plural(move.skipped));
+            "%s partition%s cannot move, for lack of another replica or because of a reassignment",
+            TEXT_COUNT(move.skipped), action_plural(move.skipped));
     }
     return true;
 }
@@ -100,7 +100,8 @@ bool restart_leaders_restore(struct restart_run *run, struct restart_node *node,
     struct move move = {"change undo", id, "restore its leaders",
                         .wait = restart_wait_until_rejoined};
     node->unrestored = 0;
-    while (journal_previous_step(run->journal, "evacuate", node->id, id)) {
+    while (journal_previous_step(run->journal, journal_procedure_id(run->journal), "evacuate",
+                                 node->id, id)) {
         if (!run_move(run, node, o, &move)) {
             return false;
         }
@@ -108,11 +109,11 @@ bool restart_leaders_restore(struct restart_run *run, struct restart_node *node,
         if (move.left_out > 0) {
             restart_report(
                 run, node,
-                "%d partition%s could not be restored; see `barnabas change undo %s --dry-run`",
-                move.left_out, action_plural(move.left_out), id);
+                "%s partition%s could not be restored; see `barnabas change undo %s --dry-run`",
+                TEXT_COUNT(move.left_out), action_plural(move.left_out), id);
         }
     }
-    restart_report(run, node, "restored the leadership of %d partition%s", move.changed,
+    restart_report(run, node, "restored the leadership of %s partition%s", TEXT_COUNT(move.changed),
                    action_plural(move.changed));
     return true;
 }

@@ -189,12 +189,33 @@ static struct split_impact split_impact(struct outage o)
     return split;
 }
 
+static void add_effect(char effects[TEXT_MAX], int64_t count, const char *effect)
+{
+    if (count > 0) {
+        text_add(effects, "%s%s partition%s would %s", effects[0] == '\0' ? "" : " and ",
+                 TEXT_COUNT(count), count == 1 ? "" : "s", effect);
+    }
+}
+
+bool restart_causes_outage(const struct restart_node *node, const struct model *m,
+                           char why[TEXT_MAX])
+{
+    struct model_impact lasting = split_impact(outage_of(m, &node->id, 1)).lasting;
+    char effects[TEXT_MAX] = "";
+    if (lasting.loses_quorum) {
+        text_add(effects, "the metadata quorum would lose its majority");
+    }
+    add_effect(effects, lasting.offline, "go offline");
+    add_effect(effects, lasting.unwritable, "fall below min.insync.replicas");
+    text_add(why, "%s", effects);
+    return effects[0] != '\0';
+}
+
 bool restart_is_refused(const struct restart_plan *plan, const struct restart_node *node,
                         const struct model *m, char why[TEXT_MAX])
 {
     struct outage o = outage_of(m, &node->id, 1);
     struct split_impact split = split_impact(o);
-    struct outage_verdict verdict = outage_judge(&o, &split.lasting);
     const char *doubt = outage_find_doubt(&o, &split.temporary);
     if (!is_up(node, m)) {
         text_add(why, "it is down; start it, or choose the other nodes with --broker");
@@ -204,11 +225,15 @@ bool restart_is_refused(const struct restart_plan *plan, const struct restart_no
         text_add(why, "cannot tell whether it is safe to stop: %s", doubt);
         return true;
     }
-    if (verdict.safety == OUTAGE_UNSAFE && !plan->allows_outage) {
+    if (model_quorum_is_lost(m)) {
+        text_add(why, "there is no controller to elect new leaders");
+        return true;
+    }
+    if (!plan->allows_outage && restart_causes_outage(node, m, why)) {
         text_add(why,
-                 "%s, although no replica is missing; see `cluster what-if --broker %d`, or accept "
+                 ", although no replica is missing; see `cluster what-if --broker %d`, or accept "
                  "that with --allow-outage",
-                 verdict.why, (int)node->id);
+                 (int)node->id);
         return true;
     }
     return false;
@@ -267,7 +292,8 @@ bool restart_is_rejoining(const struct restart_node *node, const struct model *m
     } else if (!is_up(node, m)) {
         text_add(why, "the cluster does not list it as up");
     } else if (lagging > 0) {
-        text_add(why, "%d of its replicas %s out of sync", lagging, lagging == 1 ? "is" : "are");
+        text_add(why, "%s of its replicas %s out of sync", TEXT_COUNT(lagging),
+                 lagging == 1 ? "is" : "are");
     } else if (v != NULL && !has_caught_up(m, v, fetch_ms)) {
         text_add(why, "it has not caught up with the metadata quorum");
     } else {

@@ -60,11 +60,14 @@ void restart_plan_free(struct restart_plan *plan);
 struct restart_node *restart_plan_next(const struct restart_plan *plan, int32_t active_controller);
 int restart_plan_count_done(const struct restart_plan *plan);
 
-/* The next three return true, and append the reason to `why`, if the condition holds. */
+/* The next four return true, and append the reason to `why`, if the condition holds. */
 
 /* The node is down, lacks redundancy even at full strength, or cannot be assessed. */
 bool restart_is_refused(const struct restart_plan *plan, const struct restart_node *node,
                         const struct model *m, char why[TEXT_MAX]);
+/* Stopping the node causes an outage that no waiting can prevent. */
+bool restart_causes_outage(const struct restart_node *node, const struct model *m,
+                           char why[TEXT_MAX]);
 /* The node must not stop at present. */
 bool restart_must_wait(const struct restart_plan *plan, const struct restart_node *node,
                        const struct model *m, char why[TEXT_MAX]);

@@ -2,12 +2,13 @@
  * responds, and it catches up.
  *
  * Failure modes: a wait that exceeds the plan's timeout or a failed command ends the run, and no
- * other node is touched. A command is never killed, because that could leave its node stopped. If
- * the console dies, the next run restarts the node again unless it can prove that the process is a
- * new one. */
+ * other node is touched. So do SIGINT and SIGTERM. The console never kills a command, because that
+ * could leave its node stopped. If the console dies, the next run restarts the node again unless it
+ * can prove that the process is a new one. */
 #include "console/restart/restart_steps.h"
 
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -31,7 +32,24 @@ struct wait {
     int64_t since_ms; /* The timeout counts from this monotonic time. */
     int64_t reported_ms;
     char reported[TEXT_MAX];
+    bool is_command_running;
 };
+
+static volatile sig_atomic_t received_signal;
+
+static void on_signal(int number)
+{
+    received_signal = number;
+}
+
+/* An action resets these handlers when it ends. A second signal ends the console at once. */
+static void catch_signals(void)
+{
+    struct sigaction action = {.sa_handler = on_signal,
+                               .sa_flags = (int)(SA_RESTART | SA_RESETHAND)};
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+}
 
 static int64_t now_ms(void)
 {
@@ -70,7 +88,11 @@ static bool observe(struct wait *w)
     struct restart_run *run = w->run;
     w->seen = node_watch_next(w->watch);
     const struct model *m = w->seen->model;
-    if (w->seen->is_denied) {
+    if (received_signal != 0) {
+        text_add(run->error, "interrupted%s",
+                 w->is_command_running ? " while the command was running, so the node may be down"
+                                       : "");
+    } else if (w->seen->is_denied) {
         text_add(run->error, "%s", w->seen->poll_error);
     } else if (m != NULL && m->cluster_id != NULL &&
                strcmp(m->cluster_id, run->plan.cluster_id) != 0) {
@@ -110,6 +132,7 @@ static bool run_step(struct restart_run *run, struct restart_node *node,
         text_add(run->error, "%s", text.text);
         return false;
     }
+    catch_signals();
     bool is_complete = step(&w);
     node_watch_free(w.watch);
     return is_complete;
@@ -237,7 +260,8 @@ static bool await_new_process(struct wait *w)
             explain_operator_wait(w, why);
             w->since_ms = now_ms();
         } else if (w->seen->responds) {
-            text_add(why, "the command succeeded, but the old process is still running");
+            text_add(why, "the command succeeded, but the old process is still running; check that "
+                          "the command restarts this node and no other");
         } else {
             text_add(why, "it does not respond. %s", w->seen->node_error);
         }
@@ -274,6 +298,7 @@ static bool await_command(struct wait *w, pid_t pid)
     int status = 0;
     pid_t ended;
     text_add(why, "it is still running, as process %d", (int)pid);
+    w->is_command_running = true;
     w->since_ms = now_ms();
     do {
         if (!observe_process(w)) {
@@ -281,6 +306,7 @@ static bool await_command(struct wait *w, pid_t pid)
         }
     } while ((ended = waitpid(pid, &status, WNOHANG)) == 0 &&
              keep_waiting(w, "for the command", why));
+    w->is_command_running = ended == 0;
     if (ended < 0) {
         text_add(w->run->error, "the command's exit status is unknown");
     } else if (ended > 0 && WIFSIGNALED(status)) {
@@ -345,7 +371,9 @@ static bool run_with_lock(struct wait *w, bool (*step)(struct wait *w, int lock_
     }
     bool is_complete = step(w, lock_fd);
     close(lock_fd);
-    if (!is_complete && w->node->step == RESTART_RESTARTING) {
+    /* The terminal sends Ctrl+C to the command too. No other interruption affects the node. */
+    bool has_failed = received_signal == 0 || (received_signal == SIGINT && w->is_command_running);
+    if (!is_complete && has_failed && w->node->step == RESTART_RESTARTING) {
         restart_record(w->run, w->node, RESTART_FAILED);
     }
     return is_complete;
@@ -396,9 +424,11 @@ static bool recover_locked(struct wait *w, int lock_fd)
         return restart_record(w->run, node, RESTART_EVACUATING);
     }
     /* After an interruption, the node is probably just starting. After a failure, the command is
-     * repeated without a safety check, so the cluster must agree that the node is down. */
-    bool repeats = node->step == RESTART_FAILED &&
-                   (w->seen->model == NULL || is_listed_as_down(node, w->seen->model));
+     * repeated without a safety check, so the cluster must agree that the node is down. If the
+     * cluster cannot be read, the node's port must be closed. */
+    bool repeats =
+        node->step == RESTART_FAILED &&
+        (w->seen->model == NULL ? w->seen->was_refused : is_listed_as_down(node, w->seen->model));
     return repeats ? start_process(w, lock_fd) : await_new_process(w);
 }
 

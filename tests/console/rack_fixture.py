@@ -29,7 +29,7 @@ def start(test, layout, *settings):
 def spawn(cluster, *args):
     """Starts the console. Its output is in one pipe."""
     return subprocess.Popen([cluster_fixture.BARNABAS, '-b', cluster.bootstrap, '--timeout', '30', *args], env=cluster.environment,
-                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True)
 
 
 def run(cluster, *args, status=0):

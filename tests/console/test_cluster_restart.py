@@ -211,6 +211,33 @@ class Restart(unittest.TestCase):
         self.assertIn('has ended', run(self.cluster, 'change', 'resume', 'last', status=1))
 
     @variant
+    def test_ctrl_c_during_the_command(self):
+        self.start(THREE_NODES)
+        before = self.assignments()
+
+        def stop_and_interrupt(node_id):
+            self.cluster.broker(node_id).stop(180)
+            os.killpg(self.console.pid, signal.SIGINT)
+        self.on_command = stop_and_interrupt
+        self.spawn(*self.command, '--broker', '1')
+        self.assertEqual(self.console.wait(300), 1)
+        self.assertRegex(self.console.stdout.read(), 'interrupted while the command was running.*\n.*broker 1 is still evacuated')
+        self.on_command = lambda node_id: self.cluster.broker(node_id).start(wait=False) and 0
+        run(self.cluster, 'change', 'resume', 'last', '--node-timeout', '60')
+        self.assertEqual(self.assignments(), before)
+
+    @variant
+    def test_giving_up_restores_the_leaders(self):
+        self.start(THREE_NODES)
+        before = self.assignments()
+        self.on_command = lambda node_id: 7
+        self.assertIn('broker 1 is still evacuated', run(self.cluster, *self.command, '--broker', '1', status=1))
+        self.assertNotEqual(self.assignments(), before)
+        for step in re.findall(r'change undo (\S+)', run(self.cluster, 'change', 'forget', 'last')):
+            run(self.cluster, 'change', 'undo', step)
+        wait_for('the leaders are back', lambda: self.assignments() == before)
+
+    @variant
     def test_the_operator_restarts_and_a_second_run_is_refused(self):
         self.start(THREE_NODES)
         self.spawn('cluster', 'restart', '--rack', 'b')
@@ -239,7 +266,8 @@ class Restart(unittest.TestCase):
         self.cluster.wait_in_sync('single', 3, 1)
         self.assertIn('broker 2: 1 partition would go offline', run(self.cluster, *self.command, '--confirm', 'prod', status=1))
         self.assertEqual(self.restarted, [])
-        run(self.cluster, *self.command, '--confirm', 'prod', '--allow-outage', '--broker', '2')
+        self.assertIn('broker 2: 1 partition would go offline while it restarts',
+                      run(self.cluster, *self.command, '--confirm', 'prod', '--allow-outage', '--broker', '2'))
         self.assertEqual((self.restarted, self.leading), ([2], []))
         self.cluster.broker(3).stop(180)
         self.assertIn('broker 3: it is down', run(self.cluster, *self.command, '--dry-run', '--allow-outage', status=1))

@@ -631,18 +631,17 @@ struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const
                        is_unfinished_procedure);
 }
 
-bool journal_previous_step(struct journal *l, const char *kind, int32_t broker,
-                           char id[ACTION_ENTRY_ID_BYTES])
+bool journal_previous_step(struct journal *l, const char *procedure, const char *kind,
+                           int32_t broker, char id[ACTION_ENTRY_ID_BYTES])
 {
     char **ids = NULL;
     bool found = false;
     int count = journal_list(l->root, &ids);
     for (int i = 0; i < count; i++) {
         struct journal_entry *r = NULL;
-        if (!found && strcmp(ids[i], l->procedure_id) > 0 &&
-            (id[0] == '\0' || strcmp(ids[i], id) < 0) &&
+        if (!found && strcmp(ids[i], procedure) > 0 && (id[0] == '\0' || strcmp(ids[i], id) < 0) &&
             journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
-            found = strcmp(r->parent, l->procedure_id) == 0 &&
+            found = strcmp(r->parent, procedure) == 0 &&
                     is_in_effect(r, &(struct journal_entry){.kind = kind, .broker = broker});
             snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", r->id);
             journal_entry_free(r);

@@ -57,10 +57,10 @@ enum err journal_write_note(struct journal *l, struct json_t *note, struct err_t
 enum err journal_audit_step(struct journal *l, const char *title, const char *result,
                             struct err_text *text);
 enum err journal_end_procedure(struct journal *l, struct err_text *text);
-/* Replaces `id` with that of the procedure's next older step of `kind` for `broker` that has not
- * been undone. An empty `id` starts at the newest. Returns false if there is none. */
-bool journal_previous_step(struct journal *l, const char *kind, int32_t broker,
-                           char id[ACTION_ENTRY_ID_BYTES]);
+/* Replaces `id` with that of the next older step of `procedure` that is of `kind`, is for `broker`,
+ * and has not been undone. An empty `id` starts at the newest. Returns false if there is none. */
+bool journal_previous_step(struct journal *l, const char *procedure, const char *kind,
+                           int32_t broker, char id[ACTION_ENTRY_ID_BYTES]);
 /* Returns the cluster's newest interrupted procedure, or NULL. */
 struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const char *cluster_id);
 
