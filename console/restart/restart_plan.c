@@ -239,6 +239,19 @@ bool restart_is_refused(const struct restart_plan *plan, const struct restart_no
     return false;
 }
 
+/* Names the first other broker that is down or out of sync, which is what the wait depends on. */
+static void add_cause(const struct model *m, int32_t restarting, char why[TEXT_MAX])
+{
+    for (int i = 0; i < m->broker_count; i++) {
+        int32_t id = m->brokers[i].id;
+        bool responds = model_broker_responds(m, id);
+        if (id != restarting && (!responds || restart_count_lagging(m, id) > 0)) {
+            text_add(why, "; broker %d is %s", (int)id, responds ? "out of sync" : "down");
+            return;
+        }
+    }
+}
+
 bool restart_must_wait(const struct restart_plan *plan, const struct restart_node *node,
                        const struct model *m, char why[TEXT_MAX])
 {
@@ -248,6 +261,7 @@ bool restart_must_wait(const struct restart_plan *plan, const struct restart_nod
     struct outage_verdict verdict = outage_judge(&o, &impact);
     if (verdict.safety != OUTAGE_SAFE) {
         text_add(why, "%s", verdict.why);
+        add_cause(m, node->id, why);
         return true;
     }
     /* Someone else may be restarting that node. */

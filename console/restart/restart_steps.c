@@ -32,7 +32,7 @@ struct wait {
     int64_t since_ms; /* The timeout counts from this monotonic time. */
     int64_t reported_ms;
     char reported[TEXT_MAX];
-    bool is_command_running;
+    bool is_command_unfinished; /* The command has started, and has not succeeded. */
 };
 
 static volatile sig_atomic_t received_signal;
@@ -90,8 +90,9 @@ static bool observe(struct wait *w)
     const struct model *m = w->seen->model;
     if (received_signal != 0) {
         text_add(run->error, "interrupted%s",
-                 w->is_command_running ? " while the command was running, so the node may be down"
-                                       : "");
+                 w->is_command_unfinished
+                     ? " while the command was running, so the node may be down"
+                     : "");
     } else if (w->seen->is_denied) {
         text_add(run->error, "%s", w->seen->poll_error);
     } else if (m != NULL && m->cluster_id != NULL &&
@@ -298,7 +299,7 @@ static bool await_command(struct wait *w, pid_t pid)
     int status = 0;
     pid_t ended;
     text_add(why, "it is still running, as process %d", (int)pid);
-    w->is_command_running = true;
+    w->is_command_unfinished = true;
     w->since_ms = now_ms();
     do {
         if (!observe_process(w)) {
@@ -306,7 +307,6 @@ static bool await_command(struct wait *w, pid_t pid)
         }
     } while ((ended = waitpid(pid, &status, WNOHANG)) == 0 &&
              keep_waiting(w, "for the command", why));
-    w->is_command_running = ended == 0;
     if (ended < 0) {
         text_add(w->run->error, "the command's exit status is unknown");
     } else if (ended > 0 && WIFSIGNALED(status)) {
@@ -314,6 +314,7 @@ static bool await_command(struct wait *w, pid_t pid)
     } else if (ended > 0 && WEXITSTATUS(status) != 0) {
         text_add(w->run->error, "the command failed with exit status %d", WEXITSTATUS(status));
     }
+    w->is_command_unfinished = w->run->error[0] != '\0';
     return w->run->error[0] == '\0';
 }
 
@@ -372,7 +373,8 @@ static bool run_with_lock(struct wait *w, bool (*step)(struct wait *w, int lock_
     bool is_complete = step(w, lock_fd);
     close(lock_fd);
     /* The terminal sends Ctrl+C to the command too. No other interruption affects the node. */
-    bool has_failed = received_signal == 0 || (received_signal == SIGINT && w->is_command_running);
+    bool has_failed =
+        received_signal == 0 || (received_signal == SIGINT && w->is_command_unfinished);
     if (!is_complete && has_failed && w->node->step == RESTART_RESTARTING) {
         restart_record(w->run, w->node, RESTART_FAILED);
     }

@@ -237,6 +237,18 @@ static void test_allowing_an_outage_still_waits_for_replicas(void **state)
     check_conditions("45", true, false, false);
 }
 
+static void test_a_wait_names_its_cause(void **state)
+{
+    struct model *m = new_cluster("456o", 2);
+    char why[TEXT_MAX] = "";
+    (void)state;
+    assert_true(
+        restart_must_wait(&(struct restart_plan){0}, &(struct restart_node){.id = 4}, m, why));
+    assert_string_equal(
+        why, "1 partition would fall below min.insync.replicas; broker 6 is out of sync");
+    model_unref(m);
+}
+
 static void test_rejoining(void **state)
 {
     struct restart_node node = {.id = 1, .is_broker = true};
@@ -295,6 +307,7 @@ int main(void)
         cmocka_unit_test(test_invalid_selections),
         cmocka_unit_test(test_restart_order),
         cmocka_unit_test(test_allowing_an_outage_still_waits_for_replicas),
+        cmocka_unit_test(test_a_wait_names_its_cause),
         cmocka_unit_test(test_rejoining),
         cmocka_unit_test(test_a_host_name_is_never_parsed_by_the_shell),
     };
