@@ -46,7 +46,7 @@ HEALTHY = [
     ('users', 'Escape', 'u', 'j'), ('acls', 'u'), ('quotas', 'u'), ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
     ('acl-preview', '+', 'audit consumer topic:orders group:audit-*', 'Enter'),
     ('transactions', 'Escape', '2', 'T'), ('transaction', 'Enter'), ('abort-preview', 'A'),
-    ('what-if', 'Escape', ':cluster what-if --rack eu-central-1a', 'Enter'), ('changes', 'H'), ('change', 'Enter'),
+    ('what-if', 'Escape', ':cluster what-if --broker 1,3', 'Enter'),
     ('truncate-preview', 'Escape', ':topic truncate ' + TOPICS[0], 'Enter'), ('features', 'Escape', ':cluster list-features', 'Enter'),
     ('certificates', ':cluster list-certificates', 'Enter'), ('damage', ':partition list-damage', 'Enter'),
     ('overview-notice', 'Escape', '1', 'Home', 'j'),
@@ -128,7 +128,7 @@ def capture(tour):
     time.sleep(3)
     tour.press('End', 'y', terminals=tour.terminals[:1])
     time.sleep(5)
-    tour.show([('drain-progress',), ('reassignments', 'Escape', '8')])
+    tour.show([('drain-progress',), ('reassignments', 'Escape', '8'), ('changes', 'H'), ('change', 'Enter')])
     cluster.broker(3).kill9()
     cluster.broker(4).kill9()
     tour.press('1')

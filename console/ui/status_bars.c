@@ -209,7 +209,8 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     int cells = MIN(text_cells(cause), free_cells - items_cells(&list, lowest));
     if (cells >= MIN_CAUSE_CELLS) {
         screen_put(s, row, at, STYLE_DIM, glyph(GLYPH_DOT));
-        screen_put(s, row, at + 2, style, text_fit(cause, cells, TEXT_LEFT, fitted));
+        screen_put(s, row, at + 2, style,
+                   short_names_sentence(ui_displayed_model(ui), cause, cells, fitted));
     }
     int start = MAX(at + 1, screen_columns(s) - items_cells(&list, lowest));
     at = start;

@@ -519,7 +519,7 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
         text_add(out, " -> %s", text_number(r->after, number));
     }
     if (model_known(end) && model_known(r->after)) {
-        text_add(out, ", new lag %" PRId64, end > r->after ? end - r->after : 0);
+        text_add(out, ", new lag %s", TEXT_COUNT(end > r->after ? end - r->after : 0));
     }
 }
 

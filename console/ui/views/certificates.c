@@ -41,7 +41,7 @@ static void state_value(const struct row *row, struct cell *c)
 
 static const struct column columns[] = {
     {"used by", 12, 0, TEXT_LEFT, 0, holder_value},
-    {"issued to", 20, 64, TEXT_NAME, 0, subject_value},
+    {"issued to", 20, 64, TEXT_LEFT, 0, subject_value},
     {"expires (UTC)", 16, 0, TEXT_LEFT, 1, expiry_value},
     {"left", 5, 0, TEXT_RIGHT, 0, left_value},
     {"state", 8, 0, TEXT_LEFT, 0, state_value},

@@ -83,7 +83,9 @@ static void shorten_word(const struct model *m, const char *word, int cells, cha
     }
 }
 
-char *short_names_title(const struct model *m, const char *title, int cells, char out[TEXT_MAX])
+/* `align` says how the text is cut if shortening its longest word is not enough. */
+static char *shorten_subject(const struct model *m, const char *title, int cells,
+                             enum text_align align, char out[TEXT_MAX])
 {
     enum { MIN_NAME_CELLS = 12 };
     char name[TEXT_MAX] = "";
@@ -100,7 +102,18 @@ char *short_names_title(const struct model *m, const char *title, int cells, cha
                      out);
     }
     text_add(text, "%s%s", text_cells(title) > cells ? out : name, longest + strlen(name));
-    return text_fit(text, MAX(MIN(text_cells(text), cells), 0), TEXT_NAME, out);
+    return text_fit(text, MAX(MIN(text_cells(text), cells), 0), align, out);
+}
+
+char *short_names_title(const struct model *m, const char *title, int cells, char out[TEXT_MAX])
+{
+    return shorten_subject(m, title, cells, TEXT_NAME, out);
+}
+
+char *short_names_sentence(const struct model *m, const char *sentence, int cells,
+                           char out[TEXT_MAX])
+{
+    return shorten_subject(m, sentence, cells, TEXT_LEFT, out);
 }
 
 struct area short_names_draw_panel(const struct model *m, struct screen *s, struct area area,

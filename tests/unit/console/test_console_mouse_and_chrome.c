@@ -201,6 +201,15 @@ static void test_critical_changes_the_title_bar(void **state)
     assert_int_equal(find("read-only").row, 0);
 }
 
+static void test_long_name_leaves_space_for_the_cause(void **state)
+{
+    (void)state;
+    ui_show(&ui, model);
+    keys("2");
+    snprintf(ui.worst_cause, sizeof ui.worst_cause, "%0200d-0 has damaged records", 7);
+    assert_int_equal(find("7-0 has damaged records").row, 1);
+}
+
 static void test_ctrl_u_keeps_the_command(void **state)
 {
     (void)state;
@@ -208,7 +217,7 @@ static void test_ctrl_u_keeps_the_command(void **state)
     keys("4m");
     press(KEY_CTRL('u'));
     keys("3,1");
-    assert_string_equal(ui.prompt.text, "reassign 3,1");
+    assert_string_equal(ui.prompt.text, "partition reassign 3,1");
     press(KEY_CTRL('u'));
     press(KEY_CTRL('u'));
     assert_string_equal(ui.prompt.text, "");
@@ -246,6 +255,7 @@ int main(void)
                                         stop),
         cmocka_unit_test_setup_teardown(test_sort_picker, start, stop),
         cmocka_unit_test_setup_teardown(test_critical_changes_the_title_bar, start, stop),
+        cmocka_unit_test_setup_teardown(test_long_name_leaves_space_for_the_cause, start, stop),
         cmocka_unit_test_setup_teardown(test_ctrl_u_keeps_the_command, start, stop),
         cmocka_unit_test_setup_teardown(test_display_commands, start, stop),
     };
