@@ -92,12 +92,23 @@ static void add_reassignments(const struct action *a, enum action_phase phase, s
     bytes_free(&moves);
 }
 
+/* --execute returns before the replicas are copied, and a broker cannot lead until it is in the
+ * ISR. The text is that of ReassignPartitionsCommand.curReassignmentsToString(). */
+static void add_wait_for_copies(const struct action *a, struct bytes *out)
+{
+    if (a->plan.copies_data && out->size > 0) {
+        kafka_command_begin(out, a, "until kafka-reassign-partitions.sh");
+        bytes_printf(out, " --list | grep 'No partition reassignments'; do sleep 5; done");
+    }
+}
+
 void kafka_command_partitions(const struct action *a, struct bytes *out)
 {
     const struct action_plan *plan = &a->plan;
     struct bytes elections = {0};
     add_reassignments(a, ACTION_PHASE_REPLICAS, out);
     if (list_partitions(plan, ACTION_PHASE_LEADERS, &elections) > 0) {
+        add_wait_for_copies(a, out);
         kafka_command_begin(out, a, "kafka-leader-election.sh");
         kafka_command_option(out, "--election-type", plan->unclean ? "unclean" : "preferred");
         if (plan->row_count == 1) {

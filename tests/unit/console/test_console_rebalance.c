@@ -6,6 +6,8 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "common/base/mem.h"
+#include "console/actions/engine/kafka_command.h"
 #include "console/actions/journal/journal.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
@@ -82,6 +84,17 @@ static void test_drain(void **state)
     assert_int_equal(count_replicas(4), 12);
     preview(&action_drain, "1");
     assert_true(panel_contains(&action, "Nothing to do"));
+}
+
+static void test_kafka_command_elects_after_the_copy(void **state)
+{
+    (void)state;
+    preview(&action_drain, "1");
+    char *command = action_kafka_command(&action);
+    assert_non_null(strstr(command, "}]}') && until kafka-reassign-partitions.sh "));
+    assert_non_null(strstr(command, " --list | grep 'No partition reassignments'; do sleep 5; done "
+                                    "&& kafka-leader-election.sh "));
+    mem_free(command);
 }
 
 static void test_no_destination_broker(void **state)
@@ -439,6 +452,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_name_typed_too_early_stays_in_the_dialog, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(test_drain, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_kafka_command_elects_after_the_copy, setup, teardown),
         cmocka_unit_test_setup_teardown(test_no_destination_broker, setup, teardown),
         cmocka_unit_test_setup_teardown(test_offline_partitions_are_skipped, setup, teardown),
         cmocka_unit_test_setup_teardown(test_expected_under_min_isr_does_not_stop, setup, teardown),
