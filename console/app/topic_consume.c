@@ -16,6 +16,7 @@
 #include "console/records/topic_client.h"
 
 enum { PROGRESS_MS = 250, WARNING_MS = 10000, FOLLOW_RECORDS = 10, MAX_GAP_LINES = 20 };
+enum { TOPIC_MAX_BYTES = 249 };
 
 struct consume {
     const struct options *options;
@@ -44,7 +45,7 @@ static void print_notice(const char *text)
  * the whole name takes precedence. */
 static bool names_partition(const struct options *o, const char *name, const char *topic)
 {
-    if (name[strlen(topic)] != '-') {
+    if (name[strlen(topic)] != '-' || strlen(name) > TOPIC_MAX_BYTES) {
         return true;
     }
     return o->records.partition == NULL &&

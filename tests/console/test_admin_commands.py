@@ -169,6 +169,17 @@ class Truncate(AdminTest):
         self.barnabas('topic', 'truncate', 'events', time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(boundary)), '--confirm', 'events')
         self.assertEqual(self.log_starts('events', 2), [3, 2])
 
+    def test_partition_of_the_longest_topic_name(self):
+        topic = 't' * 249
+        partition = topic + '-1'
+        self.create(topic, 2, 3)
+        self.assertEqual(len(self.barnabas('topic', 'consume', partition, '--format', 'json').splitlines()), 3)
+        self.assertIn('Nothing to do', self.barnabas('partition', 'elect', partition))
+        self.barnabas('group', 'reset', 'billing', 'latest', partition)
+        self.assertEqual(self.committed('billing', topic, 2), [-1, 3])
+        self.assertEqual(self.json('topic', 'truncate', partition, '--confirm', topic)['action'], 'Delete records of partition ' + partition)
+        self.assertEqual(self.log_starts(topic, 2), [0, 3])
+
     def test_mistakes(self):
         self.create('compacted', 3, cleanup_policy='compact')
         self.assertIn('cleanup.policy', self.barnabas('topic', 'truncate', 'compacted', '--dry-run', status=1))

@@ -124,6 +124,9 @@ enum err action_replan(struct action_spec *spec, struct err_text *text);
 enum err action_spec_set_topic(struct action_spec *spec, const char *topic, struct err_text *text);
 enum err action_spec_set_partition(struct action_spec *spec, const char *topic_partition,
                                    struct err_text *text);
+/* A word that could name a topic is stored as one, until action_spec_split_topic() decides. */
+enum err action_spec_set_topic_or_partition(struct action_spec *spec, const char *word,
+                                            struct err_text *text);
 enum err action_spec_set_broker(struct action_spec *spec, const char *id, struct err_text *text);
 enum err action_spec_set_group(struct action_spec *spec, const char *group, struct err_text *text);
 /* Parses a decimal number in [min, max]. `what` names it in the error, as in "a partition count".
@@ -134,7 +137,7 @@ enum err action_parse_number(const char *word, const char *what, int32_t min, in
 enum err action_parse_broker(struct action_spec *spec, const char *const args[], int count,
                              struct err_text *text);
 /* Reads a spec->topic such as "orders-3" as a partition, unless the cluster has a topic of that
- * name. Returns true if it did. */
+ * name. Returns true if the spec now names a partition. */
 bool action_spec_split_topic(struct action_spec *spec, const struct model *m);
 /* Returns the spec's topic and adds its identity to the plan's fingerprint, or returns NULL with an
  * error in `text`. */

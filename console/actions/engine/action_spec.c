@@ -87,6 +87,13 @@ enum err action_spec_set_partition(struct action_spec *spec, const char *topic_p
     return ERR_NONE;
 }
 
+enum err action_spec_set_topic_or_partition(struct action_spec *spec, const char *word,
+                                            struct err_text *text)
+{
+    bool may_be_topic = strlen(word) < sizeof spec->topic && strchr(word, ':') == NULL;
+    return (may_be_topic ? action_spec_set_topic : action_spec_set_partition)(spec, word, text);
+}
+
 enum err action_parse_number(const char *word, const char *what, int32_t min, int32_t max,
                              int32_t *out, struct err_text *text)
 {
@@ -128,7 +135,7 @@ bool action_spec_split_topic(struct action_spec *spec, const struct model *m)
         memcpy(spec->topic, topic, strlen(topic) + 1);
         spec->partition = partition;
     }
-    return splits;
+    return spec->partition >= 0;
 }
 
 static void poll_offsets(struct poll_scope *scope, const char *topic, int32_t partition)

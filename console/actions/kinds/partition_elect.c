@@ -253,11 +253,11 @@ ACTION_REGISTER(elect_one);
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
 {
-    if (count > 0 && strchr(args[0], ':') != NULL) {
+    enum err e = count == 0 ? ERR_NONE : action_spec_set_topic_or_partition(spec, args[0], text);
+    if (spec->partition >= 0) {
         action_spec_set_kind(spec, &elect_one);
-        return action_spec_set_partition(spec, args[0], text);
     }
-    return count == 0 ? ERR_NONE : action_spec_set_topic(spec, args[0], text);
+    return e;
 }
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)

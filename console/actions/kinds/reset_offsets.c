@@ -70,9 +70,10 @@ static bool parse_target(struct reset *reset, const char *word, int64_t now_ms)
 static bool parse_scope(struct action_spec *spec, char *word, struct err_text *text)
 {
     const char *topic = strsep(&word, ":"); /* Topic names cannot contain a colon. */
-    if (word != NULL) {
-        spec->marks = arena_array(&spec->arena, strlen(word) + 1, sizeof *spec->marks);
+    if (word == NULL) {
+        return action_spec_set_topic_or_partition(spec, topic, text) == ERR_NONE;
     }
+    spec->marks = arena_array(&spec->arena, strlen(word) + 1, sizeof *spec->marks);
     while (word != NULL) {
         struct action_mark *mark = &spec->marks[spec->mark_count++];
         mark->topic = topic;

@@ -27,7 +27,7 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
                 args[1]);
         return ERR_INVALID;
     }
-    return action_spec_set_topic(spec, args[0], text);
+    return action_spec_set_topic_or_partition(spec, args[0], text);
 }
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
@@ -123,7 +123,11 @@ static bool plan_truncation(struct action_plan *plan, const struct action_spec *
     if (t == NULL) {
         return false;
     }
-    text_add(plan->title, "Delete records of topic %s", text_sanitize(t->name, time));
+    text_add(plan->title, "Delete records of %s %s", spec->partition < 0 ? "topic" : "partition",
+             text_sanitize(t->name, time));
+    if (spec->partition >= 0) {
+        text_add(plan->title, "-%d", (int)spec->partition);
+    }
     char *detail = action_add_detail(plan, "before");
     if (model_known(to->time_ms)) {
         text_add(detail, "the first record at or after %s", time_format_local(to->time_ms, time));
