@@ -188,6 +188,22 @@ class Truncate(AdminTest):
         self.assertIn('expected', self.barnabas('topic', 'truncate', 'compacted', 'soon', status=2))
 
 
+class OfflinePartition(AdminTest):
+    nodes = 3
+
+    def test_skipped_partition_fails_the_command(self):
+        self.barnabas('topic', 'create', 'orders', '3', '1')
+        stopped = 2 if self.cluster.active_controller().node_id == 3 else 3
+        self.cluster.broker(stopped).stop()
+        self.cluster.until('an offline partition', lambda: any(not row['leader'] for row in self.cluster.partitions('orders').values()))
+        output = self.barnabas('topic', 'set-replicas', 'orders', '2', status=1)
+        self.assertIn('Partly done: 2 changed, 1 left out.', output)
+        self.assertNotIn('To resume', output)
+        self.assertEqual(self.json('change', 'describe', 'last')['status'], 'partly done')
+        self.barnabas('change', 'undo', 'last')
+        self.assertEqual([len(row['replicas']) for row in self.cluster.partitions('orders').values()], [1, 1, 1])
+
+
 class Features(AdminTest):
     def level(self, name):
         return next(row['level'] for row in self.json('cluster', 'list-features') if row['name'] == name)

@@ -219,6 +219,8 @@ struct action_plan {
     bool needs_verification;
     bool unclean;     /* The election type is UNCLEAN. */
     bool copies_data; /* The plan adds replicas, whose data can take a long time to copy. */
+    /* If true, a run that skips a row is only partly done, because its goal is not reached. */
+    bool needs_all_rows;
     int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
     struct broker_load *loads; /* The data of the preview's chart, or NULL; allocated in `arena`. */
     int load_count;
@@ -374,7 +376,7 @@ struct action {
     /* The last time that a poll showed this action's reassignments still in progress. */
     int64_t copied_ms;
     enum action_result result;
-    bool plan_completed;     /* The result is partial only because of the plan's omissions. */
+    bool plan_completed;     /* The result is partial only because of what the plan left out. */
     char headline[TEXT_MAX]; /* A one-line summary of the outcome. */
     char advice[TEXT_MAX];
     /* Display text for the state after the change, such as the new leader. It is empty until the

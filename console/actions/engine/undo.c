@@ -130,14 +130,15 @@ void undo_review_outcome(struct action *a)
                  "Skipped: %d partition%s. The preview and `change describe` list the reasons.",
                  skipped, action_plural(skipped));
     }
-    if (plan->omission_count == 0) {
+    int left_out = plan->omission_count + (plan->needs_all_rows ? skipped : 0);
+    if (left_out == 0) {
         return;
     }
     a->result = ACTION_PARTIAL;
     a->plan_completed = true;
     a->headline[0] = '\0';
     text_add(a->headline, "Partly %s: %d %s, %d left out.", a->spec.undo ? "undone" : "done",
-             action_progress(a).done, a->spec.undo ? "restored" : "changed", plan->omission_count);
+             action_progress(a).done, a->spec.undo ? "restored" : "changed", left_out);
     while (named < plan->omission_count && named < 3 && strlen(a->advice) < TEXT_MAX / 3) {
         action_format_omission(&plan->omissions[named++], a->advice);
         text_add(a->advice, "%s", named < plan->omission_count ? ". " : ".");
