@@ -110,6 +110,22 @@ class Configs(AdminTest):
         self.assertEqual([self.setting('topic', topic, 'retention.ms') for topic in ('logs.a', 'logs.b', 'logs.c', 'other')],
                          ['604800000', '1000000', '172800000', '604800000'])
 
+    def test_partial_failure_is_recorded(self):
+        # A maximum below the minimum is invalid only in the topic that has the minimum.
+        self.create('mixed.a', 1)
+        self.create('mixed.b', 1, min_compaction_lag_ms='9000')
+        change = 'max.compaction.lag.ms=5000'
+        self.assertRegex(self.barnabas('topic', 'alter-config', 'mixed.*', change, status=1),
+                         'Only 1 of 2 changes succeeded: INVALID_CONFIG: mixed.b max.compaction.lag.ms: ')
+        entry = self.json('change', 'describe', 'last')
+        self.assertEqual([row['failed'] for row in entry['changes']], [False, True])
+        self.assertRegex(self.barnabas('change', 'describe', 'last'), 'mixed.b .* failed')
+        # The undo must not revert what another operator has set in the meantime.
+        self.barnabas('topic', 'alter-config', 'mixed.b', 'min.compaction.lag.ms', change)
+        self.barnabas('change', 'undo', entry['id'])
+        self.assertEqual([self.setting('topic', topic, 'max.compaction.lag.ms') for topic in ('mixed.a', 'mixed.b')],
+                         [str(2**63 - 1), '5000'])
+
     def test_group(self):
         key = 'consumer.session.timeout.ms'
         self.assertIn('validation', self.barnabas('group', 'alter-config', 'billing', key + '=1', '--dry-run', status=1))

@@ -346,7 +346,8 @@ static void handle_error_code(struct action *a, const struct action_response *re
         set_outcome(a, ACTION_PARTIAL);
         text_add(a->headline, "Only %d of %d changes succeeded: %s", response->done,
                  a->plan.change_count, why);
-        text_add(a->advice, "The other changes were not applied. Fix the error and retry them.");
+        text_add(a->advice, "The other changes were not applied. Fix the error and retry them. "
+                            "`change describe` lists them.");
     } else {
         set_outcome(a, ACTION_REJECTED);
         text_add(a->headline, "%s: %s", action_ops_of(a)->failed, why);

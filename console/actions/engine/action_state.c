@@ -42,7 +42,9 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
         return true;
     }
     if (a->state == ACTION_OUTCOME) {
-        return !a->verified && now_ms - a->response_ms < ACTION_WATCH_MS &&
+        /* After a failure the whole plan never becomes visible, so only a short wait helps. */
+        int watch_ms = action_progress(a).failed > 0 ? ACTION_WATCH_MS / 5 : ACTION_WATCH_MS;
+        return !a->verified && now_ms - a->response_ms < watch_ms &&
                (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
                 a->result == ACTION_UNKNOWN);
     }

@@ -42,10 +42,12 @@ void admin_request_add_row_result(struct admin_request *r, int row, int16_t code
     }
     admin_request_set_error(r, code, message);
     struct err_text detail = r->message;
+    const char *colon = detail.text[0] == '\0' ? "" : ": ";
     if (r->partition_count > 1 && target->partition >= 0) {
-        err_set(&r->message, "%s-%d %s", target->topic, (int)target->partition, detail.text);
+        err_set(&r->message, "%s-%d%s%s", target->topic, (int)target->partition, colon,
+                detail.text);
     } else if (r->partition_count > 1) {
-        err_set(&r->message, "%s %s", target->topic, detail.text);
+        err_set(&r->message, "%s%s%s", target->topic, colon, detail.text);
     }
 }
 

@@ -61,7 +61,8 @@ static bool same_value(const char *a, const char *b)
 static bool restores(struct action_plan *plan, const struct action_row *original, const char *old,
                      const char *set, const char *current)
 {
-    if (original->skip_reason != NULL || same_value(old, set) || same_value(current, old)) {
+    if (original->skip_reason != NULL || original->state == ACTION_ROW_FAILED ||
+        same_value(old, set) || same_value(current, old)) {
         return false;
     }
     bool untouched = same_value(current, set);

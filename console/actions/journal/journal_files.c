@@ -425,6 +425,16 @@ static void upgrade_line(json_t *o)
     upgrade_value(json_object_get(o, "undone_by"));
 }
 
+static void mark_failed_rows(struct journal_entry *r, const json_t *indexes)
+{
+    for (size_t i = 0; i < json_array_size(indexes); i++) {
+        json_int_t row = json_integer_value(json_array_get(indexes, i));
+        if (row >= 0 && row < r->row_count) {
+            r->rows[row].state = ACTION_ROW_FAILED;
+        }
+    }
+}
+
 static void read_line(struct journal_entry *r, const json_t *o, int64_t *expected_rows,
                       bool *planned)
 {
@@ -438,6 +448,7 @@ static void read_line(struct journal_entry *r, const json_t *o, int64_t *expecte
         *planned = true;
     } else if (json_is_string(end)) {
         r->status = string_of(&r->arena, o, "end");
+        mark_failed_rows(r, json_object_get(o, "failed_rows"));
     } else if (json_object_get(o, "resumed_ms") != NULL) {
         /* This journal line shows that the action was resumed, so any earlier final status no
          * longer applies. */

@@ -175,6 +175,9 @@ static void note_value(const struct row *row, struct cell *c)
         c->style = STYLE_WARNING;
     } else if (planned->skip_reason != NULL) {
         text_add(c->text, "skipped: %s", planned->skip_reason);
+    } else if (planned->state == ACTION_ROW_FAILED) {
+        text_add(c->text, "failed");
+        c->style = STYLE_WARNING;
     }
 }
 
@@ -200,9 +203,10 @@ static void load_details(struct view *v)
     }
 }
 
-static bool is_left_out(const struct row *row)
+static bool is_not_applied(const struct row *row)
 {
-    return row->item == NULL;
+    const struct action_row *planned = row->item;
+    return planned == NULL || planned->state == ACTION_ROW_FAILED;
 }
 
 static bool details_head(const struct view *v, int index, struct cell *line)
@@ -241,6 +245,6 @@ const struct view_ops view_change = {
     .column_count = sizeof detail_columns / sizeof *detail_columns,
     .shows_changes = true,
     .load = load_details,
-    .has_problem = is_left_out,
+    .has_problem = is_not_applied,
     .head = details_head,
 };

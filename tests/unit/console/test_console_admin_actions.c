@@ -513,7 +513,7 @@ static void test_throttle_requests(void **state)
     reply_for(2, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_INVALID_REQUEST);
     assert_int_equal(last_response.done, 2);
-    assert_string_equal(last_message, "2 no");
+    assert_string_equal(last_message, "2: no");
     send_throttle();
     reply_for(0, KAFKA_NONE);
     reply_for(1, KAFKA_NONE);

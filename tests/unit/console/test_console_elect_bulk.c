@@ -221,13 +221,13 @@ static void test_request_and_responses(void **state)
     respond_with(KAFKA_PREFERRED_LEADER_NOT_AVAILABLE, 0);
     assert_int_equal(in_flight.result, ACTION_PARTIAL);
     assert_true(panel_contains(
-        &in_flight, "Only 3 of 4 changes succeeded: PREFERRED_LEADER_NOT_AVAILABLE: b-0 words"));
+        &in_flight, "Only 3 of 4 changes succeeded: PREFERRED_LEADER_NOT_AVAILABLE: b-0: words"));
     /* A timeout for one partition makes the whole outcome unknown. */
     send(&e);
     respond_with(KAFKA_REQUEST_TIMED_OUT, 0);
     assert_int_equal(in_flight.result, ACTION_UNKNOWN);
     assert_true(panel_contains(
-        &in_flight, "Unknown outcome: REQUEST_TIMED_OUT: b-0 words; 3 other changes succeeded"));
+        &in_flight, "Unknown outcome: REQUEST_TIMED_OUT: b-0: words; 3 other changes succeeded"));
     send(&e);
     respond_with(KAFKA_NONE, 1);
     assert_int_equal(in_flight.result, ACTION_UNKNOWN);

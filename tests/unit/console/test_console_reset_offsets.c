@@ -415,7 +415,7 @@ static void test_request_and_responses(void **state)
     respond_with(KAFKA_NONE, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, 0);
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(last_response.done, 2);
-    assert_string_equal(last_message, "b-0 ");
+    assert_string_equal(last_message, "b-0");
     send(&r);
     respond_with(KAFKA_NONE, KAFKA_COORDINATOR_NOT_AVAILABLE, 0);
     assert_true(action_error_is_ambiguous(last_response.code));
