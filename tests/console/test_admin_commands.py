@@ -105,6 +105,8 @@ class Configs(AdminTest):
         self.assertIn('--confirm logs.*', self.barnabas('topic', 'alter-config', 'logs.*', 'retention.ms=1d', status=1))
         result = self.json('topic', 'alter-config', 'logs.*', 'retention.ms=1d', '--confirm', 'logs.*')
         self.assertEqual(result['done'], 3)
+        self.assertIn('nothing to forget', self.barnabas('change', 'forget', 'last', status=1))
+        self.assertIn('given twice', self.barnabas('topic', 'alter-config', 'logs.*', 'retention.ms=1d', 'retention.ms=2d', status=2))
         self.barnabas('topic', 'alter-config', 'logs.c', 'retention.ms=2d')
         self.assertIn('logs.c retention.ms  left out', self.barnabas('change', 'undo', result['id'], '--confirm', 'logs.*', status=1))
         self.assertEqual([self.setting('topic', topic, 'retention.ms') for topic in ('logs.a', 'logs.b', 'logs.c', 'other')],

@@ -714,6 +714,12 @@ enum err journal_forget(struct journal *l, const char *id, struct err_text *text
         json_t *o = new_event_line("ended", r->id);
         journal_set(o, "end", json_text_encode("forgotten"));
         e = journal_append(fd, o, r->id, text);
+    } else if (e == ERR_NONE && strcmp(r->status, "forgotten") != 0) {
+        err_set(
+            text,
+            "action %s is not interrupted, so there is nothing to forget; its status is: %.100s",
+            r->id, r->status);
+        e = ERR_UNSUPPORTED;
     }
     if (fd >= 0) {
         close(fd);

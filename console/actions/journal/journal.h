@@ -75,7 +75,7 @@ struct journal_entry *journal_find_unfinished(struct journal *l, const char *clu
 struct journal_entry *journal_find_in_effect(struct journal *l, const char *cluster_id,
                                              const char *kind, int32_t broker);
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
- * Returns ERR_BUSY if the action is still running. */
+ * Returns ERR_BUSY if the action is still running, and ERR_UNSUPPORTED if it has ended. */
 enum err journal_forget(struct journal *l, const char *id, struct err_text *text);
 
 #endif

@@ -38,6 +38,12 @@ enum err config_list_parse(struct config_list *list, struct arena *arena, const 
             err_set(text, "%.100s: expected a config as KEY=VALUE", args[i]);
             return ERR_INVALID;
         }
+        for (int k = 0; k < i; k++) {
+            if (strcmp(list->items[k].key, c->key) == 0) {
+                err_set(text, "config %.100s is given twice", c->key);
+                return ERR_INVALID;
+            }
+        }
         if (rest != NULL && !convert_unit(c, arena, text)) {
             return ERR_INVALID;
         }
