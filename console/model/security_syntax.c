@@ -89,7 +89,7 @@ static const char *escape(struct arena *arena, const char *name, const char *spe
 const char *security_escape(struct arena *arena, const char *name)
 {
     /* Commands drop a leading "User:", so a name that really starts with it is disguised. */
-    return escape(arena, name, security_user_name(name) == name ? "%*" : "%*:");
+    return escape(arena, name, security_user_name(name) == name ? "%*'\"" : "%*'\":");
 }
 
 const char *security_unescape(struct arena *arena, const char *word)

@@ -283,16 +283,16 @@ static void prompt_delete(struct ui *ui)
                        "select the topic, group or stopped broker that you want to delete");
         return;
     }
+    struct arena arena = {0};
     if (security_is_view(v->id)) {
-        struct arena arena = {0};
         size = snprintf(command, sizeof command, "%s", security_row_delete_command(&arena, v, row));
-        arena_free(&arena);
     } else if (v->ops->elects == VIEW_ELECTS_BROKER) {
         size = snprintf(command, sizeof command, "broker unregister %d", (int)row->id.number);
     } else {
         size = snprintf(command, sizeof command, "%s delete %s", v->ops->resets ? "group" : "topic",
-                        row->id.name);
+                        command_quote(&arena, row->id.name));
     }
+    arena_free(&arena);
     if (size < (int)sizeof command) {
         command_open_prompt(ui, command);
     }
@@ -305,8 +305,10 @@ static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_s
     size_t used = strlen(command);
     const char *value = setting->value == NULL || setting->sensitive ? "" : setting->value;
     bool has_unit = config_value_format(setting->name, config_value_number(value), readable);
+    struct arena arena = {0};
     int size = snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=%s", setting->name,
-                        has_unit ? readable : value);
+                        command_quote(&arena, has_unit ? readable : value));
+    arena_free(&arena);
     if (size < 0 || used + (size_t)size > PROMPT_MAX_BYTES) {
         /* A shortened value could be applied unnoticed. */
         snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=", setting->name);
@@ -326,7 +328,10 @@ void action_dialog_edit_config(struct ui *ui)
             : view_find_settings(v);
     int count = 0;
     if (v->scope.group != NULL) {
-        snprintf(command, sizeof command, "group alter-config %s", v->scope.group);
+        struct arena arena = {0};
+        snprintf(command, sizeof command, "group alter-config %s",
+                 command_quote(&arena, v->scope.group));
+        arena_free(&arena);
     } else if (v->scope.topic == NULL) {
         snprintf(command, sizeof command, "broker alter-config %d", (int)v->scope.broker);
     } else {

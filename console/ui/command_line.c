@@ -48,12 +48,46 @@ static void open_filtered(struct ui *ui, enum view_id id, const char *filter)
     }
 }
 
+/* Removes the quotes of `word` in place, so that it starts where it was typed. A quote without a
+ * partner is an ordinary character. Returns the rest of the line. */
+static char *cut_word(char *word)
+{
+    char *from = word;
+    while (*from != '\0' && *from != ' ') {
+        char *closing = *from == '\'' || *from == '"' ? strchr(from + 1, *from) : NULL;
+        if (closing == NULL) {
+            *word++ = *from++;
+            continue;
+        }
+        size_t size = (size_t)(closing - from - 1);
+        memmove(word, from + 1, size);
+        word += size;
+        from = closing + 1;
+    }
+    from += strspn(from, " ");
+    *word = '\0';
+    return from;
+}
+
+const char *command_quote(struct arena *arena, const char *word)
+{
+    if (strpbrk(word, " '\"") == NULL) {
+        return word;
+    }
+    char *quoted = arena_alloc(arena, strlen(word) * strlen("'\"'\"'") + sizeof "''");
+    char *to = stpcpy(quoted, "'");
+    for (; *word != '\0'; word++) {
+        to = stpcpy(to, *word == '\'' ? "'\"'\"'" : (char[]){*word, '\0'});
+    }
+    *to = '\'';
+    return quoted;
+}
+
 void command_split(const char *text, struct command_words *out)
 {
-    char *more = NULL;
     *out = (struct command_words){.words = {"", ""}};
     snprintf(out->copy, sizeof out->copy, "%s", text);
-    for (char *w = strtok_r(out->copy, " ", &more); w != NULL; w = strtok_r(NULL, " ", &more)) {
+    for (char *w = out->copy + strspn(out->copy, " "); *w != '\0'; w = cut_word(w)) {
         if (out->count == COMMANDS_MAX_WORDS) {
             out->is_truncated = true;
             return;

@@ -68,12 +68,12 @@ void command_toggle_mute(struct ui *ui)
 
 void prompt_commands_mute(struct ui *ui, const struct command_call *call)
 {
-    request_mute(ui, call->text, true);
+    request_mute(ui, call->count == 1 ? call->words[0] : call->text, true);
 }
 
 void prompt_commands_unmute(struct ui *ui, const struct command_call *call)
 {
-    request_mute(ui, call->text, false);
+    request_mute(ui, call->count == 1 ? call->words[0] : call->text, false);
 }
 
 void prompt_commands_play_back(struct ui *ui, const struct command_call *call)

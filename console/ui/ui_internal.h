@@ -26,7 +26,8 @@ void view_stack_free(struct ui *ui);
 void view_stack_toggle_help(struct ui *ui);
 void view_stack_toggle_internal(struct ui *ui);
 
-/* A command line split at its spaces. The first two words are "" if they are missing. */
+/* A command line split at its spaces, except within single or double quotes. The first two words
+ * are "" if they are missing. */
 struct command_words {
     char copy[PROMPT_MAX_BYTES + 1];
     const char *words[COMMANDS_MAX_WORDS + 1];
@@ -34,6 +35,8 @@ struct command_words {
     bool is_truncated; /* The line has more words than fit. */
 };
 void command_split(const char *text, struct command_words *out);
+/* Returns `word`, or a quoted copy in `arena` if command_split() would change it. */
+const char *command_quote(struct arena *arena, const char *word);
 /* Opens the `:` prompt, prefilled with `text`. */
 void command_open_prompt(struct ui *ui, const char *text);
 void command_run(struct ui *ui, const char *text);

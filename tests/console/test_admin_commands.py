@@ -297,6 +297,17 @@ class Prompt(AdminTest):
         self.press((['y'], '(?i)type'), (['orders', 'Enter'], 'Done: Delete records'))
         self.assertEqual(self.log_starts('orders', 1), [5])
 
+    def test_quoted_arguments(self):
+        group = """the "shop's" readers"""
+        self.create('quoted', 2)
+        self.terminal.expect('quoted')
+        self.press(([':', "topic alter-config 'quot*' retention.ms=30d", 'Enter'], r'quoted retention\.ms .* = 30d'),
+                   (['y'], 'Done: Alter configs'), (['Enter'], 'Overview'),
+                   ([':', """group reset 'the "shop'"'s"'" readers' 1 "quoted\"""", 'Enter'], 'offset none -> 1'),
+                   (['y'], 'Reset: 1 offset'), (['Enter', '5'], 'the "shop.s" readers +Empty'))
+        self.assertEqual(self.committed(group, 'quoted', 1), [1])
+        self.press((['C-d'], ':group delete'), (['Enter'], 'Delete group ' + group))
+
     def test_listings(self):
         self.terminal.expect('broker 1')
         self.press(([':', 'cluster list-features', 'Enter'], r'group\.version +1 +0'),

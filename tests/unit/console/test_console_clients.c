@@ -219,8 +219,13 @@ static void test_the_remedy_of_a_flood_is_safe_to_paste(void **state)
     clients_describe_floods(ui.model, &cause);
     assert_string_equal(cause.remedy, ": press Q on it, or run: barnabas quota set user=alice "
                                       "client=price%20crawler request=LIMIT");
+    crawler->client_id = "a'b\"";
+    poll_twice();
+    cause.remedy[0] = '\0';
+    clients_describe_floods(ui.model, &cause);
+    assert_non_null(strstr(cause.remedy, " client=a%27b%22 "));
     const char *truncated = memset(arena_alloc(&arena, 301), 'x', 300);
-    const char *ids[] = {"a;b", "$(a)", "`a`", "a|b", "a&b", "a>b", "a'b", "a\\b", "a?", truncated};
+    const char *ids[] = {"a;b", "$(a)", "`a`", "a|b", "a&b", "a>b", "a\\b", "a?", truncated};
     for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
         crawler->client_id = ids[i];
         poll_twice();
