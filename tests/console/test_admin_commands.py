@@ -122,6 +122,8 @@ class Configs(AdminTest):
         entry = self.json('change', 'describe', 'last')
         self.assertEqual([row['failed'] for row in entry['changes']], [False, True])
         self.assertRegex(self.barnabas('change', 'describe', 'last'), 'mixed.b .* failed')
+        rejected = self.json('topic', 'alter-config', 'mixed.b', change, status=1)
+        self.assertIn('cannot be undone: it changed nothing', self.barnabas('change', 'describe', rejected['id']))
         # The undo must not revert what another operator has set in the meantime.
         self.barnabas('topic', 'alter-config', 'mixed.b', 'min.compaction.lag.ms', change)
         self.barnabas('change', 'undo', entry['id'])

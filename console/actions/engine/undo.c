@@ -170,8 +170,7 @@ const char *undo_irreversible_reason(const struct journal_entry *entry)
                : "the journal does not have an earlier state to restore";
 }
 
-/* An undo of partition changes skips this check, because it is computed from the metadata. */
-static bool changed_nothing(const struct journal_entry *entry)
+bool undo_changed_nothing(const struct journal_entry *entry)
 {
     return (entry->phases & (1u << ACTION_PHASE_RESOURCE | 1u << ACTION_PHASE_OFFSETS)) != 0 &&
            strcmp(entry->status, JOURNAL_CHANGED_NOTHING) == 0;
@@ -186,7 +185,7 @@ enum err action_spec_replay(struct action_spec *spec, struct journal_entry *entr
                 undo_irreversible_reason(entry));
     } else if (undo && entry->undone_by[0] != '\0') {
         err_set(text, "action %s was already undone by %s", entry->id, entry->undone_by);
-    } else if (undo && changed_nothing(entry)) {
+    } else if (undo && undo_changed_nothing(entry)) {
         err_set(text, "action %s (%s) changed nothing, so there is nothing to undo", entry->id,
                 entry->title);
     } else if (!undo && entry->is_procedure) {

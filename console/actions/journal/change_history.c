@@ -101,6 +101,7 @@ const char *change_undo_obstacle(const struct change *c)
 {
     return !c->entry->reversible            ? undo_irreversible_reason(c->entry)
            : c->entry->undone_by[0] != '\0' ? "it has already been undone"
+           : undo_changed_nothing(c->entry) ? "it changed nothing"
            : c->running                     ? "it is still running"
                                             : NULL;
 }
