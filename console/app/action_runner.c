@@ -274,7 +274,8 @@ static int status_of(const struct runner *p)
         return RUN_ACTION_FAILED;
     }
     if (p->options->dry_run || a->plan.already_applied) {
-        return RUN_ACTION_DONE;
+        return a->plan.possible && action_left_out_count(a) > 0 ? RUN_ACTION_FAILED
+                                                                : RUN_ACTION_DONE;
     }
     if (a->state != ACTION_OUTCOME || a->result == ACTION_UNKNOWN) {
         return RUN_ACTION_UNKNOWN;

@@ -216,6 +216,7 @@ class OfflinePartition(AdminTest):
         stopped = 2 if self.cluster.active_controller().node_id == 3 else 3
         self.cluster.broker(stopped).stop()
         self.cluster.until('an offline partition', lambda: any(not row['leader'] for row in self.cluster.partitions('orders').values()))
+        self.assertIn('Dry run', self.barnabas('topic', 'set-replicas', 'orders', '2', '--dry-run', status=1))
         output = self.barnabas('topic', 'set-replicas', 'orders', '2', status=1)
         self.assertIn('Partly done: 2 changed, 1 left out.', output)
         self.assertNotIn('To resume', output)

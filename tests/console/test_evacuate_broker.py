@@ -257,7 +257,8 @@ class Maintenance(unittest.TestCase):
             raise AssertionError('%s\ndrain output:\n%s%s' % (error, *drain.communicate(timeout=30))) from None
         self.done('cluster', 'throttle', '100MB')
         drained = json.loads(drain.communicate(timeout=100)[0])
-        self.assertEqual((drain.returncode, drained['result'], drained['done']), (0, 'done', leaving), drained)
+        self.assertEqual((drain.returncode, drained['result'], drained['done']), (1, 'refused', leaving), drained)
+        self.assertRegex(drained['message'], '^Partly done')
         for change in drained['changes']:  # Each new leader must be one of the new replicas.
             self.assertIn(change['after'], change['replicas_after'] + [None], change)
         terminal.expect('no reassignments in progress')

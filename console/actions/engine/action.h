@@ -219,8 +219,6 @@ struct action_plan {
     bool needs_verification;
     bool unclean;     /* The election type is UNCLEAN. */
     bool copies_data; /* The plan adds replicas, whose data can take a long time to copy. */
-    /* If true, a run that skips a row is only partly done, because its goal is not reached. */
-    bool needs_all_rows;
     int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
     struct broker_load *loads; /* The data of the preview's chart, or NULL; allocated in `arena`. */
     int load_count;

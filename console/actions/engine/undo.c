@@ -119,19 +119,31 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
     }
 }
 
+int action_left_out_count(const struct action *a)
+{
+    const struct action_plan *plan = &a->plan;
+    int count = plan->omission_count;
+    /* Such a plan has a row for each partition that the command should change. */
+    if (a->spec.entry == NULL &&
+        (plan->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) != 0) {
+        for (int i = 0; i < plan->row_count; i++) {
+            count += plan->rows[i].skip_reason != NULL;
+        }
+    }
+    return count;
+}
+
 void undo_review_outcome(struct action *a)
 {
     const struct action_plan *plan = &a->plan;
     int named = 0;
-    int skipped = plan->row_count - plan->change_count;
-    /* Such a plan has a row for each partition that the command should change. */
-    if (skipped > 0 && a->spec.entry == NULL &&
-        (plan->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) != 0) {
+    int left_out = action_left_out_count(a);
+    int skipped = left_out - plan->omission_count;
+    if (skipped > 0) {
         text_add(a->advice,
                  "Skipped: %d partition%s. The preview and `change describe` list the reasons.",
                  skipped, action_plural(skipped));
     }
-    int left_out = plan->omission_count + (plan->needs_all_rows ? skipped : 0);
     if (left_out == 0) {
         return;
     }

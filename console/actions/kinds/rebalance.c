@@ -163,7 +163,6 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct plac
     plan->phases = 1u << ACTION_PHASE_REPLICAS | (resizes ? 0 : 1u << ACTION_PHASE_LEADERS);
     plan->needs_verification = true;
     plan->copies_data = goal.kind != PLACEMENT_LEADERS;
-    plan->needs_all_rows = resizes || goal.kind == PLACEMENT_DRAIN;
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     struct placement placement = placement_plan(m, goal, &plan->arena);
     add_rows(plan, &placement);
