@@ -116,7 +116,7 @@ class Reassignment(unittest.TestCase):
         terminal.expect('^Completed: ', 90)
         self.servers.until('the throttled replicas are removed', lambda: self.throttled_topics() == [])
         self.assertEqual(self.bytes_per_broker()[3], 0)
-        self.assertRegex(self.run_json('change', 'undo', resume[1])['current_state'], '^Verified')
+        self.assertRegex(self.run_json('change', 'undo', resume[2])['current_state'], '^Verified')
         self.run_json('cluster', 'throttle', 'off')
 
 

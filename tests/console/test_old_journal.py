@@ -6,8 +6,10 @@ the topic have been replaced, and two files were cut short as if the console had
 import json
 import pathlib
 import shutil
+import sys
 import unittest
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'integration'))
 import cluster_fixture
 
 OLD = pathlib.Path(__file__).with_name('old_journal')
