@@ -128,5 +128,14 @@ def check_shell(tree):
                           "bash syntax error", first)
 
 
+def check_tests_are_built(tree):
+    for path in tree.files:
+        match = re.fullmatch(r"(tests/.*/)test_(\w+)\.c", path)
+        if match:
+            lists = match[1] + "CMakeLists.txt"
+            if lists not in tree.files or not any(re.search(match[2] + r"\b|GLOB ", line) for _, line in tree.lines(lists)):
+                yield Finding("unbuilt-test", path, 1, "no target builds this test", "add it to " + lists)
+
+
 CHECKS = [check_top_level, check_lines, check_file_length, check_function_length, check_extern,
-          check_calls, check_shell]
+          check_calls, check_shell, check_tests_are_built]

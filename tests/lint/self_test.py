@@ -81,6 +81,12 @@ class LintTest(unittest.TestCase):
         self.assertEqual([(path, line) for rule, path, line in self.found() if rule == "action-kind"],
                          [("console/ui/dialog.c", line) for line in (1, 2, 3)])
 
+    def test_unbuilt_test(self):
+        self.write("tests/unit/CMakeLists.txt", "unit_test(test_built SOURCES test_built.c)\n")
+        self.write("tests/unit/test_built.c", "int built;\n")
+        self.write("tests/unit/test_forgotten.c", "int forgotten;\n")
+        self.expect(("unbuilt-test", "tests/unit/test_forgotten.c", 1))
+
     def test_parent_include(self):
         self.add("broker/high/high.c", '#include "../side/side.h"\n')
         self.expect(("include-parent", "broker/high/high.c", 9))
