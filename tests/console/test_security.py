@@ -226,7 +226,7 @@ class Quotas(Case):
         first = data('quota set user=quinn client=* produce=10MB/s request=12.5%')
         self.assertEqual(data('quota list user=quinn')[0]['entity'], {'user': 'quinn', 'client-id': None})
         self.assertIn('10 MB/s -> 1.0 MiB/s', run('quota set user=quinn client=* producer_byte_rate=1MiB fetch=500'))
-        self.assertIn('left out: it has changed since', run('change undo %s --dry-run' % first['id']))
+        self.assertIn('left out: it has changed since', run('change undo %s --dry-run' % first['id'], status=1))
         run('change undo last')
         self.assertEqual(self.limits(), dict(producer_byte_rate=10_000_000, request_percentage=12.5))
         run('quota delete user=quinn', status=1)

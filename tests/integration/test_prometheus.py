@@ -187,9 +187,9 @@ class Prometheus(unittest.TestCase):
         runbook = read(ROOT + '/broker/docs/monitoring.md')
         self.assertEqual(re.findall(r'### Barnabas(\w+)', runbook), ALERT_NAMES)
         self.assertEqual(re.findall(r'monitoring.md#barnabas(\w+)', read(ALERTS)), [name.lower() for name in ALERT_NAMES])
-        usage = subprocess.run([BARNABAS, '--help'], capture_output=True, text=True, check=True).stdout
-        for command in re.findall(r'`barnabas ([a-z-]+(?: [a-z]+)?)', runbook):
-            self.assertRegex(usage, r'(  |, )%s\b' % command.removesuffix(' off'))
+        for noun, verb in re.findall(r'`barnabas ([a-z]+) ([a-z-]+)', runbook):
+            usage = subprocess.run([BARNABAS, noun, '--help'], capture_output=True, text=True, check=True).stdout
+            self.assertRegex(usage, r'(?m)^  (%s )?%s\s' % (noun, verb))
 
 
 if __name__ == '__main__':

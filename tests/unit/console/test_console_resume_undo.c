@@ -318,6 +318,8 @@ static void test_rejected_reset_cannot_be_undone(void **state)
     entry->row_count = 1;
     entry->status = "done";
     assert_int_equal(action_spec_replay(&spec, entry, true, &why), ERR_NONE);
+    spec.entry = NULL;
+    action_spec_free(&spec);
     entry->status = "nothing was changed";
     assert_int_equal(action_spec_replay(&spec, entry, true, &why), ERR_UNSUPPORTED);
     assert_non_null(strstr(why.text, "changed nothing"));
