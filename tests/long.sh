@@ -5,6 +5,7 @@
 #
 #   fuzz         every fuzzer; failing inputs are saved in build/fuzz/found
 #   sim          many simulator seeds
+#   exhaustive   the tests in tests/exhaustive_tests.sh, under sanitizers
 #   power        200 simulated power failures of a whole cluster
 #   damage       truncated files and flipped bits
 #   namespaces   network and process faults, with brokers in network namespaces
@@ -28,6 +29,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
+. tests/exhaustive_tests.sh
 
 FUZZ_SECONDS=${FUZZ_SECONDS:-600}
 SIM_SEEDS=${SIM_SEEDS:-20000}
@@ -130,6 +132,12 @@ run_soak() {
     record_result $? "soak, seed $SIM_FIRST"
 }
 
+run_exhaustive() {
+    build asan
+    ctest --test-dir build/asan --output-on-failure --no-tests=error -j "$(nproc)" -R "$EXHAUSTIVE_PATTERN"
+    record_result $? "the exhaustive tests under sanitizers"
+}
+
 run_power() {
     build release
     echo "Simulating 200 cluster-wide power failures"
@@ -170,11 +178,12 @@ run_full() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
-[ $# -gt 0 ] || set -- fuzz sim power damage namespaces kills restarts maintenance upgrade interop full soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive power damage namespaces kills restarts maintenance upgrade interop full soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
     sim) run_sim ;;
+    exhaustive) run_exhaustive ;;
     power) run_power ;;
     soak) run_soak ;;
     damage) run_damage ;;
@@ -186,7 +195,7 @@ for suite in "$@"; do
     full) run_full ;;
     namespaces) run_namespaces ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, power, damage, namespaces, kills, restarts, maintenance, upgrade, interop, full, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, damage, namespaces, kills, restarts, maintenance, upgrade, interop, full, soak" >&2
         exit 2
         ;;
     esac

@@ -3,7 +3,7 @@
 #
 #   tests/run.sh              unit, broker, integration, console and short simulator tests, from one build
 #   tests/run.sh CTEST_ARG... a selection of tests, such as "-R quorum" or "-L unit" (labels are folder names)
-#   tests/run.sh --all        every test under sanitizers, then the stages listed below; needs root and Debian 12
+#   tests/run.sh --all        the tests under sanitizers, then the stages listed below; needs root and Debian 12
 #   tests/run.sh --coverage   the quick tests, then line coverage; the report is build/coverage/report/index.html
 #
 # Exit status: 0 if all passed, 1 if a test failed, 2 if packages cannot be installed.
@@ -11,6 +11,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
+. tests/exhaustive_tests.sh
 
 # Each stage is a script under tests/ that exits with 0, or with 77 if it cannot run on this machine.
 STAGES='service/systemd_container integration/tsan integration/check_memory_leaks integration/check_demo_script lint/console_only_build'
@@ -81,7 +82,7 @@ case ${1:-} in
 --all)
     packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
     build asan
-    run_ctest asan 2
+    run_ctest asan 2 -E "$EXHAUSTIVE_PATTERN"
     run_interop_and_compute_stages
     for stage in $STAGES; do
         run_stage "tests/$stage.sh"
