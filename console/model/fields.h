@@ -24,7 +24,7 @@ enum field_kind {
     FIELD_LIST      /* A pointer to at most `max` structs, if that is set, and an int count. */
 };
 
-/* The limit leaves room to add and subtract the times and rates of an untrusted recording. */
+/* With this limit, sums of the times and rates of an untrusted recording cannot overflow. */
 #define FIELD_MAX_QUANTITY (INT64_C(1) << 52)
 
 /* How --redact treats a recorded string. */

@@ -497,7 +497,7 @@ static void write_end(const struct journal *l, const struct action *a, const cha
     journal_set(o, "done", json_integer(t.done));
     journal_set(o, "failed", json_integer(t.failed));
     journal_set(o, "not_attempted", json_integer(t.left));
-    /* A plan that can be resumed is numbered anew in each run. */
+    /* A plan that can be resumed is renumbered in each run. */
     json_t *failed_rows = json_array();
     for (int i = 0; i < a->plan.row_count && !a->plan.needs_verification; i++) {
         if (a->plan.rows[i].state == ACTION_ROW_FAILED) {

@@ -130,7 +130,7 @@ static bool head(const struct view *v, int index, struct cell *line)
     if (outage_report_line(r, index, line->text)) {
         return true;
     }
-    /* The notes share one line, so that a small screen has room for the table. */
+    /* The notes share one line, so that a small screen has space for the table. */
     for (int i = 0; index == OUTAGE_SUMMARY_LINES && i < r->note_count; i++) {
         text_add(line->text, "%s%s", i == 0 ? "" : " ", r->notes[i]);
     }
