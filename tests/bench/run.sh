@@ -7,6 +7,14 @@ cd "$(dirname "$0")/../.."
 BASELINE_COMMIT=e036bfd
 BASELINE=build/baseline-$BASELINE_COMMIT
 
+if [ "${1:-}" = faults ]; then
+    shift
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST iproute2
+    cmake --preset release -DBARNABAS_TESTS=ON >/dev/null
+    cmake --build --preset release --target barnabasd network_fault_injector
+    TMPDIR=${TMPDIR:-/var/tmp} exec python3 -B tests/bench/failover/faults.py "$@"
+fi
+
 case " $* " in
 *' -h '* | *' --help '*) exec python3 -B tests/bench/suite --help ;;
 *' --no-kafka '*) ;;

@@ -1,4 +1,4 @@
-"""A minimal Kafka client for tests and benchmarks. It uses only API versions without tagged fields."""
+"""A minimal Kafka client for tests and benchmarks. It prefers API versions without tagged fields."""
 import socket
 import struct
 
@@ -91,9 +91,16 @@ class Conn:
 
     def produce(self, topic, batches, timeout_ms=30000):
         """Produces {partition: batch} with acks=all. Returns {partition: (error code, base offset)}."""
+        self.send_produce(topic, batches, timeout_ms)
+        return self.produce_response()
+
+    def send_produce(self, topic, batches, timeout_ms):
         body = struct.pack('>hhii', -1, -1, timeout_ms, 1) + text(topic) + struct.pack('>i', len(batches))
         body += b''.join(struct.pack('>ii', partition, len(batch)) + batch for partition, batch in batches.items())
-        response = self.request(0, 3, body)
+        self.send(0, 3, body)
+
+    def produce_response(self):
+        response = self.response()
         topics = response.array(lambda: (response.text(), response.array(lambda: response.take('ihqq'))))
         return {partition: (error, offset) for partition, error, offset, _ in topics[0][1]}
 
@@ -118,6 +125,15 @@ class Conn:
     def elect_preferred(self, timeout_ms=10000):
         """Runs a preferred leader election for all partitions. Returns the top-level error code."""
         return self.request(43, 1, struct.pack('>bii', 0, -1, timeout_ms)).take('ih')[1]
+
+    def quorum_leader(self):
+        """Returns (node id, epoch) of the metadata quorum's leader. The id is -1 if the broker reaches none."""
+        name = b'__cluster_metadata'
+        response = self.request(55, 0, b'\0\2' + bytes([len(name) + 1]) + name + b'\2' + bytes(7))
+        _, error, topics = response.take('bhb')
+        if error != 0 or topics < 2:
+            return -1, -1
+        return response.take('b%dsbihii' % len(name))[-2:]
 
     def leaders(self, *topics):
         """Returns {(topic, partition): leader id or -1} for the given topics, by default all topics."""

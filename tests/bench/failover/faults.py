@@ -1,0 +1,150 @@
+#!/usr/bin/env python3
+"""Measures the seconds without acknowledgements that each fault in FAULTS costs. See tests/bench/README.md.
+
+Each trial starts three combined nodes with default settings and min.insync.replicas=2. Every node leads one partition of each
+client's topic. The fault lasts until all partitions have been served for SETTLE_S without interruption, or for --limit seconds.
+"""
+import argparse
+import collections
+import contextlib
+import os
+import signal
+import statistics
+import sys
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', 'integration'))
+os.environ.setdefault('NETWORK', 'build/release/tests/integration/network_fault_injector')
+
+import cluster_fixture  # noqa: E402
+import netns_cluster_fixture  # noqa: E402
+from kafka_client import Conn  # noqa: E402
+from light_traffic import Traffic  # noqa: E402
+
+NODES = 3
+CLIENTS = ('watching', 'waiting')
+SETTLE_S = 3
+
+
+def peers_of(cluster, victim):
+    return [broker.node_id for broker in cluster.brokers if broker is not victim]
+
+
+@contextlib.contextmanager
+def kill(cluster, victim):
+    victim.kill9()
+    yield
+
+
+@contextlib.contextmanager
+def freeze(cluster, victim):
+    victim.process.send_signal(signal.SIGSTOP)
+    yield
+
+
+@contextlib.contextmanager
+def power_off(cluster, victim):
+    cluster.network.isolate(victim.node_id, [netns_cluster_fixture.CLIENTS] + peers_of(cluster, victim))
+    victim.kill9()
+    yield
+
+
+@contextlib.contextmanager
+def partition(cluster, victim):
+    cluster.network.isolate(victim.node_id, peers_of(cluster, victim))
+    yield
+
+
+# inject(cluster, victim) is a context manager that holds the fault. It undoes only what would keep the nodes from being killed.
+# prepare(cluster) is a context manager that is entered before the nodes start, and left after they have been killed.
+Fault = collections.namedtuple('Fault', 'description target_s inject prepare', defaults=[contextlib.nullcontext])
+FAULTS = {
+    'killed': Fault('the process is killed', 3, kill),
+    'frozen': Fault('the process is frozen', 3, freeze),
+    'powered-off': Fault('the host is powered off', 3, power_off),
+    'partitioned': Fault('the node is cut off from the others', 3, partition),
+}
+
+
+def start_traffic(cluster, cleanup):
+    with Conn(cluster.brokers[0].address) as conn:
+        for name in CLIENTS:
+            assert conn.create_topic(name, NODES, NODES) == 0
+    clients = [cleanup.enter_context(contextlib.closing(Traffic(cluster, name, NODES, name == 'watching'))) for name in CLIENTS]
+    start = time.monotonic()
+    cluster_fixture.wait_for('steady traffic', lambda: all(client.is_served_since(start + 2) for client in clients))
+    return clients
+
+
+def choose_victim(cluster, on_controller):
+    with Conn(cluster.brokers[0].address) as conn:
+        controller, _ = conn.quorum_leader()
+        assert all(len(isr) == NODES for _, isr in conn.partitions(*CLIENTS).values()), 'a replica left the ISR before the fault'
+    return next(broker for broker in cluster.brokers if (broker.node_id == controller) == on_controller)
+
+
+def run_trial(fault, on_controller, options):
+    """Returns the longest gap of each client in seconds. A gap that had not ended is about options.limit."""
+    with contextlib.ExitStack() as cleanup:
+        cluster = cleanup.enter_context(contextlib.closing(netns_cluster_fixture.Cluster(NODES, 'min.insync.replicas=2', *options.set)))
+        cleanup.enter_context(fault.prepare(cluster))
+        for broker in cluster.brokers:
+            cleanup.callback(lambda broker=broker: broker.process and broker.kill9())
+        clients = start_traffic(cluster.start(), cleanup)
+        victim = choose_victim(cluster, on_controller)
+        start = time.monotonic()
+        with fault.inject(cluster, victim):
+            while (end := time.monotonic()) < start + options.limit:
+                if end > start + SETTLE_S and all(client.longest_gap(end - SETTLE_S, end) < 0.5 for client in clients):
+                    break
+                time.sleep(0.2)
+            if options.verbose:
+                print('The fault was on node %d, at %s.\n%s' % (victim.node_id, time.strftime(
+                    '%T', time.gmtime(time.time() - time.monotonic() + start)), cluster.logs()))
+        return [client.longest_gap(start, end) for client in clients]
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument('faults', nargs='*', metavar='FAULT', help='default: all of ' + ', '.join(FAULTS))
+    parser.add_argument('--broker', default=cluster_fixture.BARNABASD, metavar='BARNABASD', help='default: %(default)s')
+    parser.add_argument('--baseline', metavar='BARNABASD', help='another build to measure')
+    parser.add_argument('--runs', type=int, default=3, help='trials for each row (default: %(default)s)')
+    parser.add_argument('--limit', type=float, default=40, metavar='SECONDS', help='the longest fault (default: %(default)s)')
+    parser.add_argument('--node', choices=('broker', 'controller'), help='inject faults only on this kind of node')
+    parser.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a setting for every node')
+    parser.add_argument('--verbose', action='store_true', help="print the end of each node's log")
+    options = parser.parse_args()
+    for name in options.faults:
+        if name not in FAULTS:
+            parser.error('unknown fault %s; expected one of %s' % (name, ', '.join(FAULTS)))
+    return options
+
+
+def measure_row(fault, node, program, options):
+    """Returns the table's cells, and the longest gap of the watching client."""
+    cluster_fixture.BARNABASD = program
+    gaps = list(zip(*(run_trial(fault, node == 'controller', options) for _ in range(options.runs))))
+    return ['%.1f (%.1f)' % (statistics.median(client), max(client)) for client in gaps], max(gaps[0])
+
+
+def main():
+    options = parse_options()
+    netns_cluster_fixture.enter()
+    print('Seconds without acknowledgements: median (maximum) of %d trials; load average %.1f\n' % (options.runs, os.getloadavg()[0]))
+    columns = ['fault', 'node', 'target', *CLIENTS] + ['baseline, ' + name for name in CLIENTS if options.baseline]
+    print('| %s |\n%s|' % (' | '.join(columns), '|---' * len(columns)), flush=True)
+    missed = False
+    for fault in (FAULTS[name] for name in options.faults or FAULTS):
+        for node in [options.node] if options.node else ['broker', 'controller']:
+            cells, longest = measure_row(fault, node, options.broker, options)
+            if options.baseline:
+                cells += measure_row(fault, node, options.baseline, options)[0]
+            missed |= longest > fault.target_s
+            target = '%g%s' % (fault.target_s, ', MISSED' if longest > fault.target_s else '')
+            print('| %s |' % ' | '.join([fault.description, node, target] + cells), flush=True)
+    return int(missed)
+
+
+if __name__ == '__main__':
+    sys.exit(main())
