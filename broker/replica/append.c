@@ -80,7 +80,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     }
     if (result.error != KAFKA_NONE) {
         if (log_dir_full(replica->dir)) {
-            handoff_request(replica);
+            handoff_request(replica, HANDOFF_DISK_FULL);
         }
         return reject_append(append, result.error, result.message);
     }
