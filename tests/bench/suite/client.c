@@ -3,6 +3,7 @@
  *   bench_client MODE TOPIC PARTITIONS COUNT RECORD_BYTES [LIBRDKAFKA_KEY=VALUE...]
  *
  *   produce  Produces COUNT records as fast as possible.
+ *   keys=N   The same, and gives each record one of N keys at random.
  *   consume  Consumes COUNT records from the start of partition 0.
  *   rounds   COUNT times, produces one record to each partition and waits for all of them.
  *   rate=N   Produces COUNT records at N per second, whether or not the broker keeps up.
@@ -29,6 +30,8 @@ struct client {
     rd_kafka_topic_t *topic;
     long partitions, count, record_bytes, rate;
     long sent, delivered;
+    long key_count; /* 0 for records without a key */
+    struct rng key_rng;
     struct bytes text;
     int64_t *latencies_ns; /* Each element holds the start time until the delivery. */
 };
@@ -79,9 +82,16 @@ static void on_delivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, vo
 /* Returns false if librdkafka's queue is full. */
 static bool try_send(struct client *client, int64_t *latency_ns)
 {
+    char key[32];
+    int key_bytes = 0;
+    if (client->key_count > 0) {
+        uint64_t number = rng_below(&client->key_rng, (uint64_t)client->key_count);
+        key_bytes = snprintf(key, sizeof key, "customer-%07llu", (unsigned long long)number);
+    }
     if (rd_kafka_produce(client->topic, (int32_t)(client->sent % client->partitions), 0,
                          client->text.data + client->sent * client->record_bytes % TEXT_BYTES,
-                         (size_t)client->record_bytes, NULL, 0, latency_ns) != 0) {
+                         (size_t)client->record_bytes, key_bytes > 0 ? key : NULL,
+                         (size_t)key_bytes, latency_ns) != 0) {
         rd_kafka_resp_err_t error = rd_kafka_last_error();
         require(error == RD_KAFKA_RESP_ERR__QUEUE_FULL, rd_kafka_err2str(error));
         return false;
@@ -175,6 +185,8 @@ int main(int argc, char **argv)
     const char *mode = argv[1];
     bool consumes = strcmp(mode, "consume") == 0;
     client.rate = strncmp(mode, "rate=", 5) == 0 ? strtol(mode + 5, NULL, 10) : 0;
+    client.key_count = strncmp(mode, "keys=", 5) == 0 ? strtol(mode + 5, NULL, 10) : 0;
+    rng_seed(&client.key_rng, 2);
     client.partitions = strtol(argv[3], NULL, 10);
     client.count = strtol(argv[4], NULL, 10);
     client.record_bytes = strtol(argv[5], NULL, 10);
@@ -190,7 +202,7 @@ int main(int argc, char **argv)
     rd_kafka_metadata_destroy(metadata);
     if (consumes) {
         consume(&client);
-    } else if (strcmp(mode, "produce") == 0) {
+    } else if (strcmp(mode, "produce") == 0 || client.key_count > 0) {
         produce(&client, client.count);
     } else {
         require(client.rate > 0 || strcmp(mode, "rounds") == 0, "unknown mode");

@@ -13,6 +13,7 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from compaction import compaction
 from report import alternate, curve_row, progress, ratio_row
 from systems import ALWAYS, NEVER, Barnabas, Conn, batch, read, run_client, thread_cpu_s, wait_for
 from workloads import NO_LINGER, percentile
@@ -210,5 +211,6 @@ def event_loop(options):
                     % (1 / statistics.median(loop)), 'CPU s/GB', 0.1, loop, whole)
 
 
-BENCHMARKS = {'tail': tail, 'memory': memory, 'connections': connections, 'cold': cold, 'event-loop': event_loop, 'partitions': partitions}
+BENCHMARKS = {'tail': tail, 'memory': memory, 'connections': connections, 'cold': cold, 'event-loop': event_loop, 'partitions': partitions,
+              'compaction': compaction}
 NEED_BASELINE = ('tail', 'memory')

@@ -109,9 +109,9 @@ class Barnabas(BrokerCluster):
 
 
 class Kafka(BrokerCluster):
-    def __init__(self, nodes):
+    def __init__(self, nodes, *settings):
         apache_kafka_fixture.JVM_OPTIONS = apache_kafka_fixture.BENCHMARK_JVM_OPTIONS
-        super().__init__(apache_kafka_fixture.ApacheCluster(nodes, *self.SETTINGS))
+        super().__init__(apache_kafka_fixture.ApacheCluster(nodes, *self.SETTINGS, *settings))
         self.compilers = [task for node in self.nodes for task in glob.glob('/proc/%d/task/*' % node.process.pid)
                           if 'CompilerThre' in read(task + '/comm')]
 
