@@ -9,7 +9,7 @@ PACKAGES_RUN='libuv1 libncursesw6 libinih1 zlib1g libsnappy1v5 liblz4-1 libzstd1
 PACKAGES_DEMO='kcat iproute2 openssl'
 # Tools with which CPack strips the programs and finds their dependencies.
 PACKAGES_DEB='binutils dpkg-dev file'
-PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind'
+PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount'
 # Additional packages for tests/run.sh --all and tests/long.sh.
 PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 systemd systemd-container debootstrap lintian'
 

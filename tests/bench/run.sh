@@ -4,8 +4,6 @@ set -eu
 cd "$(dirname "$0")/../.."
 . conf/debian_packages.sh
 . tests/interop/kafka_jars.sh
-BASELINE_COMMIT=e036bfd
-BASELINE=build/baseline-$BASELINE_COMMIT
 
 if [ "${1:-}" = faults ]; then
     shift
@@ -19,7 +17,7 @@ case " $* " in
 *' -h '* | *' --help '*) exec python3 -B tests/bench/suite --help ;;
 *' --no-kafka '*) ;;
 *)
-    { command -v java && command -v mvn; } >/dev/null || packages_need openjdk-17-jre-headless maven
+    { command -v javac && command -v mvn; } >/dev/null || packages_need openjdk-17-jdk-headless maven
     download_kafka_jars
     ;;
 esac
@@ -27,13 +25,18 @@ packages_need $PACKAGES_BUILD $PACKAGES_TEST python3-matplotlib
 cmake --preset release -DBARNABAS_TESTS=ON >/dev/null
 cmake --build --preset release --target barnabasd bench_client bench_floor
 
-if [[ " $*" != *' --baseline'* ]] && git cat-file -e $BASELINE_COMMIT 2>/dev/null; then
-    if [ ! -x $BASELINE/build/release/broker/barnabasd ]; then
-        mkdir -p $BASELINE
-        git archive $BASELINE_COMMIT | tar -x -C $BASELINE
-        (cd $BASELINE && cmake --preset release >/dev/null && cmake --build --preset release --target barnabasd)
-    fi
-    set -- --baseline $BASELINE/build/release/broker/barnabasd "$@"
+if [[ " $*" != *' --baseline'* ]]; then
+    for pair in --baseline=e036bfd --sync-baseline=048d64cc; do
+        option=${pair%=*} commit=${pair#*=}
+        [[ " $*" != *" $option"* ]] && git cat-file -e "$commit" 2>/dev/null || continue
+        tree=build/baseline-$commit
+        if [ ! -x "$tree/build/release/broker/barnabasd" ]; then
+            mkdir -p "$tree"
+            git archive "$commit" | tar -x -C "$tree"
+            (cd "$tree" && cmake --preset release >/dev/null && cmake --build --preset release --target barnabasd)
+        fi
+        set -- "$option" "$tree/build/release/broker/barnabasd" "$@"
+    done
 fi
 # Debian installs matplotlib for its own interpreter only. /tmp is often in memory, where fsync costs nothing.
 TMPDIR=${TMPDIR:-/var/tmp} APACHE_KAFKA_JARS=$CACHE/java/jars exec /usr/bin/python3 -B tests/bench/suite --output build/bench "$@"

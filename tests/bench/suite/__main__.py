@@ -1,6 +1,8 @@
 """Measures Barnabas beside Apache Kafka, a bare program (the floor) and an earlier build (the baseline)."""
 import argparse
 import contextlib
+import dataclasses
+import glob
 import json
 import os
 import platform
@@ -8,11 +10,12 @@ import resource
 import signal
 import subprocess
 import sys
-import tempfile
 
+import file_systems
 import report
 import scaling
 import systems
+from systems import disk_image_fixture
 from workloads import JVM_WARM_UP, LATENCY_PERCENTILES, PERCENTILES, WORKLOADS
 
 
@@ -25,6 +28,10 @@ def parse_options():
     parser.add_argument('--no-kafka', action='store_true', help="run the baseline in Kafka's place, to evaluate a change")
     parser.add_argument('--barnabasd', default='build/release/broker/barnabasd', metavar='FILE', help='the broker to measure')
     parser.add_argument('--baseline', metavar='FILE', help='the earlier barnabasd (default: a build of commit e036bfd)')
+    parser.add_argument('--sync-baseline', metavar='FILE',
+                        help='the earlier barnabasd in the rows that sync (default: --baseline if given, else a build of commit 048d64cc)')
+    parser.add_argument('--file-system', action='append', choices=file_systems.NAMES,
+                        help='where the rows that sync run: on a new image, or in $TMPDIR (host); may be repeated (default: ext4 and xfs)')
     parser.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a setting for Barnabas in the rows that have a floor')
     parser.add_argument('--programs', default=systems.PROGRAMS, metavar='DIR', help='the location of bench_client and bench_floor')
     parser.add_argument('--output', metavar='DIR', help='where to write JSON, tables and plots (default: build/bench)')
@@ -37,37 +44,62 @@ def parse_options():
     return options
 
 
-def compare(options, workloads, nodes):
-    """Yields a row for each workload. All systems keep running, and take turns."""
+def measure_rows(options, workload, running):
+    """Yields the row of a workload and, if it has a neighbour, the rows that compare it with the quiet case."""
+    report.progress(workload.title)
+    for name in ('Kafka', 'Kafka', 'Baseline', 'Barnabas'):
+        if name in running:
+            workload.measure(running[name], options.scale)
+    alone = [name for name in ('Barnabas', 'Floor') if workload.neighbour]
+    cases = [(workload, system) for system in running.values()]
+    cases += [(dataclasses.replace(workload, neighbour=None), running[name]) for name in alone]
+    results = report.alternate(lambda case: case[0].measure(case[1], options.scale), cases, options.pairs)
+    samples = dict(zip(running, results))
+    kind = dict(kind='latency', percentiles=LATENCY_PERCENTILES) if workload.unit == PERCENTILES else dict(kind='comparison')
+    yield dict(kind, title=workload.title, unit=workload.unit, target=workload.target, baseline_target=workload.baseline_target, samples=samples)
+    for name, reference in zip(alone, results[len(running):]):
+        yield report.ratio_row('%s, against alone (%s)' % (workload.title, name), workload.unit,
+                               workload.neighbour_limit if name == 'Barnabas' else None, samples[name], reference)
+
+
+def compare(options, workloads, nodes, file_system):
+    """Yields the rows of workloads that either all sync or all do not. All systems keep running, and take turns."""
+    syncs = workloads[0].syncs
+    baseline = syncs and options.sync_baseline or options.baseline
     with contextlib.ExitStack() as stack:
+        description = stack.enter_context(file_systems.use(file_system))
         running = {}
         if not options.no_kafka:
             report.progress('starting Kafka on %d node(s) and warming up the JVM' % nodes)
             running['Kafka'] = stack.enter_context(systems.Kafka(nodes))
             JVM_WARM_UP.measure(running['Kafka'], options.scale)
-        elif options.baseline:
-            running['Baseline'] = stack.enter_context(systems.Barnabas(options.baseline, nodes))
+        if baseline and (options.no_kafka or syncs):
+            running['Baseline'] = stack.enter_context(systems.Barnabas(baseline, nodes))
         running['Barnabas'] = stack.enter_context(systems.Barnabas(options.barnabasd, nodes, *options.set))
         running['Floor'] = stack.enter_context(systems.Floor(nodes))
-        stack.enter_context(systems.warm_free_memory(int(4e9 * min(options.scale, 1))))
+        stack.enter_context(systems.warm_free_memory(int((5e8 if syncs else 4e9) * min(options.scale, 1))))
         for workload in workloads:
-            report.progress(workload.title)
-            for name in ('Kafka', 'Kafka', 'Baseline', 'Barnabas'):
-                if name in running:
-                    workload.measure(running[name], options.scale)
-            samples = report.alternate(lambda system: workload.measure(system, options.scale), list(running.values()), options.pairs)
-            kind = dict(kind='latency', percentiles=LATENCY_PERCENTILES) if workload.unit == PERCENTILES else dict(kind='comparison')
-            yield dict(kind, title=workload.title, unit=workload.unit, target=workload.target, samples=dict(zip(running, samples)))
+            for row in measure_rows(options, workload, running):
+                yield dict(row, file_system=description)
 
 
-def run(options):
-    for nodes in (1, 3):
-        workloads = [workload for name, workload in WORKLOADS.items() if name in options.rows and workload.nodes == nodes]
-        if workloads:
-            yield from compare(options, workloads, nodes)
+def run(options, skipped):
+    """Yields the rows, and appends to `skipped` a sentence for each part that cannot run here."""
+    selected = {name: workload for name, workload in WORKLOADS.items() if name in options.rows}
+    if 'java' in selected and not glob.glob(os.environ.get('APACHE_KAFKA_JARS', '') + '/kafka-clients-*.jar'):
+        skipped.append("Skipped java: Kafka's jars are missing. Run once without --no-kafka to download them.")
+        del selected['java']
+    for syncs, file_system in [(False, file_systems.HOST), *((True, name) for name in options.file_system or disk_image_fixture.MKFS)]:
+        names = [name for name, workload in selected.items() if workload.syncs == syncs]
+        if names and file_system != file_systems.HOST and (reason := disk_image_fixture.why_unavailable(file_system)):
+            skipped.append('Skipped %s on %s: %s. Use --file-system host to run them in $TMPDIR.' % (', '.join(names), file_system, reason))
+            continue
+        for nodes in (1, 3):
+            if workloads := [selected[name] for name in names if selected[name].nodes == nodes]:
+                yield from compare(options, workloads, nodes, file_system)
     for name in filter(options.rows.__contains__, scaling.BENCHMARKS):
         if name in scaling.NEED_BASELINE and not options.baseline:
-            report.progress('skipping %s, which needs --baseline' % name)
+            skipped.append('Skipped %s: it needs --baseline.' % name)
         else:
             report.progress(name)
             with systems.warm_free_memory(int(4e9 * min(options.scale, 1))):
@@ -79,14 +111,15 @@ def main():
     systems.PROGRAMS = options.programs
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     resource.setrlimit(resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:])
-    file_system = subprocess.check_output(['df', '--output=fstype', tempfile.gettempdir()], text=True).split()[1]
+    file_system = file_systems.describe_host()
     results = dict(commit=subprocess.getoutput('git describe --always --dirty 2>/dev/null'), cores=len(os.sched_getaffinity(0)),
-                   kernel=platform.release(), file_system=file_system, load_at_start=os.getloadavg()[0], options=vars(options), rows=[])
+                   kernel=platform.release(), file_system=file_system, load_at_start=os.getloadavg()[0], options=vars(options), rows=[],
+                   skipped=[])
     try:
-        for row in run(options):
-            results['rows'].append(row)
+        for row in run(options, results['skipped']):
+            results['rows'].append({'file_system': file_system, **row})
     finally:  # An interrupted run keeps the rows that it has finished.
-        tables = report.tables(results['rows'])
+        tables = report.tables(results['rows']) + ''.join('\n%s\n' % sentence for sentence in results['skipped'])
         print(tables)
         if options.output:
             os.makedirs(options.output, exist_ok=True)

@@ -1,12 +1,15 @@
 /* The floor of the benchmark suite: a program that receives, checksums and writes record batches,
- * and does as little else as librdkafka permits. It has no index files, validation or recovery.
+ * and does as little else as the clients permit. It has no index files, validation or recovery.
  *
  *   bench_floor DIRECTORY PORT PARTITIONS sync|nosync [FOLLOWER_PORT...]
  *
  * Each connection has a blocking thread. The requests that one read returns are passed on to the
  * followers, which are copies of this program, and then written and synced together. Every topic
- * name means the same topic, and only one client may run at a time. With `sync`, the client must
- * write to all partitions in each round. Any error aborts the program.
+ * name means the same topic, and only one client may run at a time. Any error aborts the program.
+ *
+ * With `nosync`, batches are appended to one file per partition. With `sync`, they cannot be
+ * fetched: a round is one O_DIRECT | O_DSYNC overwrite in a file that was written in advance. A
+ * client that sends one request per partition must then write to all partitions in each round.
  */
 #include <fcntl.h>
 #include <limits.h>
@@ -24,10 +27,20 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "common/wire/kafka_error.h"
 
-enum { PRODUCE = 0, FETCH = 1, METADATA = 3, FIND_COORDINATOR = 10, API_VERSIONS = 18 };
 enum {
-    PARTITIONS_MAX = 64,
+    PRODUCE = 0,
+    FETCH = 1,
+    METADATA = 3,
+    FIND_COORDINATOR = 10,
+    API_VERSIONS = 18,
+    INIT_PRODUCER_ID = 22
+};
+enum {
+    PARTITIONS_MAX = 100,
+    BLOCK_BYTES = 4096,
+    JOURNAL_BYTES = 8 << 20,
     FOLLOWERS_MAX = 2,
     FIRST_READ_BYTES = 256 << 10,
     INPUT_BYTES = 4 << 20
@@ -48,7 +61,9 @@ struct partition {
 struct connection {
     int fd;
     struct wire_out out;
-    uint64_t written_partitions;     /* A bit set of the partitions that need a sync. */
+    bool sends_whole_rounds; /* The Java producer puts all partitions into one request. */
+    int round_batches;
+    size_t round_bytes;              /* In server.round. */
     struct iovec unwritten[IOV_MAX]; /* Batches of unwritten_partition. */
     int unwritten_count;
     struct partition *unwritten_partition;
@@ -58,6 +73,9 @@ struct connection {
 static struct {
     int port, partition_count, follower_count;
     bool syncs;
+    int journal_fd;
+    size_t journal_position;
+    _Alignas(BLOCK_BYTES) uint8_t round[JOURNAL_BYTES];
     struct partition partitions[PARTITIONS_MAX];
     int followers[FOLLOWERS_MAX];
 } server;
@@ -74,9 +92,18 @@ static void put_api_versions(struct connection *c, int16_t version)
 {
     /* librdkafka enables a feature only if the range includes the version that introduced it. It
      * takes FindCoordinator as the sign of lz4 support. */
-    static const int16_t max_versions[][2] = {
-        {PRODUCE, 3}, {FETCH, 4}, {METADATA, 0}, {FIND_COORDINATOR, 0}, {API_VERSIONS, 3}};
+    static const int16_t max_versions[][2] = {{PRODUCE, 3},      {FETCH, 4},
+                                              {METADATA, 1},     {FIND_COORDINATOR, 0},
+                                              {API_VERSIONS, 3}, {INIT_PRODUCER_ID, 0}};
     size_t count = sizeof max_versions / sizeof *max_versions;
+    if (version > 3) { /* The client then retries with the version in this response (KIP-511). */
+        wire_put_i16(&c->out, KAFKA_UNSUPPORTED_VERSION);
+        wire_put_i32(&c->out, 1);
+        wire_put_i16(&c->out, API_VERSIONS);
+        wire_put_i16(&c->out, 0);
+        wire_put_i16(&c->out, 3);
+        return;
+    }
     ASSERT(version == 3);
     wire_put_i16(&c->out, 0);
     wire_put_uvarint(&c->out, count + 1);
@@ -112,9 +139,12 @@ static void put_metadata(struct connection *c, struct wire_in *in)
     wire_put_i16(&c->out, 9);
     wire_put_raw(&c->out, "127.0.0.1", 9);
     wire_put_i32(&c->out, server.port);
+    wire_put_i16(&c->out, -1);      /* rack */
+    wire_put_i32(&c->out, NODE_ID); /* controller */
     for (int32_t topics = echo_i32(c, in); topics > 0; topics--) {
         wire_put_i16(&c->out, 0);
         echo_string(c, in);
+        wire_put_i8(&c->out, 0); /* internal */
         wire_put_i32(&c->out, server.partition_count);
         for (int i = 0; i < server.partition_count; i++) {
             wire_put_i16(&c->out, 0);
@@ -125,16 +155,22 @@ static void put_metadata(struct connection *c, struct wire_in *in)
     }
 }
 
-/* Copies the only topic and partition of a request to the response, and adds the error code. */
-static int32_t echo_partition(struct connection *c, struct wire_in *in)
+/* Copies the only topic of a request to the response, and returns its number of partitions. */
+static int32_t echo_topic(struct connection *c, struct wire_in *in)
 {
     int32_t topics = echo_i32(c, in);
+    ASSERT(topics == 1);
     echo_string(c, in);
-    int32_t partitions = echo_i32(c, in);
+    return echo_i32(c, in);
+}
+
+/* Copies a partition's index to the response, and adds the error code. */
+static struct partition *echo_partition(struct connection *c, struct wire_in *in)
+{
     int32_t index = echo_i32(c, in);
-    ASSERT(topics == 1 && partitions == 1 && index >= 0 && index < server.partition_count);
+    ASSERT(index >= 0 && index < server.partition_count);
     wire_put_i16(&c->out, 0);
-    return index;
+    return &server.partitions[index];
 }
 
 /* Gathers writes and preallocates large files, as the broker does. */
@@ -157,29 +193,49 @@ static void write_batches(struct connection *c)
     c->unwritten_count = 0;
 }
 
-static void handle_produce(struct connection *c, struct wire_in *in)
+static void append_batch(struct connection *c, struct wire_in *in)
 {
-    wire_get_raw(in, 8); /* null transactional id, acks and timeout */
-    int32_t index = echo_partition(c, in);
-    struct partition *p = &server.partitions[index];
+    struct partition *p = echo_partition(c, in);
     int32_t size = wire_get_i32(in);
-    uint8_t *data = c->input + (in->at - c->input);
+    uint8_t *data = c->input + ((const uint8_t *)wire_get_raw(in, (size_t)size) - c->input);
     struct batch batch;
     require(batch_parse(data, (size_t)size, &batch, NULL) == ERR_NONE &&
             batch_crc_ok(data, &batch));
     batch_set_base_offset(data, p->end.offset);
-    if (p != c->unwritten_partition || c->unwritten_count == IOV_MAX) {
-        write_batches(c);
+    if (server.syncs) {
+        ASSERT(c->round_bytes + (size_t)size <= JOURNAL_BYTES);
+        memcpy(server.round + c->round_bytes, data, (size_t)size);
+        c->round_bytes += (size_t)size;
+        c->round_batches++;
+    } else {
+        if (p != c->unwritten_partition || c->unwritten_count == IOV_MAX) {
+            write_batches(c);
+        }
+        c->unwritten_partition = p;
+        c->unwritten[c->unwritten_count++] = (struct iovec){data, (size_t)size};
     }
-    c->unwritten_partition = p;
-    c->unwritten[c->unwritten_count++] = (struct iovec){data, (size_t)size};
     wire_put_i64(&c->out, p->end.offset);
     wire_put_i64(&c->out, -1); /* log append time */
-    wire_put_i32(&c->out, 0);  /* throttle time */
     p->end.offset += batch.records_count;
     p->end.byte += size;
     *MEM_PUSH(p->batch_ends, p->batch_count, p->batch_capacity) = p->end;
-    c->written_partitions |= UINT64_C(1) << index;
+}
+
+static void handle_produce(struct connection *c, struct wire_in *in)
+{
+    wire_get_raw(in, 8); /* null transactional id, acks and timeout */
+    for (int32_t partitions = echo_topic(c, in); partitions > 0; partitions--) {
+        append_batch(c, in);
+    }
+    wire_put_i32(&c->out, 0); /* throttle time */
+}
+
+static void put_producer_id(struct connection *c)
+{
+    wire_put_i32(&c->out, 0); /* throttle time */
+    wire_put_i16(&c->out, 0);
+    wire_put_i64(&c->out, 1);
+    wire_put_i16(&c->out, 0); /* epoch */
 }
 
 /* Sends the response itself. A fetch at the end of the partition gets no response. */
@@ -187,7 +243,9 @@ static void handle_fetch(struct connection *c, struct wire_in *in)
 {
     wire_get_raw(in, 17); /* replica id, wait time, size limits and isolation level */
     wire_put_i32(&c->out, 0);
-    const struct partition *p = &server.partitions[echo_partition(c, in)];
+    int32_t partitions = echo_topic(c, in);
+    ASSERT(partitions == 1 && !server.syncs);
+    const struct partition *p = echo_partition(c, in);
     int64_t offset = wire_get_i64(in);
     int32_t max_bytes = wire_get_i32(in);
     off_t from = 0, to = 0;
@@ -224,8 +282,11 @@ static void handle_request(struct connection *c, struct wire_in in)
         handle_produce(c, &in);
     } else if (header.api_key == METADATA) {
         put_metadata(c, &in);
+    } else if (header.api_key == INIT_PRODUCER_ID) {
+        put_producer_id(c);
     } else {
         ASSERT(header.api_key == API_VERSIONS);
+        c->sends_whole_rounds |= header.api_version > 3;
         put_api_versions(c, header.api_version);
     }
     wire_patch_i32(&c->out, start, (int32_t)(c->out.bytes.size - start - 4));
@@ -258,10 +319,15 @@ static ssize_t receive_frames(struct connection *c)
     return size;
 }
 
-static void sync_partitions(uint64_t partitions)
+static void write_journal(size_t size)
 {
-    int fd = server.partitions[__builtin_ctzll(partitions)].fd;
-    require((__builtin_popcountll(partitions) == 1 ? fdatasync(fd) : syncfs(fd)) == 0);
+    size = (size + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+    if (server.journal_position + size > JOURNAL_BYTES) {
+        server.journal_position = 0;
+    }
+    require(pwrite(server.journal_fd, server.round, size, (off_t)server.journal_position) ==
+            (ssize_t)size);
+    server.journal_position += size;
 }
 
 static void *serve_connection(void *ctx)
@@ -279,15 +345,15 @@ static void *serve_connection(void *ctx)
             handle_request(c, wire_in_of(wire_get_raw(&in, frame_bytes), frame_bytes));
         }
         write_batches(c);
-        /* The client sends one request per partition, so one sync can cover a whole round. */
-        bool needs_sync = server.syncs && c->written_partitions != 0;
-        if (needs_sync && __builtin_popcountll(c->written_partitions) < server.partition_count) {
+        /* librdkafka sends one request per partition, so one sync can cover a whole round. */
+        bool needs_sync = c->round_batches > 0;
+        if (needs_sync && !c->sends_whole_rounds && c->round_batches < server.partition_count) {
             ASSERT(server.follower_count == 0);
             pthread_mutex_unlock(&lock);
             continue;
         }
         if (needs_sync) {
-            sync_partitions(c->written_partitions);
+            write_journal(c->round_bytes);
         }
         /* A follower's responses have the same size as the leader's. */
         for (int i = 0; i < server.follower_count; i++) {
@@ -297,7 +363,8 @@ static void *serve_connection(void *ctx)
         if (c->out.bytes.size > 0) {
             send(c->fd, c->out.bytes.data, c->out.bytes.size, MSG_NOSIGNAL);
         }
-        c->out.bytes.size = c->written_partitions = 0;
+        c->out.bytes.size = c->round_bytes = 0;
+        c->round_batches = 0;
     }
     close(c->fd);
     wire_out_free(&c->out);
@@ -325,7 +392,12 @@ int main(int argc, char **argv)
     server.partition_count = (int)strtol(argv[3], NULL, 10);
     server.syncs = strcmp(argv[4], "sync") == 0;
     ASSERT(server.partition_count <= PARTITIONS_MAX);
-    for (int i = 0; i < server.partition_count; i++) {
+    if (server.syncs) {
+        server.journal_fd = open(argv[2], O_WRONLY | O_CREAT | O_EXCL | O_DIRECT | O_DSYNC, 0600);
+        require(server.journal_fd >= 0);
+        write_journal(JOURNAL_BYTES);
+    }
+    for (int i = 0; !server.syncs && i < server.partition_count; i++) {
         char name[32];
         snprintf(name, sizeof name, "%d-%d", server.port, i);
         server.partitions[i].fd = open(name, O_RDWR | O_CREAT | O_EXCL, 0600);

@@ -35,7 +35,7 @@ def save(rows, draw, path):
     page = figure.Figure(figsize=(4.5 * len(rows), 3.2), layout='constrained')
     for axes, row in zip(page.subplots(1, len(rows), squeeze=False)[0], rows):
         draw(axes, row)
-        axes.set_title(row['title'])
+        axes.set_title('%s\n(%s)' % (row['title'], row['file_system']))
         axes.minorticks_off()
         axes.grid(alpha=0.3)
         axes.legend(frameon=False)

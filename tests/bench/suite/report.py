@@ -45,32 +45,41 @@ def format_ratios(numerators, denominators):
     return '%.2f (%.2f to %.2f)' % (statistics.median(ratios), ratios[len(ratios) // 4], ratios[-1 - len(ratios) // 4])
 
 
-def markdown(header, rows):
-    return ''.join('| %s |\n' % ' | '.join(cells) for cells in [header, ['---'] * len(header), *rows])
+def markdown(rows):
+    """Each row is {column: text}, and may lack columns."""
+    header = list(dict.fromkeys(column for row in sorted(rows, key=len, reverse=True) for column in row))
+    lines = [header, ['---'] * len(header), *([row.get(column, '') for column in header] for row in rows)]
+    return ''.join('| %s |\n' % ' | '.join(cells) for cells in lines)
+
+
+def verdict(target, is_met, floor_ratio):
+    return '%g: %s' % (target, 'met' if is_met else 'near the floor' if floor_ratio <= FLOOR_MARGIN else 'missed')
 
 
 def comparison_cells(row):
     samples = row['samples']
-    cells = {'Workload': row['title'], 'Unit': row['unit'], **{name: format_median(values) for name, values in samples.items()}}
+    cells = {'Workload': row['title'], 'File system': row['file_system'], 'Unit': row['unit'], **{name: format_median(values) for name, values in samples.items()}}
     floor_ratio = statistics.median(paired_ratios(samples['Barnabas'], samples['Floor']))
     cells['Barnabas / floor'] = '%.2f' % floor_ratio
     if 'Baseline' in samples:
         cells['Barnabas / baseline'] = format_ratios(samples['Barnabas'], samples['Baseline'])
+    if 'Baseline' in samples and row['baseline_target']:
+        limit = 1 / row['baseline_target']
+        cells['At most'] = verdict(limit, statistics.median(paired_ratios(samples['Barnabas'], samples['Baseline'])) <= limit, floor_ratio)
     if 'Kafka' in samples:
         ratios = paired_ratios(samples['Kafka'], samples['Barnabas'])
         ratio = statistics.median(ratios)
         cells['Kafka / Barnabas'] = '%.2f (%.1f to %.1f)' % (ratio, min(ratios), max(ratios))
-        cells['Target'] = '' if row['target'] is None else '%g: %s' % (
-            row['target'], 'met' if ratio >= row['target'] else 'near the floor' if floor_ratio <= FLOOR_MARGIN else 'missed')
+        cells['Target'] = '' if row['target'] is None else verdict(row['target'], ratio >= row['target'], floor_ratio)
     return cells
 
 
 def ratio_cells(row):
-    return {'Measurement': row['title'], 'Unit': row['unit'], 'Cost': format_median(row['samples']),
+    return {'Measurement': row['title'], 'File system': row['file_system'], 'Unit': row['unit'], 'Cost': format_median(row['samples']),
             'Reference': format_median(row['reference']), 'Ratio': '%.2f' % row['ratio'],
-            'At most': '%g: %s' % (row['limit'], 'met' if row['ratio'] <= row['limit'] else 'missed')}
+            'At most': '' if row['limit'] is None else '%g: %s' % (row['limit'], 'met' if row['ratio'] <= row['limit'] else 'missed')}
 
 
 def tables(rows):
     groups = [[cells(row) for row in rows if row['kind'] == kind] for kind, cells in (('comparison', comparison_cells), ('ratio', ratio_cells))]
-    return '\n'.join(markdown(list(group[0]), [cells.values() for cells in group]) for group in groups if group)
+    return '\n'.join(markdown(group) for group in groups if group)

@@ -1,9 +1,12 @@
 """Starts the systems that the suite compares, creates topics on them, and reads their CPU time."""
+import atexit
 import contextlib
+import functools
 import glob
 import itertools
 import mmap
 import os
+import socket
 import struct
 import subprocess
 import sys
@@ -13,6 +16,7 @@ import time
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '..', name) for name in ('console', 'integration')]
 import apache_kafka_fixture  # noqa: E402
 import cluster_fixture  # noqa: E402
+import disk_image_fixture  # noqa: E402, F401
 from cluster_fixture import read, wait_for  # noqa: E402
 from kafka_client import Conn, text  # noqa: E402
 from record_batch_builder import batch  # noqa: E402
@@ -52,6 +56,47 @@ def run_client(address, mode, topic, partitions, count, record_bytes, *settings)
     command = [PROGRAMS + '/bench_client', mode, topic, partitions, count, record_bytes,
                'bootstrap.servers=' + address, 'socket.nagle.disable=true', *settings]
     return sorted(map(float, subprocess.check_output(list(map(str, command)), timeout=600).split()))
+
+
+def run_bare_client(address, topic, partitions, count, record_bytes):
+    """Like bench_client's mode `rounds`, with the same requests. It encodes them in advance and has no threads, so it
+    adds only its system calls to the latency.
+    """
+    record, latencies = batch(1, record_bytes), []
+    header = struct.pack('>hhihhhii', 0, 3, 1, -1, -1, -1, 30000, 1) + text(topic)
+    frames = [header + struct.pack('>iii', 1, index, len(record)) + record for index in range(partitions)]
+    frames = [struct.pack('>i', len(frame)) + frame for frame in frames]
+    response = struct.Struct('>%dxh20x' % (20 + len(text(topic))))  # Only the error code is read.
+    with Conn(address) as conn:
+        conn.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        conn.sock.settimeout(None)  # Python implements a timeout with a further system call.
+        conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO, struct.pack('ll', 60, 0))
+        for _ in range(count):
+            start_ns = time.perf_counter_ns()
+            for frame in frames:
+                conn.sock.sendall(frame)
+            responses = conn.sock.recv(response.size * partitions, socket.MSG_WAITALL)
+            latencies.append((time.perf_counter_ns() - start_ns) / 1000)
+            assert list(response.iter_unpack(responses)) == [(0,)] * partitions, 'a record was not acknowledged'
+    return sorted(latencies)
+
+
+@functools.cache
+def java_producer():
+    process = subprocess.Popen(['java', '-XX:+UseSerialGC', '-Xms700m', '-Xmn500m', '-XX:+AlwaysPreTouch', '-XX:TieredStopAtLevel=1',
+                                '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
+                                '-cp', os.environ['APACHE_KAFKA_JARS'] + '/*', os.path.dirname(__file__) + '/RateProducer.java'],
+                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    atexit.register(process.kill)
+    return process
+
+
+def run_java_client(address, topic, count, record_bytes, rate):
+    """Runs RateProducer.java once and returns the latencies, sorted, in microseconds."""
+    print(address, topic, count, record_bytes, rate, file=java_producer().stdin, flush=True)
+    latencies = sorted(map(float, java_producer().stdout.readline().split()))
+    assert len(latencies) == count, 'the Java producer failed'
+    return latencies
 
 
 class BrokerCluster:
