@@ -97,6 +97,7 @@ enum env_worker {
     ENV_WORKER_HTTP,      /* downloads, which can block for seconds */
     ENV_WORKER_LIFECYCLE, /* creation, truncation and closing of partition logs */
     ENV_WORKER_CLIENT,    /* long computations for clients; see struct client_job */
+    ENV_WORKER_JOURNAL,   /* commits through the write-ahead journal */
     ENV_WORKERS
 };
 
@@ -144,8 +145,14 @@ enum env_open_flags {
     /* Reads come from the disk and leave the page cache as it is (O_DIRECT). They need no
      * alignment. A file system without O_DIRECT returns cached pages where it has them. The handle
      * is read-only, may repeat bytes of its previous read, and serves one job at a time. */
-    ENV_OPEN_DIRECT = 1 << 4
+    ENV_OPEN_DIRECT = 1 << 4,
+    /* Each write is durable when it returns (O_DSYNC), and bypasses the page cache if the file
+     * system allows that. A write has one buffer, and its position and size are multiples of
+     * ENV_BLOCK_BYTES. Requires ENV_OPEN_WRITE. The handle must not be read. */
+    ENV_OPEN_SYNC_WRITES = 1 << 5
 };
+
+enum { ENV_BLOCK_BYTES = 4096 };
 
 struct env_iov {
     const uint8_t *data;

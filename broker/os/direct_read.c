@@ -24,7 +24,7 @@ struct os_direct_reader {
     uint8_t space[];
 };
 
-static bool set_direct(int fd, bool direct)
+bool os_set_direct(int fd, bool direct)
 {
     int flags = fcntl(fd, F_GETFL);
     return flags >= 0 && fcntl(fd, F_SETFL, direct ? flags | O_DIRECT : flags & ~O_DIRECT) == 0;
@@ -33,7 +33,7 @@ static bool set_direct(int fd, bool direct)
 struct os_direct_reader *os_direct_reader_new(int fd)
 {
     struct os_direct_reader *reader = mem_alloc(sizeof *reader + REQUEST_BYTES + ALIGNMENT);
-    *reader = (struct os_direct_reader){.supported = set_direct(fd, true)};
+    *reader = (struct os_direct_reader){.supported = os_set_direct(fd, true)};
     reader->buffer = reader->space + (-(uintptr_t)reader->space & (ALIGNMENT - 1U));
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM); /* The fallback must not read ahead. */
     return reader;
@@ -45,7 +45,7 @@ static ssize_t read_aligned(struct os_direct_reader *reader, const struct env_fi
     int fd = os_file_fd(file);
     if (reader->supported) {
         ssize_t n = pread(fd, reader->buffer, size, reader->at);
-        if (n >= 0 || errno != EINVAL || !set_direct(fd, false)) {
+        if (n >= 0 || errno != EINVAL || !os_set_direct(fd, false)) {
             return n;
         }
         reader->supported = false;

@@ -36,6 +36,7 @@ struct os_file {
     struct os *os;
     struct env_job close; /* Closes a deleted file on a worker thread. */
     int fd;
+    bool syncs_writes; /* ENV_OPEN_SYNC_WRITES */
     struct os_page_loads *loads;
     _Atomic int64_t written_end; /* The end and the monotonic start time of the latest write. */
     _Atomic int64_t written_us;
@@ -157,6 +158,7 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     open_flags |= flags & ENV_OPEN_CREATE ? O_CREAT : 0;
     open_flags |= flags & ENV_OPEN_TRUNCATE ? O_TRUNC : 0;
     open_flags |= flags & ENV_OPEN_EXCLUSIVE ? O_EXCL : 0;
+    open_flags |= flags & ENV_OPEN_SYNC_WRITES ? O_DSYNC : 0;
     int fd = open_with_retry(path, open_flags);
     if (fd < 0) {
         return errno_error(text, flags & ENV_OPEN_CREATE ? "create" : "open", path);
@@ -177,6 +179,10 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     f->os = os;
     atomic_fetch_add(&os->open_files, 1);
     f->fd = fd;
+    f->syncs_writes = (flags & ENV_OPEN_SYNC_WRITES) != 0;
+    if (f->syncs_writes) {
+        (void)os_set_direct(fd, true); /* Without O_DIRECT, the writes are only slower. */
+    }
     f->loads = &os->page_loads[st.st_ino % OS_PAGE_LOAD_SLOTS];
     atomic_init(&f->written_end, 0);
     atomic_init(&f->written_us, 0);
@@ -248,11 +254,33 @@ static enum err write_all(const struct os_file *f, struct iovec *iov, int count,
     return ERR_NONE;
 }
 
+/* O_DIRECT needs aligned memory. A disk with larger blocks rejects the write with EINVAL. */
+static enum err write_synced(const struct os_file *f, const struct env_iov *iov, int64_t at,
+                             struct err_text *text)
+{
+    ASSERT(at % ENV_BLOCK_BYTES == 0 && iov->size % ENV_BLOCK_BYTES == 0);
+    uint8_t *space = mem_alloc(iov->size + ENV_BLOCK_BYTES);
+    struct iovec aligned = {space + (-(uintptr_t)space & (ENV_BLOCK_BYTES - 1U)), iov->size};
+    memcpy(aligned.iov_base, iov->data, iov->size);
+    int64_t start_us = env_stopwatch_us(&f->os->env);
+    enum err e = write_all(f, &aligned, 1, &at, text);
+    if (e != ERR_NONE && errno == EINVAL && os_set_direct(f->fd, false)) {
+        e = write_all(f, &aligned, 1, &at, text);
+    }
+    os_sync_record_duration(f->os, start_us);
+    mem_free(space);
+    return e;
+}
+
 static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                          int iov_count, int64_t at, struct err_text *text)
 {
     (void)fs;
     struct os_file *f = os_file(file);
+    if (f->syncs_writes) {
+        ASSERT(iov_count == 1);
+        return write_synced(f, iov, at, text);
+    }
     /* A write that starts inside an evicted page reads the rest of that page from the disk. The
      * test costs a system call, so it is left out for a page that has only just been written. */
     int64_t now_us = os_monotonic_us();

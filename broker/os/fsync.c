@@ -74,8 +74,10 @@ static struct sync_target target_of(enum sync_kind kind, const struct stat *st)
         .kind = kind, .device = st->st_dev, .inode = kind == SYNC_FILE_SYSTEM ? 0 : st->st_ino};
 }
 
-static void record_duration(struct os_syncs *syncs, int64_t duration_us)
+void os_sync_record_duration(struct os *os, int64_t start_us)
 {
+    struct os_syncs *syncs = &os->syncs;
+    int64_t duration_us = env_stopwatch_us(&os->env) - start_us;
     pthread_mutex_lock(&syncs->lock);
     histogram_record(&syncs->durations, duration_us);
     pthread_mutex_unlock(&syncs->lock);
@@ -109,7 +111,7 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
         err_set(text, "%s %s: %s", methods[kind].verb, path, strerror(errnum));
         result = err_from_errno(errnum);
     }
-    record_duration(&os->syncs, env_stopwatch_us(&os->env) - start_us);
+    os_sync_record_duration(os, start_us);
     return sync_tracker_end(&os->syncs.tracker, fs, &call, result, path, text);
 }
 

@@ -196,6 +196,8 @@ struct os_page_loads *os_file_page_loads(const struct env_file *file);
 
 void os_syncs_init(struct os *os);
 void os_syncs_fini(struct os *os);
+/* Adds a sync that began at start_us (env_stopwatch_us) and has just ended to the metrics. */
+void os_sync_record_duration(struct os *os, int64_t start_us);
 /* Syncs `fd` or its file system, with the guarantees in env.h. `path` is for the error text. */
 enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *path,
                  struct err_text *text);
@@ -213,6 +215,8 @@ void os_page_load_end(struct os_page_loads *loads);
 
 /* Switches `fd` to O_DIRECT if possible. Free the result with mem_free(). */
 struct os_direct_reader *os_direct_reader_new(int fd);
+/* Sets or clears O_DIRECT. Returns false if the file system does not support it. */
+bool os_set_direct(int fd, bool direct);
 /* Like pread(), with no alignment requirements. */
 ssize_t os_direct_read(struct os_direct_reader *reader, const struct env_file *file, void *to,
                        size_t size, int64_t at);

@@ -60,6 +60,7 @@ static const struct {
     [ENV_WORKER_LIFECYCLE] = {"logs", 2, 0, 0},
     /* One client can keep these threads busy, so they give way to the event loop and the disks. */
     [ENV_WORKER_CLIENT] = {"client", 0, 0, 10},
+    [ENV_WORKER_JOURNAL] = {"wal", 1, 700, 0},
     [OS_POOL_TLS] = {"tls", 0, 0, 0},
 };
 

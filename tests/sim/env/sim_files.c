@@ -178,6 +178,7 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
                               .generation = disk->generation,
                               .writable = (flags & ENV_OPEN_WRITE) != 0,
                               .direct = (flags & ENV_OPEN_DIRECT) != 0,
+                              .syncs_writes = (flags & ENV_OPEN_SYNC_WRITES) != 0,
                               .path = mem_strdup(path),
                               .mount = sim_inode_ref(dir),
                               .error_cursor = sim_errors_sample(&inode->errors),
@@ -288,7 +289,8 @@ static enum err fs_write(struct env_fs *fs, struct env_file *base, const struct 
         return e != ERR_NONE ? e : fail(SIM_WRITE, file->path, ENOSPC, text);
     }
     write_some(inode, iov, iov_count, at, size);
-    return ERR_NONE;
+    ASSERT(!file->syncs_writes || (at % ENV_BLOCK_BYTES == 0 && size % ENV_BLOCK_BYTES == 0));
+    return file->syncs_writes ? sim_sync_data(fs, base, text) : ERR_NONE;
 }
 
 static void fs_evict(struct env_file *base)

@@ -152,6 +152,7 @@ struct sim_file {
     uint64_t generation;
     bool writable;
     bool direct;
+    bool syncs_writes;
     char *path;
     /* The file's parent directory, which a simulated syncfs treats as the mount point. */
     struct sim_inode *mount;
