@@ -100,13 +100,18 @@ const struct setting_def table_server[] = {
          "The level of detail at which the broker records metrics: INFO, DEBUG or TRACE."),
     NUMBER("metrics.sample.window.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
            "The length of each sample window over which the broker computes a metric."),
+    NUMBER("network.threads.min.load.percent", INT, "80", 0, 100, "", IMPLEMENTED,
+           OURS | UNLISTED | CLUSTER,
+           "Connections move to the network threads when the event loop uses more than this share "
+           "of a core, and return when the whole process uses less than three quarters of it. With "
+           "0 they always use the threads, and with 100 never."),
     NUMBER("num.io.threads", INT, "8", 1, INT32_MAX, "", IGNORED, CLUSTER,
            "The number of request handler threads, which Barnabas does not have. Its event loop "
            "processes requests, and each log directory has its own disk threads."),
     NUMBER("num.network.threads", INT, "3", 0, INT32_MAX, "", IMPLEMENTED, CLUSTER | LISTENER,
-           "The number of threads for socket I/O, TLS and record validation. With 0, or if this is "
-           "not set and only one or two cores are usable, the event loop does that work. A change "
-           "applies to new connections."),
+           "The number of threads that take over socket I/O, TLS and record validation while the "
+           "event loop is busy. With 0, or if this is not set and only one or two cores are "
+           "usable, the event loop always does that work. A change applies to new connections."),
     NUMBER("producer.purgatory.purge.interval.requests", INT, "1000", 0, 0, "", IGNORED, 0,
            "The number of requests after which the broker purges completed entries from the "
            "purgatory of delayed Produce requests."),

@@ -7,6 +7,14 @@ int env_usable_cores(const struct env *env)
     return env->ops->offload != NULL ? env->ops->offload->usable_cores(env) : 0;
 }
 
+void env_set_offload_threshold(struct env *env, int percent)
+{
+    ASSERT(percent >= 0 && percent <= 100);
+    if (env->ops->offload != NULL) {
+        env->ops->offload->set_threshold(env, percent);
+    }
+}
+
 void env_conn_offload(struct env *env, env_conn conn, const struct env_offload *offload)
 {
     ASSERT(offload->thread_count > 0);

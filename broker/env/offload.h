@@ -1,4 +1,5 @@
-/* Moves the socket I/O and TLS of established connections to network threads.
+/* Moves the socket I/O and TLS of established connections to network threads while the event loop
+ * is busy (broker/os/loop_load.h), and back afterwards.
  *
  * A connection starts on the event loop, and behaves as env.h describes wherever it runs: its
  * callbacks stay on the event loop. A network thread reads a limited amount ahead of them. */
@@ -22,16 +23,22 @@ typedef void (*env_frame_inspector)(const struct env *env, struct buf *frame, in
 /* Returns the number of cores that the CPU affinity and the cgroup's quota allow at startup. The
  * simulator returns 0. */
 int env_usable_cores(const struct env *env);
-/* Moves the connection as soon as its output queue is empty. Later calls have no effect. The
+/* Sets the share of a core, from 0 to 100 percent, above which the event loop is busy. With 0, the
+ * initial value, it always is, and with 100 it never is. A change discards the measured load. */
+void env_set_offload_threshold(struct env *env, int percent);
+/* Allows the connection to move. It does so if the event loop is busy during this call or when a
+ * later frame arrives, as soon as its output queue is empty. It returns between two frames. The
  * connection stays on the event loop in the simulator, or if no thread can be started. */
 void env_conn_offload(struct env *env, env_conn conn, const struct env_offload *offload);
-/* Sets the inspector of an offloaded connection, or removes it if `inspect` is NULL. Frames that
- * have been read ahead are not affected, so no frame is certain to be inspected. */
+/* Sets the inspector that runs while the connection is on a thread, or removes it if `inspect` is
+ * NULL. Frames that have been read ahead are not affected, so no frame is certain to be inspected.
+ */
 void env_conn_set_inspector(struct env *env, env_conn conn, env_frame_inspector inspect,
                             int argument);
 
 struct env_offload_ops {
     int (*usable_cores)(const struct env *env);
+    void (*set_threshold)(struct env *env, int percent);
     void (*offload)(struct env *env, env_conn conn, const struct env_offload *offload);
     void (*set_inspector)(struct env *env, env_conn conn, env_frame_inspector inspect,
                           int argument);

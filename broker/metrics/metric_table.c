@@ -24,6 +24,9 @@ const struct metric_def metric_table[METRICS] = {
                            "Turns that took over 100 ms of CPU time. The log names the API and the "
                            "principal.",
                            NULL},
+    [METRIC_OFFLOADED_CONNECTIONS] =
+        {"barnabas_network_thread_connections", "gauge", "",
+         "Connections on network threads. They move there while the event loop is busy.", NULL},
     [METRIC_SCRAPE_SLICE] = {"barnabas_scrape_longest_slice_seconds", "gauge", "clock",
                              "The longest time for which this scrape held the event loop, as "
                              "elapsed time and as CPU time.",

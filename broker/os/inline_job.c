@@ -85,9 +85,15 @@ static bool start_standby(struct os *os)
     return true;
 }
 
+bool os_inline_is_enabled(const struct os *os)
+{
+    /* While the event loop limits the throughput, its time is worth more than a hand-off costs. */
+    return os->inline_jobs && !os_network_is_offloading(os);
+}
+
 bool os_inline_offer(struct os *os, struct env_job *job)
 {
-    if (!os->inline_jobs || os->stopping || os->inline_job != NULL ||
+    if (!os_inline_is_enabled(os) || os->stopping || os->inline_job != NULL ||
         os->standby.state != STANDBY_IDLE || (!os->standby.started && !start_standby(os))) {
         return false;
     }

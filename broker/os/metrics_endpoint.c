@@ -30,6 +30,7 @@ static void add_os_samples(struct metrics_endpoint *endpoint, struct samples *ou
     samples_add_histogram(out, METRIC_TURN_CPU, NULL, &os->turns.durations);
     samples_add_real(out, METRIC_LONGEST_TURN, NULL, (double)os->turns.longest_us / 1e6);
     samples_add(out, METRIC_LONG_TURNS, NULL, os->turns.long_count);
+    samples_add(out, METRIC_OFFLOADED_CONNECTIONS, NULL, (int64_t)os_network_offloaded_count(os));
     samples_add(out, METRIC_START_TIME, NULL, endpoint->started_wall_ms / 1000);
     os_tls_add_samples(os, out);
 }

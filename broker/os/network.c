@@ -95,6 +95,7 @@ static void on_frame(void *ctx, struct net_conn *net, struct buf *frame)
         return;
     }
     os_update_clock(conn->os);
+    os_conn_offload_if_busy(conn);
     conn->events->frame(conn->ctx, conn->handle, frame);
 }
 
@@ -141,6 +142,21 @@ static const struct net_conn_events net_events = {.connected = on_connected,
                                                   .partial_frame = on_partial_frame,
                                                   .drained = on_drained,
                                                   .closed = on_closed};
+
+bool os_conn_attach(struct os_conn *conn, struct net_conn *net)
+{
+    struct os *os = conn->os;
+    env_conn handle = conn->handle;
+    conn->offloaded = NULL;
+    conn->net = net;
+    net_conn_attach(os->net, net, &net_events, conn);
+    if (os_conn_find(os, handle) == NULL) {
+        return false;
+    }
+    net_conn_set_max_frame(net, conn->max_frame_bytes);
+    net_conn_pause(net, conn->paused);
+    return true;
+}
 
 static bool can_accept(void *ctx)
 {
@@ -277,8 +293,7 @@ void os_conn_pause(struct env *env, env_conn handle, bool paused)
     conn->paused = paused;
     if (conn->offloaded != NULL) {
         offloaded_pause(conn->offloaded, paused);
-    }
-    if (conn->net != NULL) {
+    } else {
         net_conn_pause(conn->net, paused);
     }
 }

@@ -215,6 +215,15 @@ static void resume(struct offloaded_conn *conn, bool allocate_frame)
     }
 }
 
+static void answer_recall(struct offloaded_conn *conn)
+{
+    struct net_conn *net = conn->on_thread.net;
+    bool is_detached = net != NULL && conn->window_used_bytes == 0 && net_conn_try_detach(net);
+    ASSERT(!is_detached ||
+           (conn->on_thread.read_ahead_bytes == 0 && list_empty(&conn->on_thread.progress_node)));
+    add_event(conn->thread, EVENT_RECALLED, conn)->net = is_detached ? net : NULL;
+}
+
 static void close_conn(struct offloaded_conn *conn, bool flush_first)
 {
     struct net_conn *net = conn->on_thread.net;
@@ -246,6 +255,9 @@ static void on_command(void *ctx, struct list *node)
         break;
     case COMMAND_SET_INSPECTOR:
         conn->on_thread.inspector = command->inspector;
+        break;
+    case COMMAND_RECALL:
+        answer_recall(conn);
         break;
     case COMMAND_CLOSE:
         close_conn(conn, command->flush_first);

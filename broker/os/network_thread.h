@@ -6,12 +6,16 @@
  * A thread that may not read further pauses the connection and sets `awaits_resume` in its last
  * event. The event loop sends COMMAND_RESUME once the connection's owner has accepted that event.
  *
- * Every connection ends with COMMAND_CLOSE and then EVENT_RELEASED, so neither side can receive a
- * message about a connection that has been freed. */
+ * The thread answers COMMAND_RECALL at once with EVENT_RECALLED. It gives the connection up only if
+ * no input or output is in progress, so no frame and no memory charge changes sides. Meanwhile the
+ * event loop holds the connection's further commands, and then passes them to the side that has it.
+ *
+ * A connection leaves its thread by such a recall, or with COMMAND_CLOSE and then EVENT_RELEASED,
+ * so neither side can receive a message about a connection that has been freed. */
 #ifndef BROKER_OS_NETWORK_THREAD_H
 #define BROKER_OS_NETWORK_THREAD_H
 
-#include "broker/env/offload.h"
+#include "broker/os/loop_load.h"
 #include "broker/os/mailbox.h"
 #include "broker/os/os_internal.h"
 
@@ -28,6 +32,12 @@ struct network_threads {
     size_t capacity;
     size_t drained_count;
     int64_t retry_start_at_ms; /* After a failure, no thread is started before this time. */
+    struct loop_load load;
+    clockid_t main_thread_clock;
+    struct env_timer check_timer;
+    struct list conns; /* The open connections on threads, in the order for the next recall. */
+    size_t conn_count;
+    size_t recall_count; /* The recalls that have not been answered. */
 };
 
 struct network_thread {
@@ -50,11 +60,6 @@ struct network_thread {
     bool draining;
 };
 
-struct frame_inspector {
-    env_frame_inspector inspect; /* May be NULL. */
-    int argument;
-};
-
 struct offloaded_conn {
     struct network_thread *thread;
     _Atomic size_t queued_bytes;
@@ -65,7 +70,9 @@ struct offloaded_conn {
         struct os_conn *conn; /* NULL once the connection has been closed. */
         struct list inbox;    /* Input events that the owner has not accepted yet. */
         struct env_post deliver;
-        struct frame_inspector inspector;
+        struct list node; /* Entry in network_threads.conns. */
+        bool is_being_recalled;
+        struct list held_commands;
     } on_loop;
 
     struct {
@@ -85,6 +92,7 @@ enum network_command_kind {
     COMMAND_SEND,
     COMMAND_RESUME,
     COMMAND_SET_INSPECTOR,
+    COMMAND_RECALL,
     COMMAND_CLOSE,
     /* The remaining commands have no connection. */
     COMMAND_PREFETCH_DONE,
@@ -113,6 +121,7 @@ enum network_event_kind {
     EVENT_FRAME,
     EVENT_ENDED,
     EVENT_QUEUE_DRAINED,
+    EVENT_RECALLED,
     EVENT_RELEASED,
     /* The remaining events have no connection. */
     EVENT_PREFETCH,
@@ -135,6 +144,7 @@ struct network_event {
             enum err reason;
             char *why;
         } ended;
+        struct net_conn *net;        /* EVENT_RECALLED: NULL if the thread keeps the connection */
         struct os_file_range *range; /* EVENT_PREFETCH */
     };
 };

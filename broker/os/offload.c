@@ -1,13 +1,20 @@
 /* Implements broker/env/offload.h. This is the event loop's side of network_thread.h.
  *
  * A network thread reads ahead without knowing what the connection's owner will decide. Its input
- * therefore waits in an inbox, and the pause and the frame size limit are applied on delivery. */
+ * therefore waits in an inbox, and the pause and the frame size limit are applied on delivery.
+ *
+ * While connections are on the event loop, their frames trigger the measurement of its load, so an
+ * idle broker does not wake up for it. A timer takes over while connections are on threads. */
+#include <time.h>
+
 #include "broker/os/network_thread.h"
 #include "common/base/assert.h"
 #include "common/wire/frame.h"
 
 /* A thread's descriptors are its mailbox and libuv's epoll instance, eventfd and signal pipe. */
 enum { DESCRIPTORS_PER_THREAD = 5, START_RETRY_MS = 60 * 1000 };
+/* A returning connection costs the event loop several system calls, so few return at a time. */
+enum { CHECK_INTERVAL_MS = 100, RECALLS_PER_CHECK = 256 };
 
 static struct network_command *add_command(struct network_thread *thread,
                                            enum network_command_kind kind,
@@ -16,7 +23,8 @@ static struct network_command *add_command(struct network_thread *thread,
     struct network_command *command =
         mem_alloc(sizeof *command + (size_t)piece_count * sizeof command->pieces[0]);
     *command = (struct network_command){.kind = kind, .conn = conn, .piece_count = piece_count};
-    list_push(&thread->unsent_commands, &command->node);
+    bool is_held = conn != NULL && conn->on_loop.is_being_recalled;
+    list_push(is_held ? &conn->on_loop.held_commands : &thread->unsent_commands, &command->node);
     return command;
 }
 
@@ -108,6 +116,53 @@ static void add_to_inbox(struct offloaded_conn *conn, struct network_event *even
     deliver_inbox(&conn->on_loop.deliver);
 }
 
+/* Stops counting a connection that has been closed or has returned to the event loop. */
+static void remove_conn(struct offloaded_conn *conn)
+{
+    conn->on_loop.conn = NULL;
+    conn->thread->conn_count--;
+    conn->thread->all->conn_count--;
+    list_remove(&conn->on_loop.node);
+    env_post_cancel(&conn->thread->all->os->env, &conn->on_loop.deliver);
+}
+
+static void return_to_loop(struct offloaded_conn *conn, struct net_conn *net)
+{
+    ASSERT(list_empty(&conn->on_loop.inbox));
+    struct os_conn *owner = conn->on_loop.conn;
+    remove_conn(conn);
+    bool is_open = os_conn_attach(owner, net);
+    struct list *node;
+    while ((node = list_pop(&conn->on_loop.held_commands)) != NULL) {
+        struct network_command *command = CONTAINER_OF(node, struct network_command, node);
+        ASSERT(command->kind == COMMAND_SEND || command->kind == COMMAND_SET_INSPECTOR);
+        for (int i = 0; command->kind == COMMAND_SEND && i < command->piece_count; i++) {
+            if (is_open) {
+                net_send(net, &command->pieces[i], 1);
+            } else {
+                net_piece_free(&command->pieces[i]);
+            }
+        }
+        mem_free(command);
+    }
+    mem_free(conn);
+}
+
+static void on_recalled(struct offloaded_conn *conn, struct net_conn *net)
+{
+    conn->thread->all->recall_count--;
+    conn->on_loop.is_being_recalled = false;
+    if (net != NULL && conn->on_loop.conn != NULL) {
+        return_to_loop(conn, net);
+        return;
+    }
+    if (net != NULL) {
+        /* The owner has closed the connection meanwhile. The held commands complete that. */
+        add_conn_command(conn, COMMAND_ATTACH)->net = net;
+    }
+    list_splice(&conn->thread->unsent_commands, &conn->on_loop.held_commands);
+}
+
 static void on_event(void *ctx, struct list *node)
 {
     struct network_threads *all = ctx;
@@ -126,6 +181,9 @@ static void on_event(void *ctx, struct list *node)
         if (owner != NULL) {
             os_conn_notify_drained(owner);
         }
+        break;
+    case EVENT_RECALLED:
+        on_recalled(event->conn, event->net);
         break;
     case EVENT_RELEASED:
         mem_free(event->conn);
@@ -177,9 +235,7 @@ void offloaded_pause(struct offloaded_conn *conn, bool paused)
 
 void offloaded_close(struct offloaded_conn *conn, bool flush_first)
 {
-    conn->on_loop.conn = NULL;
-    conn->thread->conn_count--;
-    env_post_cancel(&conn->thread->all->os->env, &conn->on_loop.deliver);
+    remove_conn(conn);
     LIST_FOREACH(node, &conn->on_loop.inbox) {
         event_free(CONTAINER_OF(node, struct network_event, node));
     }
@@ -190,6 +246,9 @@ void offloaded_close(struct offloaded_conn *conn, bool flush_first)
 static void start_thread(struct network_threads *all)
 {
     struct os *os = all->os;
+    if (os->env.now_ms < all->retry_start_at_ms) {
+        return;
+    }
     struct network_thread *thread = NULL;
     int rc = all->events == NULL ? mailbox_open(&os->loop, on_event, all, &all->events) : 0;
     if (rc == 0) {
@@ -205,7 +264,6 @@ static void start_thread(struct network_threads *all)
     }
     *MEM_PUSH(all->items, all->count, all->capacity) = thread;
     os->env.conn_count += DESCRIPTORS_PER_THREAD;
-    os->inline_jobs = false; /* With cores to spare, the event loop is the resource to save. */
 }
 
 static struct network_thread *least_used_thread(const struct network_threads *all, size_t limit)
@@ -219,58 +277,134 @@ static struct network_thread *least_used_thread(const struct network_threads *al
     return best;
 }
 
+static int64_t cpu_clock_us(clockid_t clock)
+{
+    struct timespec used;
+    int rc = clock_gettime(clock, &used);
+    ASSERT(rc == 0);
+    return (int64_t)used.tv_sec * 1000000 + used.tv_nsec / 1000;
+}
+
+static struct loop_load_sample sample_load(const struct network_threads *all)
+{
+    return (struct loop_load_sample){.now_us = os_monotonic_us(),
+                                     .loop_cpu_us = cpu_clock_us(all->main_thread_clock),
+                                     .process_cpu_us = cpu_clock_us(CLOCK_PROCESS_CPUTIME_ID)};
+}
+
+static bool measure_is_busy(struct network_threads *all)
+{
+    if (loop_load_is_due(&all->load, all->os->env.callback_start_us)) {
+        loop_load_end_period(&all->load, sample_load(all));
+    }
+    return all->load.is_busy;
+}
+
+static void recall_conns(struct network_threads *all)
+{
+    for (size_t i = 0; i < all->conn_count && i < RECALLS_PER_CHECK; i++) {
+        struct list *node = list_pop(&all->conns);
+        list_push(&all->conns, node);
+        struct offloaded_conn *conn = CONTAINER_OF(node, struct offloaded_conn, on_loop.node);
+        /* Held output would keep the thread from reporting that earlier output has drained. */
+        if (!conn->on_loop.is_being_recalled && conn->queued_bytes == 0) {
+            add_conn_command(conn, COMMAND_RECALL);
+            conn->on_loop.is_being_recalled = true;
+            all->recall_count++;
+        }
+    }
+}
+
+static void schedule_check(struct network_threads *all)
+{
+    if (all->conn_count > 0 && all->load.threshold_percent > 0 &&
+        !env_timer_armed(&all->check_timer)) {
+        env_timer_after(&all->os->env, &all->check_timer, CHECK_INTERVAL_MS);
+    }
+}
+
+static void check_load(struct env_timer *timer)
+{
+    struct network_threads *all = CONTAINER_OF(timer, struct network_threads, check_timer);
+    if (!measure_is_busy(all)) {
+        recall_conns(all);
+    }
+    schedule_check(all);
+}
+
+static void set_threshold(struct env *env, int percent)
+{
+    struct network_threads *all = ((struct os *)env)->network_threads;
+    if (percent != all->load.threshold_percent) {
+        loop_load_init(&all->load, percent, sample_load(all));
+        check_load(&all->check_timer);
+    }
+}
+
 static void on_detached(void *ctx, struct net_conn *net)
 {
     struct os_conn *owner = ctx;
-    struct offloaded_conn *conn = owner->offloaded;
+    struct network_threads *all = owner->os->network_threads;
+    size_t limit = (size_t)owner->thread_count;
+    if (all->count < limit && least_used_thread(all, limit)->conn_count > 0) {
+        start_thread(all);
+    }
+    struct offloaded_conn *conn = mem_zalloc(sizeof *conn);
+    conn->thread = least_used_thread(all, limit);
+    conn->paused = owner->paused;
+    conn->on_loop.conn = owner;
+    list_init(&conn->on_loop.inbox);
+    list_init(&conn->on_loop.held_commands);
+    env_post_init(&conn->on_loop.deliver, deliver_inbox);
+    conn->on_thread.inspector = owner->inspector;
+    list_init(&conn->on_thread.progress_node);
+    conn->thread->conn_count++;
+    all->conn_count++;
+    list_push(&all->conns, &conn->on_loop.node);
+    owner->offloaded = conn;
     owner->net = NULL;
     owner->tls = NULL;
     net_conn_set_max_frame(net, owner->highest_max_frame_bytes);
     add_conn_command(conn, COMMAND_ATTACH)->net = net;
+    schedule_check(all);
+}
+
+void os_conn_offload_if_busy(struct os_conn *conn)
+{
+    struct network_threads *all = conn->os->network_threads;
+    if (conn->thread_count == 0 || !measure_is_busy(all)) {
+        return;
+    }
+    if (all->count == 0) {
+        start_thread(all);
+    }
+    if (all->count > 0) {
+        net_conn_detach(conn->net, on_detached);
+    }
 }
 
 static void offload(struct env *env, env_conn handle, const struct env_offload *options)
 {
     struct os *os = (struct os *)env;
-    struct network_threads *all = os->network_threads;
     struct os_conn *owner = os_conn_find(os, handle);
-    if (owner == NULL || owner->offloaded != NULL) {
-        return;
+    if (owner != NULL && owner->offloaded == NULL) {
+        os->network_threads->read_ahead_limit_bytes = options->read_ahead_bytes;
+        owner->thread_count = options->thread_count;
+        os_conn_offload_if_busy(owner);
     }
-    size_t limit = (size_t)options->thread_count;
-    struct network_thread *thread = least_used_thread(all, limit);
-    if ((thread == NULL || thread->conn_count > 0) && all->count < limit &&
-        env->now_ms >= all->retry_start_at_ms) {
-        start_thread(all);
-        thread = least_used_thread(all, limit);
-    }
-    if (thread == NULL) {
-        return;
-    }
-    all->read_ahead_limit_bytes = options->read_ahead_bytes;
-    thread->conn_count++;
-    struct offloaded_conn *conn = mem_zalloc(sizeof *conn);
-    conn->thread = thread;
-    conn->paused = owner->paused;
-    conn->on_loop.conn = owner;
-    list_init(&conn->on_loop.inbox);
-    env_post_init(&conn->on_loop.deliver, deliver_inbox);
-    list_init(&conn->on_thread.progress_node);
-    owner->offloaded = conn;
-    net_conn_detach(owner->net, on_detached);
 }
 
 static void set_inspector(struct env *env, env_conn handle, env_frame_inspector inspect,
                           int argument)
 {
-    const struct os_conn *owner = os_conn_find((struct os *)env, handle);
-    if (owner == NULL || owner->offloaded == NULL) {
+    struct os_conn *owner = os_conn_find((struct os *)env, handle);
+    if (owner == NULL ||
+        (owner->inspector.inspect == inspect && owner->inspector.argument == argument)) {
         return;
     }
-    struct frame_inspector *current = &owner->offloaded->on_loop.inspector;
-    if (current->inspect != inspect || current->argument != argument) {
-        *current = (struct frame_inspector){inspect, argument};
-        add_conn_command(owner->offloaded, COMMAND_SET_INSPECTOR)->inspector = *current;
+    owner->inspector = (struct frame_inspector){inspect, argument};
+    if (owner->offloaded != NULL) {
+        add_conn_command(owner->offloaded, COMMAND_SET_INSPECTOR)->inspector = owner->inspector;
     }
 }
 
@@ -279,15 +413,32 @@ static int usable_cores(const struct env *env)
     return ((const struct os *)env)->usable_cores;
 }
 
-const struct env_offload_ops os_offload_ops = {
-    .usable_cores = usable_cores, .offload = offload, .set_inspector = set_inspector};
+const struct env_offload_ops os_offload_ops = {.usable_cores = usable_cores,
+                                               .set_threshold = set_threshold,
+                                               .offload = offload,
+                                               .set_inspector = set_inspector};
+
+bool os_network_is_offloading(const struct os *os)
+{
+    return os->network_threads->conn_count > 0 && os->network_threads->load.is_busy;
+}
+
+size_t os_network_offloaded_count(const struct os *os)
+{
+    return os->network_threads->conn_count;
+}
 
 void os_network_init(struct os *os)
 {
     os->usable_cores = os_usable_cores();
     os->net = net_new(&os->loop, os->env.logger);
-    os->network_threads = mem_zalloc(sizeof *os->network_threads);
-    os->network_threads->os = os;
+    struct network_threads *all = os->network_threads = mem_zalloc(sizeof *all);
+    all->os = os;
+    all->check_timer.fire = check_load;
+    list_init(&all->conns);
+    int rc = pthread_getcpuclockid(pthread_self(), &all->main_thread_clock);
+    ASSERT(rc == 0);
+    loop_load_init(&all->load, 0, sample_load(all));
 }
 
 void os_network_flush(struct os *os)
@@ -308,19 +459,22 @@ static void broadcast(struct os *os, enum network_command_kind kind)
 
 bool os_network_drain(struct os *os)
 {
-    if (!os->closing_net) {
+    /* A recalled connection belongs to neither side, so neither could drain it. */
+    if (!os->closing_net && os->network_threads->recall_count == 0) {
         os->closing_net = true;
         os_conns_invalidate(os);
         net_drain(os->net, OS_DRAIN_MS);
         broadcast(os, COMMAND_DRAIN);
     }
     os_network_flush(os);
-    return net_drained(os->net) && os->network_threads->drained_count == os->network_threads->count;
+    return os->closing_net && net_drained(os->net) &&
+           os->network_threads->drained_count == os->network_threads->count;
 }
 
 void os_network_free(struct os *os)
 {
     struct network_threads *all = os->network_threads;
+    env_timer_cancel(&os->env, &all->check_timer);
     broadcast(os, COMMAND_EXIT);
     for (size_t i = 0; i < all->count; i++) {
         network_thread_join(all->items[i]);

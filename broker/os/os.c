@@ -288,7 +288,7 @@ int os_run(struct os *os)
     ASSERT(!os->drained);
     while (!os->drained) {
         uv_run(&os->loop, UV_RUN_ONCE);
-        if (os->inline_jobs) {
+        if (os_inline_is_enabled(os)) {
             run_callbacks(os); /* These submit the writes of the requests that just arrived. */
         }
         if (os->inline_job != NULL) {

@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "broker/env/fsync_error_tracker.h"
+#include "broker/env/offload.h"
 #include "broker/env/tls.h"
 #include "broker/metrics/histogram.h"
 #include "broker/os/os.h"
@@ -67,11 +68,18 @@ struct os_standby {
     sigset_t original_signal_mask;
 };
 
+struct frame_inspector {
+    env_frame_inspector inspect; /* May be NULL. */
+    int argument;
+};
+
 struct os_conn {
     struct os *os;
-    struct net_conn *net;             /* NULL once the connection has moved to a network thread. */
-    struct offloaded_conn *offloaded; /* Set from the time when that move is requested. */
-    struct net_layer *tls;            /* Owned by `net`. NULL on a plaintext connection. */
+    struct net_conn *net;             /* NULL while the connection is on a network thread. */
+    struct offloaded_conn *offloaded; /* NULL while it is on the event loop. */
+    int thread_count;                 /* The network threads that it may use. */
+    struct frame_inspector inspector;
+    struct net_layer *tls; /* Owned by `net`. NULL on a plaintext connection, and after a move. */
     const struct env_conn_events *events;
     void *ctx;
     env_conn handle;
@@ -180,6 +188,7 @@ struct env_queue *os_queue_open(struct env *env, enum env_worker worker, const c
 void os_queue_close(struct env *env, struct env_queue *queue);
 void os_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
 
+bool os_inline_is_enabled(const struct os *os);
 /* Makes `job` the next inline job. Returns false if it must go to a worker thread instead. */
 bool os_inline_offer(struct os *os, struct env_job *job);
 /* Runs and completes os->inline_job. The main thread calls this outside uv_run(). */
@@ -243,11 +252,19 @@ void os_conns_invalidate(struct os *os); /* Invalidates all connection handles. 
 /* Returns NULL if the handle is stale or invalid. */
 struct os_conn *os_conn_find(const struct os *os, env_conn handle);
 
+/* Continues a connection that a network thread has detached. On failure the connection is closed
+ * and freed, its owner is notified, and the result is false. */
+bool os_conn_attach(struct os_conn *conn, struct net_conn *net);
 void os_conn_notify_drained(const struct os_conn *conn);
 struct net_piece os_net_piece(const struct env_send_part *p);
 
 extern const struct env_offload_ops os_offload_ops;
 void os_network_init(struct os *os);
+/* Starts to move a connection of the event loop to a network thread, if the loop is busy. */
+void os_conn_offload_if_busy(struct os_conn *conn);
+/* Returns true if the event loop is busy and network threads are serving connections. */
+bool os_network_is_offloading(const struct os *os);
+size_t os_network_offloaded_count(const struct os *os);
 /* Passes the collected commands to the network threads. Call this before the event loop blocks. */
 void os_network_flush(struct os *os);
 /* Closes all connections at shutdown. Call this on each iteration until it returns true. */

@@ -5,6 +5,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/log/batch_cache.h"
+#include "broker/server/network_offload.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"
@@ -90,6 +91,7 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     broker->node_id = settings->node_id;
     list_init(&broker->conns);
     node_configure_memory(broker);
+    network_offload_configure(broker);
     broker->request_memory = request_memory_new(broker);
     client_backlog_init(broker);
     list_init(&broker->probes);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/server/network_offload.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 
@@ -134,6 +135,7 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
     if (changed) {
         broker_settings_refresh(broker->settings);
         node_configure_memory(broker);
+        network_offload_configure(broker);
         node_report_cordoned_dirs(broker);
         for (int i = 0; i < broker->all_dir_count; i++) {
             node_configure_log_dir(broker, broker->dirs[i]);

@@ -36,6 +36,12 @@ static void offload(struct broker *broker, const char *listener, enum api_listen
     }
 }
 
+void network_offload_configure(const struct broker *broker)
+{
+    env_set_offload_threshold(
+        broker->env, settings_int(broker->settings->values, "network.threads.min.load.percent"));
+}
+
 void network_offload_accepted(const struct node_listener *listener, env_conn conn)
 {
     offload(listener->broker, listener->name, listener->kind, conn);

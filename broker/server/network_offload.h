@@ -1,4 +1,4 @@
-/* Applies num.network.threads: decides which connections use network threads. */
+/* Applies num.network.threads: decides which connections may use network threads. */
 #ifndef BROKER_SERVER_NETWORK_OFFLOAD_H
 #define BROKER_SERVER_NETWORK_OFFLOAD_H
 
@@ -7,7 +7,9 @@
 struct broker;
 struct node_listener;
 
-/* Moves an authenticated connection to a network thread, unless its listener uses none. */
+/* Applies network.threads.min.load.percent, at startup and after a dynamic change. */
+void network_offload_configure(const struct broker *broker);
+/* Lets an authenticated connection use a network thread, unless its listener uses none. */
 void network_offload_accepted(const struct node_listener *listener, env_conn conn);
 /* Does the same for a follower's connection to a leader. */
 void network_offload_fetcher(struct broker *broker, env_conn conn, int16_t fetch_version);

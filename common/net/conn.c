@@ -469,8 +469,15 @@ static void detach(struct net_conn *c)
     c->socket->fd = -1;
     net_socket_close(c->socket);
     c->socket = NULL;
-    c->net->notified = true;
-    c->detached(c->ctx, c);
+}
+
+bool net_conn_try_detach(struct net_conn *c)
+{
+    if (!is_reading(c) || c->framer.frame != NULL || c->out_count > 0) {
+        return false;
+    }
+    detach(c);
+    return true;
 }
 
 void net_conn_attach(struct net *net, struct net_conn *c, const struct net_conn_events *events,
@@ -509,8 +516,12 @@ void net_conn_run(struct net_conn *c)
         linger(c);
         return;
     }
-    if (c->state == NET_OPEN && c->detached != NULL && c->out_count == 0) {
+    /* Attaching ends a pause, which would let a frame grow that its owner has no memory for. */
+    if (c->state == NET_OPEN && c->detached != NULL && c->out_count == 0 &&
+        !(c->paused && c->framer.frame != NULL)) {
         detach(c);
+        c->net->notified = true;
+        c->detached(c->ctx, c);
         return;
     }
     if (c->state == NET_OPEN && is_reading(c) &&

@@ -150,9 +150,13 @@ void net_close(struct net_conn *conn, bool flush_first);
 /* Writes as much queued output as the socket accepts at once, and closes the connection. */
 void net_write_and_close(struct net_conn *conn);
 
-/* Removes the connection from its loop as soon as it is established and has no queued output.
- * `detached` is then its last event on this loop, and must arrange for net_conn_attach. */
+/* Removes the connection from its loop as soon as it is established, has no queued output, and is
+ * not paused within a frame. `detached` is then its last event on this loop, and must arrange for
+ * net_conn_attach. */
 void net_conn_detach(struct net_conn *conn, void (*detached)(void *ctx, struct net_conn *conn));
+/* Removes the connection from its loop at once, if it is reading, is between two frames and has no
+ * queued output. Otherwise returns false. Must not be called from an event of this module. */
+bool net_conn_try_detach(struct net_conn *conn);
 /* Continues a detached connection, unpaused, on the loop of `net`, which may be on another thread.
  * On failure, `closed` is called before this function returns. */
 void net_conn_attach(struct net *net, struct net_conn *conn, const struct net_conn_events *events,

@@ -15,8 +15,9 @@ BARNABASD = os.environ.get('BARNABASD', 'build/release/broker/barnabasd')
 BARNABAS = os.environ.get('BARNABAS', 'build/release/console/barnabas')
 # The console with --mock and --script, from the same build directory.
 CONSOLE_DRIVER = os.path.abspath(os.path.join(os.path.dirname(BARNABAS), '../tests/console/console_driver'))
-# Forces num.network.threads, whose default depends on the number of cores.
+# Forces num.network.threads, whose default depends on the number of cores, and uses the threads whatever the load.
 NETWORK_THREADS = os.environ.get('NETWORK_THREADS')
+ALWAYS_OFFLOAD = 'network.threads.min.load.percent=0'
 LIVE = []
 
 
@@ -101,7 +102,7 @@ class Broker:
         self.more_dirs = []  # Log directories in addition to `data`.
         self.port = free_ports(1)[0]
         self.address = '127.0.0.1:%d' % self.port
-        self.settings = (['num.network.threads=' + NETWORK_THREADS] if NETWORK_THREADS else []) + list(settings)
+        self.settings = (['num.network.threads=' + NETWORK_THREADS, ALWAYS_OFFLOAD] if NETWORK_THREADS else []) + list(settings)
         self.node_id = int(dict(setting.split('=', 1) for setting in settings).get('node.id', 1))
         self.process = None
         self.starts = 0

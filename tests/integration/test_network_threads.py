@@ -1,17 +1,22 @@
-"""num.network.threads: which threads start, and that reading ahead changes nothing that a client can observe."""
+"""num.network.threads: which threads start, and that reading ahead and moving connections change nothing that a client can observe."""
+import concurrent.futures
 import glob
 import os
 import socket
 import struct
 import threading
+import time
 import unittest
 
+import certificates
 import cluster_fixture
 import record_batch_builder
-from cluster_fixture import Broker, read
+from cluster_fixture import ALWAYS_OFFLOAD, Broker, read, wait_for
 from kafka_client import Conn, Reader, text
+from metrics_fixture import Endpoint
 
 CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_RECORD = 2, 10, 32, 87
+THRESHOLD, OFFLOADED = 'network.threads.min.load.percent', 'barnabas_network_thread_connections'
 
 
 def produce_frame(correlation_id, batch, acks=-1):
@@ -28,16 +33,16 @@ class NetworkThreads(unittest.TestCase):
     def setUp(self):
         self.addCleanup(cluster_fixture.close_all)
 
-    def connect(self, broker):
-        """Returns a connection that has moved to its thread, which happens after the first request."""
-        conn = Conn(broker.address)
+    def connect(self, broker, tls=None):
+        """Returns a connection that may use a network thread, which is decided at the first request."""
+        conn = Conn(broker.address, tls=tls)
         self.addCleanup(conn.sock.close)
         conn.partitions()
         return conn
 
     def create_topic(self, conn, name, *configs):
         self.assertEqual(conn.create_topic(name, 1, 1, configs), 0)
-        cluster_fixture.wait_for('the leader', lambda: conn.produce(name, {0: self.corrupt_batch(1)})[0][0] == CORRUPT_MESSAGE)
+        wait_for('the leader', lambda: conn.produce(name, {0: self.corrupt_batch(1)})[0][0] == CORRUPT_MESSAGE)
 
     @staticmethod
     def corrupt_batch(size):
@@ -53,7 +58,7 @@ class NetworkThreads(unittest.TestCase):
 
     def test_thread_count(self):
         broker = Broker()
-        broker.settings = []
+        broker.settings = [ALWAYS_OFFLOAD]
         arguments = ['taskset', '-c', str(min(os.sched_getaffinity(0)))] + broker.arguments()
         broker.arguments = lambda: arguments
         admin = self.connect(broker.start())
@@ -66,7 +71,7 @@ class NetworkThreads(unittest.TestCase):
 
     def test_batches_are_checked_against_their_topic(self):
         batch = record_batch_builder.batch(10, 1000)
-        conn = self.connect(Broker('num.network.threads=1').start())
+        conn = self.connect(Broker('num.network.threads=1', ALWAYS_OFFLOAD).start())
         for key, value, error in (('cleanup.policy', 'compact', INVALID_RECORD), ('max.message.bytes', '5000', MESSAGE_TOO_LARGE),
                                   ('message.timestamp.before.max.ms', '1', INVALID_TIMESTAMP), ('compression.type', 'gzip', 0)):
             self.create_topic(conn, key, (key, value))
@@ -77,7 +82,7 @@ class NetworkThreads(unittest.TestCase):
     def test_pipelined_requests_keep_their_order(self):
         batches = [record_batch_builder.batch(1, size) for size in (10, 3000, 40000, 20, 300000)] * 40
         for budget in (1 << 20, 1 << 29):
-            broker = Broker('num.network.threads=2', 'queued.max.request.bytes=%d' % budget).start()
+            broker = Broker('num.network.threads=2', ALWAYS_OFFLOAD, 'queued.max.request.bytes=%d' % budget).start()
             conn = self.connect(broker)
             self.create_topic(conn, 't')
             sender = threading.Thread(target=conn.sock.sendall, args=[b''.join(produce_frame(*item) for item in enumerate(batches))])
@@ -88,20 +93,71 @@ class NetworkThreads(unittest.TestCase):
             sender.join()
             self.assertEqual(broker.stop(), 0, broker.log())
 
+    def check_moves(self, tls, *settings):
+        """Switches the threshold while produce requests are in flight, and reads the records back after each move."""
+        metrics = Endpoint()
+        broker = Broker('num.network.threads=2', THRESHOLD + '=100', metrics.setting, *settings).start()
+        admin, conn = self.connect(broker, tls), self.connect(broker, tls)
+        self.create_topic(conn, 't')
+        self.assertEqual(metrics.scrape()[OFFLOADED], 0)
+        batches, end = [record_batch_builder.batch(1, size) for size in (10, 3000, 100000, 20)] * 5, 0
+
+        def produce_around(action):
+            nonlocal end
+            for i, batch in enumerate(batches):
+                conn.sock.sendall(produce_frame(i, batch))
+                if i == len(batches) // 2:
+                    result = action()
+            for i, batch in enumerate(batches):
+                response = next_response(conn)
+                self.assertEqual((response.take('ii'), response.text(), response.take('iihq')), ((i, 1), 't', (1, 0, 0, end + i)))
+            self.assertIn(batches[2][21:], conn.fetch('t', 0, end, 200000))
+            end += len(batches)
+            return result
+
+        for threshold, count in (('0', 2), ('100', 0)) * 3:
+            self.assertEqual(produce_around(lambda: admin.set_broker_config('1', THRESHOLD, threshold)), 0)
+            wait_for('%d connections on threads' % count, lambda: produce_around(admin.partitions) and metrics.scrape()[OFFLOADED] == count)
+        self.assertEqual(broker.stop(), 0, broker.log())
+
+    def test_connections_move_back_and_forth(self):
+        self.check_moves(None)
+
+    def test_tls_connections_move_back_and_forth(self):
+        ca = certificates.Authority()
+        self.check_moves(ca.context(), 'listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL', *ca.settings(ca.issue()))
+
+    def test_connections_follow_the_measured_load(self):
+        """The threshold is low enough to be reached on an overloaded machine."""
+        metrics = Endpoint()
+        broker = Broker('num.network.threads=2', THRESHOLD + '=4', metrics.setting).start()
+        conn = self.connect(broker)
+
+        def offloaded_under_load():
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                scrape = pool.submit(metrics.scrape)
+                while not scrape.done():
+                    conn.partitions()
+            return scrape.result()[OFFLOADED]
+
+        wait_for('the move to a thread', offloaded_under_load)
+        # Scrapes cost CPU time too, so they are rare.
+        wait_for('the return to the event loop', lambda: time.sleep(1) or metrics.scrape()[OFFLOADED] == 0)
+
     def test_requests_before_the_end_of_input_are_served(self):
-        broker = Broker('num.network.threads=1').start()
+        broker = Broker('num.network.threads=1', ALWAYS_OFFLOAD).start()
         conn, producer = self.connect(broker), self.connect(broker)
         self.create_topic(conn, 't')
         producer.sock.sendall(produce_frame(1, record_batch_builder.batch(1, 3000), acks=0) * 200)
         producer.sock.close()
-        cluster_fixture.wait_for('the last record', lambda: conn.fetch('t', 0, 199, 10000))
+        wait_for('the last record', lambda: conn.fetch('t', 0, 199, 10000))
         conn.sock.sendall(struct.pack('>ihhih', 10, 18, 0, 7, -1))
         conn.sock.shutdown(socket.SHUT_WR)
         self.assertEqual(next_response(conn).take('ih'), (7, 0))
         self.assertEqual(conn.sock.recv(1), b'')
 
     def test_unfinished_requests_time_out(self):
-        broker = Broker('num.network.threads=1', 'socket.request.receive.timeout.ms=1000').start()
+        broker = Broker('num.network.threads=1', ALWAYS_OFFLOAD, 'socket.request.receive.timeout.ms=1000').start()
         conns = {size: self.connect(broker) for size in (1000, 1000000, 50000000)}
         for size, conn in conns.items():
             conn.sock.sendall(struct.pack('>i', size) + bytes(100))
@@ -112,5 +168,5 @@ class NetworkThreads(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('taskset')
+    cluster_fixture.need('taskset', 'openssl')
     unittest.main()

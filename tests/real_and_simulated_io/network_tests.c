@@ -346,6 +346,30 @@ static void many_frames_keep_their_order(struct env_fixture *w)
     pair_free(pair);
 }
 
+/* The gaps between the rounds let the connections move between threads. */
+static void a_long_exchange_keeps_its_order(struct env_fixture *w)
+{
+    enum { ROUNDS = 60, PER_ROUND = 3, SIZE_MAX_BYTES = 100000 };
+    struct pair *pair = pair_new(w, MAX_FRAME);
+    pair->server.echo = true;
+    uint8_t *data = mem_alloc(SIZE_MAX_BYTES + ROUNDS * PER_ROUND);
+    fill(data, SIZE_MAX_BYTES + ROUNDS * PER_ROUND, 7);
+    for (int i = 0; i < ROUNDS * PER_ROUND; i++) {
+        SUITE_CALL(send_frame(w, pair->client.conn, data + i, i % 7 == 0 ? SIZE_MAX_BYTES : 8));
+        if (i % PER_ROUND == 0) {
+            await_frames(&pair->client, i + i % 2);
+        }
+    }
+    await_frames(&pair->client, ROUNDS * PER_ROUND);
+    for (int i = 0; i < ROUNDS * PER_ROUND; i++) {
+        const struct buf *frame = pair->client.frames[i];
+        assert_int_equal(frame->size, i % 7 == 0 ? SIZE_MAX_BYTES : 8);
+        assert_memory_equal(frame->data, data + i, frame->size);
+    }
+    mem_free(data);
+    pair_free(pair);
+}
+
 enum { RANGE_BYTES = 600000 };
 
 static void make_range_file(struct suite_job *j, struct env_fs *fs)
@@ -656,6 +680,7 @@ const struct suite_test suite_net_tests[] = {
     TEST(frames_go_both_ways),
     TEST(send_before_connect_is_delivered),
     TEST(many_frames_keep_their_order),
+    TEST(a_long_exchange_keeps_its_order),
     TEST(a_file_range_is_sent_between_bytes),
     TEST(short_file_range_closes_connection),
     TEST(send_to_stale_handle_releases_buffers),

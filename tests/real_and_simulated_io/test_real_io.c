@@ -12,7 +12,14 @@
 struct real {
     struct env_fixture fixture; /* Must come first: pointers to it are cast to struct real. */
     struct os *os;
+    uint32_t move_seed; /* If not 0, the event loop becomes busy and idle at random. */
 };
+
+static void switch_load(struct real *real)
+{
+    real->move_seed = real->move_seed * 1664525 + 1013904223;
+    env_set_offload_threshold(real->fixture.env, real->move_seed >> 31 ? 100 : 0);
+}
 
 /* Runs the event loop until `reached` returns true, or returns false after for_ms. The loop never
  * blocks, because it could otherwise sleep after the condition has become true. */
@@ -27,6 +34,9 @@ static bool run_until(struct env_fixture *fixture, bool (*reached)(void *ctx), v
         }
         if (uv_run(&real->os->loop, UV_RUN_NOWAIT) != 0) {
             usleep(20);
+        }
+        if (real->move_seed != 0) {
+            switch_load(real);
         }
     }
     return true;
@@ -75,11 +85,22 @@ static struct env_fixture *no_read_ahead_make(void)
     return fixture;
 }
 
+static struct env_fixture *moving_make(void)
+{
+    static uint32_t seed;
+    struct env_fixture *fixture = threaded_make();
+    ((struct real *)fixture)->move_seed = ++seed;
+    return fixture;
+}
+
 int main(void)
 {
     static const struct env_factory factory = {.name = "real", .make = real_make};
     static const struct env_factory threaded = {.name = "network threads", .make = threaded_make};
     static const struct env_factory no_read_ahead = {.name = "network threads without read-ahead",
                                                      .make = no_read_ahead_make};
-    return suite_run(&factory) + suite_run(&threaded) + suite_run(&no_read_ahead);
+    static const struct env_factory moving = {.name = "connections that move back and forth",
+                                              .make = moving_make};
+    return suite_run(&factory) + suite_run(&threaded) + suite_run(&no_read_ahead) +
+           suite_run(&moving);
 }

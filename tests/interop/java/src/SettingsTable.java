@@ -55,6 +55,8 @@ public class SettingsTable {
         intend("stricter", "replica.selector.class");
         // With the value 0, the event loop does the network I/O.
         intend("laxer", "num.network.threads");
+        // Kafka's connections always use its network threads.
+        intend("extra", "network.threads.min.load.percent");
         // For these settings, Barnabas rejects unusable values that Kafka allows, such as a negative timeout.
         intend("stricter", "broker.heartbeat.interval.ms", "broker.session.timeout.ms",
             "controller.quorum.election.timeout.ms", "controller.quorum.fetch.timeout.ms",
