@@ -1,5 +1,6 @@
 """Builds v2 record batches (KIP-98) for tests and benchmarks."""
 import functools
+import gzip
 import os
 import struct
 import time
@@ -31,7 +32,7 @@ def varint(value):
     return bytes(out) + bytes([value])
 
 
-def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None, timestamp_ms=None, headers=None):
+def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None, timestamp_ms=None, headers=None, is_gzip=False):
     """Returns a batch with one record for each byte string in `values`. A producer is (id, epoch)."""
     records = bytearray()
     pairs = (headers or {}).items()
@@ -44,6 +45,8 @@ def batch_of(values, transactional_producer=None, idempotent_producer=None, keys
     count = len(values)
     producer = transactional_producer or idempotent_producer
     attributes, producer = 0x10 if transactional_producer else 0, (*producer, 0) if producer else (-1, -1, -1)
+    if is_gzip:
+        attributes, records = attributes | 1, gzip.compress(records)
     body = struct.pack('>hiqqqhii', attributes, count - 1, now, now, *producer, count) + records
     return struct.pack('>qiibI', 0, 9 + len(body), -1, 2, crc32c(body)) + body
 

@@ -6,7 +6,9 @@ a minimal client, because librdkafka does not let its user decide what each requ
 import contextlib
 import glob
 import itertools
+import json
 import os
+import random
 import socket
 import statistics
 import struct
@@ -15,7 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from compaction import compaction
 from report import alternate, curve_row, progress, ratio_row
-from systems import ALWAYS, NEVER, Barnabas, Conn, batch, read, run_client, thread_cpu_s, wait_for
+from systems import ALWAYS, ALWAYS_OFFLOAD, NEVER, Barnabas, Conn, batch, batch_of, read, run_client, thread_cpu_s, wait_for
 from workloads import NO_LINGER, percentile
 
 RECORD = batch(1, 1000)
@@ -205,12 +207,63 @@ def event_loop(options):
             run_client(system.address, 'produce', topic, 1, records, 1000, 'batch.size=65536')
             return (thread_cpu_s(main_thread) - loop_s) * 1e6 / records, (system.cpu_s() - all_s) * 1e6 / records
 
-    with Barnabas(options.barnabasd, 1, 'num.network.threads=2') as system:
+    with Barnabas(options.barnabasd, 1, 'num.network.threads=2', ALWAYS_OFFLOAD) as system:
         loop, whole = zip(*alternate(measure, [system], options.pairs)[0])
     yield ratio_row('The event loop with network threads and 64 KiB batches (saturates at %.0f GB/s), against all threads'
                     % (1 / statistics.median(loop)), 'CPU s/GB', 0.1, loop, whole)
 
 
+def network_threads(options):
+    def replay(conn, frames, count, response_bytes, seconds):
+        """Sends the same `count` requests repeatedly, one round ahead of the responses. Returns the number of requests."""
+        end, sent, answered = time.monotonic() + seconds, 0, 0
+        while sent == 0 or answered < sent:
+            while sent == 0 or (sent < answered + 2 * count and time.monotonic() < end):
+                conn.sock.sendall(frames)
+                sent += count
+            responses = conn.sock.recv(count * response_bytes, socket.MSG_WAITALL)
+            errors = [error for error, in struct.iter_unpack('>%dxh20x' % (response_bytes - 22), responses)]
+            assert errors == [0] * count, errors
+            answered += count
+        return answered
+
+    def saturated_s_per_gb(system):
+        with system.topic(4, NEVER) as topic, contextlib.ExitStack() as stack, ThreadPoolExecutor(4) as pool:
+            conns = [stack.enter_context(Conn(system.address, None)) for _ in range(4)]
+            bodies = [struct.pack('>hhihhhi', 0, 3, 1, -1, -1, -1, 30000) + one_topic(topic, [struct.pack('>ii', i, len(compressed)) + compressed])
+                      for i in range(4)]
+            frames = [(struct.pack('>i', len(body)) + body) * 32 for body in bodies]
+            for seconds in (0.5, 2 * options.scale):  # The connections move during the first run.
+                start = time.monotonic()
+                requests = sum(pool.map(lambda conn, data: replay(conn, data, 32, 44 + len(topic), seconds), conns, frames))
+            return (time.monotonic() - start) / (requests * sum(map(len, values)) / 1e9)
+
+    def light_cpu_us(flush):
+        """The brokers take turns request by request, so that the state of the machine affects both alike."""
+        count, before = int(1000 * options.scale), [system.cpu_s() for system in systems]
+        for i in range(count):
+            for system in systems[::1 if i % 2 else -1]:
+                assert produce(conns[system], topics[system, flush], [0])
+                time.sleep(0.0002)
+        return [(system.cpu_s() - cpu_s) / count * 1e6 for system, cpu_s in zip(systems, before)]
+
+    rng = random.Random(1)
+    values = [json.dumps({'field%d' % i: rng.randrange(10 ** 6) for i in range(55)}).encode() for _ in range(32)]
+    compressed = batch_of(values, is_gzip=True)
+    with contextlib.ExitStack() as stack:
+        systems = [stack.enter_context(Barnabas(options.barnabasd, 1, 'num.network.threads=%d' % count)) for count in (3, 0)]
+        topics = {(system, flush): stack.enter_context(system.topic(1, flush)) for system in systems for flush in (NEVER, ALWAYS)}
+        yield ratio_row('Four connections of 32 KB gzip batches at full speed, 3 network threads against none', 'elapsed s/GB', 0.67,
+                        *alternate(saturated_s_per_gb, systems, options.pairs))
+        conns = {system: stack.enter_context(Conn(system.address)) for system in systems}
+        saturated_s_per_gb(systems[0])
+        assert produce(conns[systems[0]], topics[systems[0], NEVER], [0])  # This connection moves to a thread.
+        time.sleep(4.5)  # It returns after at most two periods of load measurement.
+        for flush, name in ((NEVER, 'A light load'), (ALWAYS, 'A light load with fsync')):
+            yield ratio_row(name + ' after that one, 3 network threads against none', 'CPU µs per request', 1.05,
+                            *zip(*(light_cpu_us(flush) for _ in range(options.pairs))))
+
+
 BENCHMARKS = {'tail': tail, 'memory': memory, 'connections': connections, 'cold': cold, 'event-loop': event_loop, 'partitions': partitions,
-              'compaction': compaction}
+              'compaction': compaction, 'network-threads': network_threads}
 NEED_BASELINE = ('tail', 'memory')

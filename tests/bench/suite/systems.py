@@ -17,9 +17,9 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', '
 import apache_kafka_fixture  # noqa: E402
 import cluster_fixture  # noqa: E402
 import disk_image_fixture  # noqa: E402, F401
-from cluster_fixture import read, wait_for  # noqa: E402
+from cluster_fixture import ALWAYS_OFFLOAD, read, wait_for  # noqa: E402
 from kafka_client import Conn, text  # noqa: E402
-from record_batch_builder import batch  # noqa: E402
+from record_batch_builder import batch, batch_of  # noqa: E402
 
 PROGRAMS = 'build/release/tests/bench/suite'
 # The values of flush.messages. With OWN_DEFAULT, Barnabas and the floor sync every write and Kafka does not.
