@@ -4,6 +4,7 @@
 librdkafka uses the original protocol, and Kafka's Java producer uses transaction.version 2. The coordinators move while a
 transaction is open, so each kind of broker loads the other's records. run.sh sets the environment.
 """
+import faulthandler
 import json
 import re
 import tempfile
@@ -21,7 +22,10 @@ SETTINGS = ['offsets.topic.num.partitions=1', 'transaction.state.log.num.partiti
 
 class Workload:
     def __init__(self, bootstrap):
-        self.producer = Producer({'bootstrap.servers': bootstrap, 'transactional.id': 'rdkafka', 'log_level': 2})
+        # librdkafka 2.12.1 keeps a cached group coordinator that has left the metadata. send_offsets_to_transaction then waits,
+        # without a timeout, until any connection opens or closes (librdkafka issue 5511). Closing idle connections ends that wait.
+        self.producer = Producer({'bootstrap.servers': bootstrap, 'transactional.id': 'rdkafka', 'log_level': 2,
+                                  'connections.max.idle.ms': 10000})
         self.consumer = Consumer({'bootstrap.servers': bootstrap, 'group.id': 'g', 'enable.auto.commit': False, 'log_level': 2})
         self.producer.init_transactions(TIMEOUT_S)
         self.consumer.assign([TopicPartition('t', partition, 0) for partition in range(3)])
@@ -78,6 +82,7 @@ def move_leader(tools, at, topic, leader):
 
 
 def main():
+    faulthandler.dump_traceback_later(280)  # This shows where the test waits, shortly before run.sh ends it.
     servers = Cluster(3, 'cluster.id=' + CLUSTER_ID, *SETTINGS).start()
     tools, at = Tools(), ['--bootstrap-server', servers.bootstrap]
 
