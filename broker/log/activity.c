@@ -15,8 +15,14 @@ enum { RELEASE_MIN_LOGS = 256 };
 #define EMPTY_LIST(field) EMPTY_LIST_OF(log_no_activity, field)
 
 const struct log_activity log_no_activity = {
-    EMPTY_LIST(tasks),       EMPTY_LIST(writer.batches),     EMPTY_LIST(writer.file_wait_node),
-    EMPTY_LIST(expiry.node), .commit.unsynced_since_ms = -1,
+    EMPTY_LIST(tasks),
+    EMPTY_LIST(writer.batches),
+    EMPTY_LIST(writer.file_wait_node),
+    EMPTY_LIST(expiry.node),
+    EMPTY_LIST(journal.node),
+    .commit.unsynced_since_ms = -1,
+    .journal.first_offset = INT64_MAX,
+    .journal.next_first_offset = INT64_MAX,
 };
 
 static const struct producers no_producers;
@@ -77,6 +83,9 @@ struct log_activity *log_activity_new(struct log *log)
     struct log_activity *activity = mem_zalloc(sizeof *activity);
     activity->log = log;
     activity->commit.unsynced_since_ms = -1;
+    activity->journal.first_offset = INT64_MAX;
+    activity->journal.next_first_offset = INT64_MAX;
+    list_init(&activity->journal.node);
     list_init(&activity->tasks);
     list_init(&activity->writer.batches);
     list_init(&activity->writer.file_wait_node);
@@ -101,6 +110,9 @@ void log_activity_free(struct log *log)
     struct log_activity *activity = log_activate(log);
     log_close_queues(log);
     producer_expiry_cancel(log);
+    journal_drop_copy(log);
+    log->dir->journal.has_abandoned_entries |= !list_empty(&activity->journal.node);
+    list_remove(&activity->journal.node);
     list_remove(&activity->node);
     mem_free(activity);
     log->activity = &log_no_activity;
@@ -112,7 +124,7 @@ static bool has_disk_work(const struct log_activity *a)
            a->writer.sync.state != SYNC_IDLE || a->commit.sync.state != SYNC_IDLE ||
            a->creation.state != SYNC_IDLE || a->epoch_write.state != SYNC_IDLE ||
            a->cleaning.state != CLEANING_IDLE || a->jobs.segment_changes > 0 ||
-           a->retention.checkpoint != 0;
+           a->retention.checkpoint != 0 || !list_empty(&a->journal.node);
 }
 
 static bool awaits_callback(const struct log_activity *a)

@@ -168,7 +168,6 @@ static void append_as_leader(struct log *log, struct buf *buf, size_t offset, si
     }
     result->base_offset = log->assigned;
     result->append_time_ms = log->config->log_append_time ? env_wall_ms(log->env) : -1;
-    log_activate(log)->commit.writer_id = memory_account_id(origin.account);
     for (size_t at = offset; at < offset + size;) {
         struct batch batch;
         enum err parsed = batch_parse_header(buf->data + at, offset + size - at, &batch, NULL);

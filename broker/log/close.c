@@ -17,6 +17,7 @@ struct flush_task {
     struct flush_file *files; /* the segments that are not flushed yet */
     size_t file_count;
     size_t file_capacity;
+    uint32_t journal_marker;
     bool writes_snapshot;
     struct producer_table producers;
     struct bytes epochs; /* new content of leader-epoch-checkpoint; empty if it is up to date */
@@ -44,7 +45,7 @@ static void flush_release(struct task *task)
 static void flush_run(struct task *task, struct env_fs *fs)
 {
     struct flush_task *t = CONTAINER_OF(task, struct flush_task, task);
-    enum err e = ERR_NONE;
+    enum err e = journal_remove_marker(fs, task->path, t->journal_marker, &task->text);
     for (size_t i = 0; e == ERR_NONE && i < t->file_count; i++) {
         struct flush_file *file = &t->files[i];
         if (file->file != NULL) {
@@ -98,6 +99,7 @@ static void submit_final_flush(struct log *log)
     group_commit_cancel(log);
     struct flush_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->end_offset = log->assigned;
+    task->journal_marker = log->journal_marker;
     for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (!segment->exists) {
@@ -187,7 +189,8 @@ void log_close_step(struct log *log)
         env_post(log->dir->env, &log->move->wake); /* The move ends first. */
         return;
     }
-    if (!is_idle(log) || log->activity->closing.state == CLOSING_AWAITS_SPACE) {
+    if (log->state == LOG_OPEN || !journal_release(log, INT64_MAX) || !is_idle(log) ||
+        log->activity->closing.state == CLOSING_AWAITS_SPACE) {
         return;
     }
     if (log->state == LOG_DELETING) {

@@ -7,7 +7,7 @@
  * A log has three end offsets, with assigned >= written >= durable:
  *   assigned  includes batches that are still queued for writing
  *   written   is Kafka's log end offset; only records below it can be read
- *   durable   covers the records that have been synced and survive a power loss
+ *   durable   covers the records that are synced or journaled, and survive a power loss
  *
  * A failed write drops all queued batches, rolls back the assigned end offset and the producer
  * state, and takes the log offline until the broker restarts (log_failed).
@@ -73,6 +73,11 @@ void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner_con
  * with the recovery points. */
 void log_dir_configure_checkpoints(struct log_dir *dir, int64_t high_watermark_ms,
                                    int64_t recovery_point_ms);
+enum { LOG_JOURNAL_MIN_BYTES = 64 << 10 };
+/* Lets small writes commit through a write-ahead journal of this size, up to 256 MiB. A smaller
+ * size than the minimum is raised to it. The default is 0, for no journal. Call this before a log
+ * is opened. log_dir_open replays an existing journal in any case. */
+void log_dir_configure_journal(struct log_dir *dir, int64_t bytes);
 /* Writes and syncs meta.properties in an unformatted directory, then calls `done`. */
 void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta,
                     void (*done)(void *ctx, enum err error, const struct err_text *text),

@@ -105,8 +105,6 @@ struct log_commit {
     int64_t end_offset;           /* the log end offset when the running sync started */
     int64_t unsynced_since_ms;    /* time of the oldest unsynced write, or -1 */
     struct env_timer flush_timer; /* enforces flush.ms */
-    /* The memory account of the latest append, or 0 for coordinators and replication. */
-    uint64_t writer_id;
 };
 
 /* The state of the leader-epoch-checkpoint file. */
@@ -172,6 +170,7 @@ struct log_activity {
     struct log_writer writer;
     struct log_jobs jobs;
     struct log_commit commit;
+    struct journal_member journal;
     struct sync_member creation;    /* membership in a round that creates partition directories */
     struct sync_member epoch_write; /* membership in a round that writes leader-epoch-checkpoint */
     struct log_retention retention;
@@ -208,6 +207,7 @@ struct log {
     struct err_text *error_text; /* allocated on failure, to keep this struct small */
     enum env_worker append_worker;
     enum env_worker commit_worker; /* The thread pool that fsyncs this log. */
+    uint32_t journal_marker;       /* identifies the marker file; 0 if there is none */
 
     int64_t start;    /* log start offset */
     int64_t assigned; /* end offset including queued batches */
@@ -391,8 +391,8 @@ void epoch_checkpoint_truncate(struct log *log, int64_t offset);
 void log_rebuild_producers(struct log *log);
 /* Submits the pending truncation if nothing blocks it. Returns true while there is a truncation. */
 bool truncation_step(struct log *log);
-/* Returns the offset up to which the log is certain to survive a crash. This is the end offset of
- * the synced records, or less during and shortly after a truncation. */
+/* Returns the offset up to which the segments are certain to survive a crash without the journal.
+ * This is the end offset of the synced records, or less during and shortly after a truncation. */
 int64_t log_recoverable_end(const struct log *log);
 
 /* Starts a background job that verifies the largest timestamp of a segment that looks expired, and

@@ -123,11 +123,13 @@ static bool below_start(const struct log *log, size_t i)
 
 /* Returns true if retention may delete the segment now. Normally it must be flushed first, which
  * writes any producer snapshot. On a full disk this is not required, because the flush
- * itself needs space. */
-static bool is_deletable(const struct log *log, const struct segment *segment)
+ * itself needs space. Its journal entries must then be released, because a crash can undo the
+ * deletion, and later checkpoints would not sync the file. */
+static bool is_deletable(struct log *log, const struct segment *segment)
 {
     return !segment->busy &&
-           (segment->flushed || (log->dir->space.full && segment->end_offset <= log->written));
+           (segment->flushed || (log->dir->space.full && segment->end_offset <= log->written &&
+                                 journal_release(log, segment->end_offset)));
 }
 
 void retention_step(struct log *log)

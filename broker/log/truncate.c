@@ -18,6 +18,7 @@ struct truncate_task {
     int64_t offset;
     bool fully;
     uint32_t generation;
+    uint32_t journal_marker;
     int32_t index_interval_bytes;
     int64_t *bases; /* base offsets of the segments to remove, ascending */
     size_t base_count;
@@ -209,11 +210,12 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
 static void truncate_run(struct task *task, struct env_fs *fs)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
-    enum err e = ERR_NONE;
+    /* A backup of the partition from before the truncation must not match later entries. */
+    enum err e = journal_remove_marker(fs, task->path, t->journal_marker, &task->text);
     /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
      * that lists truncated batches, and a producer that resent them would have them dropped as
      * duplicates. */
-    e = remove_snapshots(t, fs);
+    e = e == ERR_NONE ? remove_snapshots(t, fs) : e;
     for (size_t i = t->base_count; e == ERR_NONE && i > 0; i--) {
         e = remove_segment(t, fs, t->bases[i - 1]);
     }
@@ -300,6 +302,9 @@ static void truncate_finished(struct task *task)
         log_fail(log, task->error, &task->text);
         return;
     }
+    if (t->journal_marker != 0) {
+        log->journal_marker = 0;
+    }
     drop_segments_from(log, t->fully ? 0 : t->summary.base_offset);
     struct segment *segment = segment_from_summary(&t->summary, env_wall_ms(log->env));
     segment->exists = t->exists;
@@ -344,6 +349,7 @@ static void truncate_submit(struct log *log)
     task->offset = log->truncation->offset;
     task->fully = log->truncation->state == TRUNCATION_FULL;
     task->generation = log->generation;
+    task->journal_marker = log->journal_marker;
     task->index_interval_bytes = log->config->index_interval_bytes;
     task->start_offset = log->start;
     task->rebuild_producers = !log->producers_loaded;
@@ -385,7 +391,7 @@ bool truncation_step(struct log *log)
         return false;
     }
     ASSERT(!log->activity->writer.busy && list_empty(&log->activity->writer.batches));
-    if (log->activity->jobs.segment_changes == 0 &&
+    if (journal_release(log, INT64_MAX) && log->activity->jobs.segment_changes == 0 &&
         log->activity->epoch_write.state != SYNC_RUNNING &&
         log->dir->checkpoints.completed >= log->truncation->checkpoint) {
         truncate_submit(log);
@@ -440,12 +446,13 @@ static bool ends_at_truncation(const struct log *log)
 
 int64_t log_recoverable_end(const struct log *log)
 {
+    int64_t end = min_i64(log->durable, log->activity->journal.first_offset);
     if (!ends_at_truncation(log)) {
-        return log->durable;
+        return end;
     }
     /* Truncation fsyncs only the last segment. If an earlier segment has not been flushed yet, only
      * the records before that segment are certain to survive a crash. */
-    int64_t end = min_i64(log->durable, log->truncation->file_end_offset);
+    end = min_i64(end, log->truncation->file_end_offset);
     size_t i = log_first_unflushed(log);
     return log->activity->closing.state == CLOSING_FLUSHED || i + 1 >= log->segment_count
                ? end

@@ -70,14 +70,12 @@ struct memory_budget {
     int64_t refusals[MEMORY_USES];
     struct memory_account *accounts; /* A hash table keyed by name. It includes `unowned`. */
     struct memory_account *unowned;
-    uint64_t accounts_created;
     struct logger_limit warnings;
 };
 
 struct memory_account {
     struct memory_budget *budget;
     int64_t refs;
-    uint64_t id;
     int64_t pool_bytes[POOL_COUNT];
     int64_t use_bytes[MEMORY_USES];
     struct logger_limit warnings[POOL_COUNT];
@@ -129,7 +127,6 @@ static struct memory_account *account_named(struct memory_budget *budget, const 
         size_t size = sizeof *account + length + 1;
         account = mem_zalloc(size);
         account->budget = budget;
-        account->id = ++budget->accounts_created;
         memcpy(account->name, name, length + 1);
         HASH_ADD_KEYPTR(hh, budget->accounts, account->name, length, account);
         add_bytes(account, MEMORY_ACCOUNTS, memory_block_bytes(size) + MEMORY_HASH_ITEM_BYTES);
@@ -182,11 +179,6 @@ void memory_account_unref(struct memory_account *account)
 const char *memory_account_name(const struct memory_account *account)
 {
     return account != NULL ? account->name : "";
-}
-
-uint64_t memory_account_id(const struct memory_account *account)
-{
-    return account != NULL ? account->id : 0;
 }
 
 int64_t memory_account_bytes(const struct memory_account *account, enum memory_use use)

@@ -269,6 +269,8 @@ static void open_dirs(struct broker *broker)
         }
         node_configure_log_dir(broker, broker->dirs[i]);
         configure_checkpoints(broker, broker->dirs[i]);
+        log_dir_configure_journal(broker->dirs[i],
+                                  settings_int(broker->settings->values, "log.journal.bytes"));
     }
 }
 

@@ -70,6 +70,7 @@ struct one_broker *nodes_add(struct nodes *t, int32_t id, const char *roles, con
             : arena_printf(&arena, "listeners=%s", roles[0] == 'b' ? clients : controllers),
         "controller.listener.names=CONTROLLER",
         "log.dirs=/data",
+        "log.journal.bytes=131072",
         "offsets.topic.num.partitions=2",
         "transaction.state.log.num.partitions=2",
         setting,

@@ -79,6 +79,7 @@ struct one_broker *one_broker_new(uint64_t seed, const char *const *overrides)
     b->settings = broker_settings_new();
     set(b, "node.id=1");
     set(b, "log.dirs=/data/logs");
+    set(b, "log.journal.bytes=131072");
     set(b, "listeners=PLAINTEXT://10.0.0.1:9092");
     set(b, "offsets.topic.num.partitions=1");
     set(b, "group.initial.rebalance.delay.ms=0");

@@ -103,6 +103,7 @@ static void configure(struct three_brokers *t, struct one_broker *b, int32_t id)
     set(b, "node.id", number);
     set(b, "process.roles", "broker,controller");
     set(b, "log.dirs", "/data/a,/data/b");
+    set(b, "log.journal.bytes", "131072");
     set(b, "listeners", listeners);
     set(b, "controller.listener.names", "CONTROLLER");
     set(b, "controller.quorum.voters",

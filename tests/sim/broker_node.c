@@ -169,6 +169,9 @@ void server_configure(struct server *server, const char *voters)
     }
     /* The sizes range from less than one batch to more than a run ever fills. */
     set_number(server, "log.batch.cache.bytes", random_below(run, 256 << random_below(run, 10)));
+    /* The journal is off, or so small that it often wraps and fills. */
+    set_number(server, "log.journal.bytes",
+               random_chance(run, 15) ? 0 : LOG_JOURNAL_MIN_BYTES << random_below(run, 3));
     /* The scrubber is off, or takes from one batch to a whole segment in each step. */
     set_number(server, "log.scrubber.io.max.bytes.per.second",
                random_chance(run, 25) ? 0 : 8192 << random_below(run, 8));

@@ -10,6 +10,7 @@ struct close_task {
     struct env_file *lock; /* the descriptor for syncfs; NULL if everything is synced */
     int64_t broker_epoch;
     bool clean;
+    bool has_journal; /* Closing the logs has released all of its entries. */
 };
 
 static void close_release(struct task *task)
@@ -26,6 +27,9 @@ static void close_run(struct task *task, struct env_fs *fs)
 {
     struct close_task *t = CONTAINER_OF(task, struct close_task, task);
     task->error = t->lock != NULL ? sync_all(fs, t->lock, &task->text) : ERR_NONE;
+    if (task->error == ERR_NONE && t->has_journal) {
+        task->error = file_remove_in(fs, task->path, JOURNAL_FILE, &task->text);
+    }
     if (task->error == ERR_NONE) {
         task->error =
             dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text);
@@ -71,6 +75,8 @@ static void close_start(struct log_dir *dir)
     struct close_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->broker_epoch = dir->close.broker_epoch;
     task->clean = all_clean(dir);
+    task->has_journal = dir->journal.file != NULL && !dir->journal.has_abandoned_entries;
+    journal_stop(dir);
     task->lock = dir->close.needs_sync ? env_file_ref(dir->lock) : NULL;
     dir_collect_checkpoints(dir, CHECKPOINT_ALL, task->lists);
     manifest_format(dir, dir->close.broker_epoch, &task->manifest);
@@ -132,7 +138,7 @@ void log_dir_free(struct log_dir *dir)
     scrubber_free(dir);
     sync_group_fini(&dir->partition_creator);
     sync_group_fini(&dir->epoch_writer);
-    sync_group_fini(&dir->minority.committer);
+    journal_fini(dir);
     for (int i = 0; i < ENV_WORKERS; i++) {
         sync_group_fini(&dir->committers[i]);
         sync_group_fini(&dir->writers[i]);

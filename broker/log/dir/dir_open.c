@@ -1,4 +1,5 @@
-/* Opens a log directory: locks it, reads its metadata and checkpoints, and lists the partitions.
+/* Opens a log directory: locks it, reads its metadata and checkpoints, lists the partitions, and
+ * replays its journal.
  *
  * The clean shutdown marker is removed durably before any write, so that a later crash is detected.
  * A damaged checkpoint or meta.properties is restored from its copy (format/checked_file.h). */
@@ -9,6 +10,7 @@
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/journal/journal_replay.h"
 #include "common/base/assert.h"
 
 struct open_entry {
@@ -29,6 +31,7 @@ struct open_task {
     bool had_write_failure;
     bool old_time_indexes;
     struct rebuilt_files rebuilt;
+    struct journal_replay replay;
     struct bytes content; /* buffer for the file being read */
     struct open_entry *entries;
     size_t entry_count;
@@ -304,6 +307,14 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
     return e == ERR_NONE ? remnants_load(&t->remnants, fs, t->task.path, &t->task.text) : e;
 }
 
+static enum err replay_journal(struct open_task *t, struct env_fs *fs)
+{
+    t->replay.dir_path = t->task.path;
+    t->replay.recovery_points = &t->checkpoints[1];
+    t->replay.lock = dir_prefers_sync_all(t->task.dir, t->entry_count) ? t->lock : NULL;
+    return journal_replay_run(&t->replay, fs, &t->task.text);
+}
+
 static enum err lock_directory(struct open_task *t, struct env_fs *fs)
 {
     char *path = path_join(t->task.path, DIR_LOCK_FILE);
@@ -385,9 +396,8 @@ static void open_run(struct task *task, struct env_fs *fs)
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
     enum err e = create_directories(fs, t->task.path, &task->text);
     static enum err (*const steps[])(struct open_task *, struct env_fs *) = {
-        lock_directory,         read_meta,         read_write_failure_marker,
-        read_durability_marker, read_clean_marker, read_checkpoints,
-        read_partitions};
+        lock_directory,    read_meta,        read_write_failure_marker, read_durability_marker,
+        read_clean_marker, read_checkpoints, read_partitions,           replay_journal};
     for (size_t i = 0; e == ERR_NONE && i < sizeof steps / sizeof *steps; i++) {
         e = steps[i](t, fs);
     }
@@ -489,6 +499,10 @@ static void open_finished(struct task *task)
                         "may not have reached the disk",
                         dir->path);
         }
+        /* A broker that has shut down cleanly since the crash has made up for any loss. */
+        if (!journal_replay_report(&t->replay, env_logger(dir->env)) && !t->found.clean_shutdown) {
+            t->found.intact_broker_epoch = -1;
+        }
         dir->meta = t->found.meta;
         dir_record_space(dir, t->free_bytes, t->total_bytes);
         list_splice(&dir->remnants, &t->remnants);
@@ -556,9 +570,11 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
     dir->checkpoints.recovery_interval_ms = RECOVERY_CHECKPOINT_MS;
     dir->checkpoint_queue = env_disk_queue_open(env, ENV_WORKER_COMMIT, dir->path);
     dir->bulk_queue = env_disk_queue_open(env, ENV_WORKER_BULK, dir->path);
-    sync_group_init(&dir->minority.committer, dir, &group_commit_ops, ENV_WORKER_COMMIT);
+    journal_init(dir);
     for (int i = 0; i < ENV_WORKERS; i++) {
-        sync_group_init(&dir->committers[i], dir, &group_commit_ops, (enum env_worker)i);
+        sync_group_init(&dir->committers[i], dir,
+                        i == ENV_WORKER_JOURNAL ? &journal_commit_ops : &group_commit_ops,
+                        (enum env_worker)i);
         sync_group_init(&dir->writers[i], dir, &group_write_ops,
                         i == ENV_WORKER_META ? ENV_WORKER_META : ENV_WORKER_APPEND);
     }

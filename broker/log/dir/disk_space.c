@@ -239,6 +239,7 @@ void disk_space_mark_full(struct log_dir *dir, const struct err_text *text)
 void log_dir_begin_shutdown(struct log_dir *dir)
 {
     dir->shutting_down = true;
+    journal_request_checkpoint(dir);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         struct log *log = entry->log;
         if (log != NULL) {

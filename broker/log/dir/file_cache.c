@@ -16,7 +16,8 @@ enum { IDLE_CHECK_MS = 60 * 1000, RETRY_MS = 20 };
 static bool is_evictable(const struct log *log, const struct segment *segment)
 {
     return segment->flushed ||
-           (!segment->dirty && !log->activity->writer.busy && log->durable >= log->written);
+           (!segment->dirty && !log->activity->writer.busy && log->durable >= log->written &&
+            list_empty(&log->activity->journal.node));
 }
 
 void file_cache_mark_busy(struct segment *segment)
@@ -135,6 +136,7 @@ void file_cache_on_sync(struct log *log)
  * evicted from the cache. */
 static void sync_all_logs(struct log_dir *dir)
 {
+    journal_request_checkpoint(dir);
     LIST_FOREACH(node, &dir->active.logs) {
         group_commit_schedule(active_log_of(node));
     }

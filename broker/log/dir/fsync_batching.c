@@ -27,6 +27,8 @@ static void round_release(struct task *task)
     }
     mem_free(round->files);
     env_file_unref(round->lock);
+    env_file_unref(round->commit.file);
+    bytes_free(&round->commit.content);
 }
 
 static void round_run(struct task *task, struct env_fs *fs)
@@ -40,10 +42,6 @@ static void round_finished(struct task *task)
     struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
     struct sync_group *group = round->group;
     group->running = false;
-    if (group->ops == &group_commit_ops) {
-        histogram_record(&task->dir->sync_durations,
-                         task->dir->env->callback_start_us - group->started_us);
-    }
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "%s", group->ops->error_prefix);
         if (task->error == ERR_NO_SPACE && group->ops->retries_when_full) {
@@ -51,6 +49,9 @@ static void round_finished(struct task *task)
         } else {
             dir_fail(task->dir, task->error, &task->text);
         }
+    }
+    if (group->ops->on_finish != NULL) {
+        group->ops->on_finish(round);
     }
     for (size_t i = 0; i < round->item_count; i++) {
         struct sync_member *member = round->items[i].member;
@@ -83,6 +84,7 @@ static void start_round(struct env_post *post)
     }
     struct sync_round *round =
         task_new(sizeof *round + limit * sizeof round->items[0], dir, NULL, &task_ops);
+    round->group = group;
     size_t path_count = 0;
     while (!list_empty(&group->waiting) && round->item_count < limit) {
         struct sync_member *member = CONTAINER_OF(group->waiting.next, struct sync_member, node);
@@ -97,7 +99,6 @@ static void start_round(struct env_post *post)
             round->item_count++;
         }
     }
-    round->group = group;
     round->lock =
         dir_prefers_sync_all(dir, round->file_count + path_count) ? env_file_ref(dir->lock) : NULL;
     group->running = true;

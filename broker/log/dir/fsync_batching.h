@@ -8,6 +8,7 @@
 
 #include "broker/log/dir/group_write.h"
 #include "broker/log/io_job.h"
+#include "broker/log/journal/journal.h"
 #include "common/base/buf.h"
 
 enum {
@@ -37,6 +38,7 @@ struct sync_item {
     char *path;           /* the file or directory to create or sync; may be NULL */
     struct bytes content; /* the content of the file to create */
     struct segment_write write;
+    uint32_t journal_marker; /* If this is not 0, the job creates that marker file in `path`. */
     bool has_segments; /* set by the job if the new partition's directory already has segments */
 };
 
@@ -47,6 +49,7 @@ struct sync_round {
     struct env_file **files; /* counted references to the open files to sync */
     size_t file_count;
     size_t file_capacity;
+    struct journal_commit commit;
     size_t item_count;
     struct sync_item items[];
 };
@@ -65,9 +68,11 @@ struct sync_group_ops {
      * to do. */
     bool (*prepare)(struct log *log, struct sync_item *item);
     /* Called when all items of a job are prepared. May be NULL. */
-    void (*on_start)(const struct sync_round *round);
+    void (*on_start)(struct sync_round *round);
     /* Writes and syncs the files of all logs in the job. Runs on a worker thread. */
     enum err (*run)(struct sync_round *round, struct env_fs *fs, struct err_text *text);
+    /* Called on the event loop when the job has finished, before `finish`. May be NULL. */
+    void (*on_finish)(struct sync_round *round);
     /* Called on the event loop for each log when the job has finished. It may queue the log
      * again. */
     void (*finish)(struct log *log, struct sync_item *item, enum err error);

@@ -8,8 +8,8 @@
  * Under light load the same job first writes the queued batches (group_write.c), so an append
  * needs one job and one completion.
  *
- * While one principal has most of the logs in rounds that use syncfs, the few logs of other writers
- * have rounds of their own. They would otherwise wait for up to two of those wide rounds.
+ * Small commits have a group of their own, whose job writes to the journal instead of syncing the
+ * files (journal/journal.h).
  *
  * Failure modes: a failed sync cannot be retried safely, so the directory goes offline. If a log is
  * truncated during the job, its recorded offset is discarded and its files are marked dirty
@@ -21,8 +21,7 @@ enum {
     /* With more unwritten bytes in a directory, writing them takes about as long as a sync. They
      * then get their own round, which overlaps with the sync of earlier writes. */
     COMBINED_WRITE_MAX_BYTES = 256 << 10,
-    UNSYNCED_ACTIVITY_MS = 1000,
-    MINORITY_PERIOD_MS = 1000
+    UNSYNCED_ACTIVITY_MS = 1000
 };
 
 static void check_commit(const struct log *log)
@@ -51,7 +50,34 @@ static enum err sync_files(struct sync_round *round, struct env_fs *fs, struct e
 static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
     enum err e = segment_writes_run(round, fs, text);
+    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
+        if (round->items[i].journal_marker != 0) {
+            e = journal_create_marker(&round->items[i], fs, text);
+        }
+    }
     return e == ERR_NONE ? sync_files(round, fs, text) : e;
+}
+
+static bool all_writes_succeeded(const struct sync_round *round)
+{
+    for (size_t i = 0; i < round->item_count; i++) {
+        if (round->items[i].write.segment != NULL && !round->items[i].write.succeeded) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* On a full disk the round syncs its files, like any other. */
+static enum err run_journal_round(struct sync_round *round, struct env_fs *fs,
+                                  struct err_text *text)
+{
+    enum err e = segment_writes_run(round, fs, text);
+    if (e == ERR_NONE && round->commit.file != NULL && all_writes_succeeded(round)) {
+        e = journal_commit_write(&round->commit, fs, text);
+    }
+    return e == ERR_NONE && round->commit.result != JOURNAL_WRITTEN ? sync_files(round, fs, text)
+                                                                    : e;
 }
 
 /* Returns true if a group commit may write the log's queued batches. They then become readable only
@@ -66,6 +92,21 @@ static bool can_combine_write(const struct log *log)
            list_empty(&log->dir->files.waiting_logs);
 }
 
+static bool has_batches_to_write(const struct log *log)
+{
+    return write_queue_is_ready(log) && list_empty(&log->activity->writer.file_wait_node);
+}
+
+/* Returns the size of the batches that a group commit would write for the log. */
+static int64_t combined_write_bytes(const struct log *log)
+{
+    if (!has_batches_to_write(log) || !can_combine_write(log)) {
+        return 0;
+    }
+    const struct pending_batch *first = write_queue_first(log);
+    return first->segment->size - first->position;
+}
+
 static void join_write_round(struct log *log)
 {
     sync_group_join(&log->dir->writers[log->commit_worker], &log_activate(log)->writer.sync);
@@ -73,10 +114,10 @@ static void join_write_round(struct log *log)
 
 /* Adds the log's unsynced segment files to the round. If one of them is newly created, the
  * partition directory is synced too. */
-static bool prepare_item(struct log *log, struct sync_item *item)
+static void add_log(struct log *log, struct sync_item *item)
 {
     struct sync_round *round = item->round;
-    if (write_queue_is_ready(log) && list_empty(&log->activity->writer.file_wait_node)) {
+    if (has_batches_to_write(log)) {
         if (can_combine_write(log) && segment_write_prepare(log, item)) {
             item->write.segment->dirty = true;
         } else {
@@ -102,6 +143,25 @@ static bool prepare_item(struct log *log, struct sync_item *item)
         ASSERT(!segment->dirty);
     }
     ASSERT(item->write.segment == NULL || !item->write.segment->dirty);
+}
+
+static bool prepare_item(struct log *log, struct sync_item *item)
+{
+    add_log(log, item);
+    journal_prepare_log(log, item);
+    return true;
+}
+
+/* The log may have received more bytes since it joined the group. */
+static bool prepare_journal_item(struct log *log, struct sync_item *item)
+{
+    int64_t bytes = combined_write_bytes(log);
+    if (!journal_accepts(log, bytes) || !journal_round_has_room(item->round, log, bytes)) {
+        sync_group_join(&log->dir->committers[log->commit_worker], item->member);
+        return false;
+    }
+    add_log(log, item);
+    journal_add_item(log, item);
     return true;
 }
 
@@ -126,6 +186,10 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     if (log->failed) {
         return;
     }
+    if (item->journal_marker != 0) {
+        ASSERT(log->journal_marker == 0);
+        log->journal_marker = item->journal_marker;
+    }
     if (item->generation != log->generation) {
         mark_dirty_again(log);
     } else if (item->end_offset > log->durable) {
@@ -138,52 +202,10 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     group_commit_schedule(log);
 }
 
-static uint64_t writer_of(const struct sync_item *item)
-{
-    return item->member->log->activity->commit.writer_id;
-}
-
-/* Returns true if one writer has most of the round's logs (Boyer and Moore, 1981). */
-static bool find_majority(const struct sync_round *round, uint64_t *writer_id)
-{
-    size_t votes = 0;
-    for (size_t i = 0; i < round->item_count; i++) {
-        *writer_id = votes == 0 ? writer_of(&round->items[i]) : *writer_id;
-        votes = writer_of(&round->items[i]) == *writer_id ? votes + 1 : votes - 1;
-    }
-    votes = 0;
-    for (size_t i = 0; i < round->item_count; i++) {
-        votes += writer_of(&round->items[i]) == *writer_id;
-    }
-    return votes > round->item_count / 2;
-}
-
-static void on_round_start(const struct sync_round *round)
-{
-    struct log_dir *dir = round->group->dir;
-    struct minority_commit *minority = &dir->minority;
-    int64_t now_ms = env_now_ms(dir->env);
-    if (round->item_count < SYNCFS_MIN_FILES) {
-        return;
-    }
-    if (round->group == &minority->committer) {
-        /* Two wide rounds at a time only double the work of the disk. */
-        minority->until_ms = 0;
-        minority->resume_ms = now_ms + MINORITY_PERIOD_MS;
-    } else if (round->group == &dir->committers[ENV_WORKER_COMMIT] &&
-               now_ms >= minority->resume_ms) {
-        bool found = find_majority(round, &minority->majority_writer_id);
-        minority->until_ms = found ? now_ms + MINORITY_PERIOD_MS : 0;
-    }
-}
-
 static struct sync_group *committer_of(const struct log *log)
 {
-    struct minority_commit *minority = &log->dir->minority;
-    bool is_minority = log->commit_worker == ENV_WORKER_COMMIT &&
-                       env_now_ms(log->env) < minority->until_ms &&
-                       log->activity->commit.writer_id != minority->majority_writer_id;
-    return is_minority ? &minority->committer : &log->dir->committers[log->commit_worker];
+    bool is_journaled = journal_accepts(log, combined_write_bytes(log));
+    return &log->dir->committers[is_journaled ? ENV_WORKER_JOURNAL : log->commit_worker];
 }
 
 static void join_round(struct log *log)
@@ -285,6 +307,7 @@ void group_commit_schedule(struct log *log)
 void group_commit_cancel(struct log *log)
 {
     sync_group_leave(&log_activate(log)->commit.sync);
+    journal_drop_copy(log);
     log_activate(log)->commit.unsynced_since_ms = -1;
     env_timer_cancel(log->env, &log_activate(log)->commit.flush_timer);
 }
@@ -295,10 +318,31 @@ static bool is_short(const struct log_dir *dir)
     return env_now_ms(dir->env) - dir->appends.last_unsynced_ms >= UNSYNCED_ACTIVITY_MS;
 }
 
+static void record_duration(struct sync_round *round)
+{
+    struct log_dir *dir = round->group->dir;
+    histogram_record(&dir->sync_durations, dir->env->callback_start_us - round->group->started_us);
+}
+
+static void finish_journal_round(struct sync_round *round)
+{
+    record_duration(round);
+    journal_round_finish(round);
+}
+
 const struct sync_group_ops group_commit_ops = {.error_prefix = "group commit",
                                                 .max_items = SIZE_MAX,
                                                 .is_short = is_short,
                                                 .prepare = prepare_item,
-                                                .on_start = on_round_start,
                                                 .run = run_round,
+                                                .on_finish = record_duration,
                                                 .finish = finish_item};
+
+const struct sync_group_ops journal_commit_ops = {.error_prefix = "journal commit",
+                                                  .max_items = SIZE_MAX,
+                                                  .is_short = is_short,
+                                                  .prepare = prepare_journal_item,
+                                                  .on_start = journal_round_start,
+                                                  .run = run_journal_round,
+                                                  .on_finish = finish_journal_round,
+                                                  .finish = finish_item};

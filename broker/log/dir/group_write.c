@@ -177,6 +177,7 @@ bool segment_write_finish(struct log *log, struct sync_item *item, bool synced)
         file_cache_put(log, segment, write->file);
         write->file = NULL;
     }
+    journal_on_write(log, write, synced);
     advance_log_end(log, write);
     write_queue_schedule(log);
     return true;

@@ -102,14 +102,6 @@ struct dir_appends {
     struct logger_limit small_roll_warning;
 };
 
-/* Separate group commits for the logs that the busiest writer does not use (group_commit.c). */
-struct minority_commit {
-    struct sync_group committer;
-    uint64_t majority_writer_id;
-    int64_t until_ms;  /* They apply until this monotonic time. */
-    int64_t resume_ms; /* They do not begin again before this time. */
-};
-
 struct disk_space {
     int64_t free_bytes; /* last measured free space, minus the bytes appended since */
     int64_t total_bytes;
@@ -222,10 +214,10 @@ struct log_dir {
     struct env_queue *bulk_queue; /* job queue for opening, renaming and deleting directories */
 
     struct dir_appends appends;
-    /* Both arrays are indexed by the commit worker of a log. */
+    /* Both arrays are indexed by the commit worker of a log, or by ENV_WORKER_JOURNAL. */
     struct sync_group writers[ENV_WORKERS];
     struct sync_group committers[ENV_WORKERS];
-    struct minority_commit minority;
+    struct journal journal;
     struct sync_group partition_creator;
     struct sync_group epoch_writer;
     struct histogram sync_durations; /* of all group commits */
@@ -373,6 +365,7 @@ void group_commit_schedule_write(struct log *log);
 
 extern const struct sync_group_ops group_write_ops;
 extern const struct sync_group_ops group_commit_ops;
+extern const struct sync_group_ops journal_commit_ops;
 extern const struct sync_group_ops partition_create_ops;
 extern const struct sync_group_ops epoch_checkpoint_ops;
 

@@ -326,6 +326,7 @@ static void switch_directory(struct log_move *move)
         log_activate(log)->retention.checkpoint =
             dir_request_checkpoint(log->dir, CHECKPOINT_START);
     }
+    log->journal_marker = 0;
     log->epoch_file.dirty = true;
     log->epoch_file.end_offset = 0;
     log->durable = log->written;
@@ -398,7 +399,7 @@ static void drain(struct log_move *move)
     struct log *log = move->log;
     if (log_is_truncating(log)) {
         resume_copying(move);
-    } else if (log_has_running_job(log)) {
+    } else if (!journal_release(log, INT64_MAX) || log_has_running_job(log)) {
         env_timer_after(log->dir->env, &move->timer, PAUSED_POLL_MS);
     } else if (!submit_copy(move, LOG_MOVE_STEP_MAX_BYTES)) {
         complete_copy(move);

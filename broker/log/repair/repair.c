@@ -288,6 +288,9 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
         err_set(&t->task.text, "log directory %s is full", log->dir->path);
         return log->dir->space.full ? ERR_NO_SPACE : ERR_BUSY;
     }
+    if (needs_flushed && !journal_release(log, segment->end_offset)) {
+        return ERR_BUSY;
+    }
     t->removes_snapshots = may_revive && t->patch.transactional;
     if (t->removes_snapshots) {
         producers_mark_damage(log_edit_producers(log), t->entry.range.first_offset, false);

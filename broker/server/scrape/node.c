@@ -1,4 +1,5 @@
 /* The metrics whose number does not grow with topics or groups. */
+#include "broker/log/dir_statistics.h"
 #include "broker/log/batch_cache.h"
 #include "broker/memory/budget.h"
 #include "broker/server/scrape/scrape_internal.h"
@@ -109,6 +110,15 @@ static void add_client_memory(const struct env *env, struct samples *out)
     }
 }
 
+static void add_journal(const struct log_dir *dir, struct samples *out)
+{
+    const struct labels *labels = samples_label(out, NULL, "path", log_dir_path(dir));
+    struct log_journal_stats stats = log_dir_journal_stats(dir);
+    samples_add(out, METRIC_JOURNAL_COMMITS, labels, stats.commits);
+    samples_add(out, METRIC_JOURNAL_BYTES, labels, stats.written_bytes);
+    samples_add(out, METRIC_JOURNAL_CHECKPOINTS, labels, stats.checkpoints);
+}
+
 static void add_log_dirs(const struct broker *broker, struct samples *out)
 {
     int offline = 0;
@@ -121,6 +131,7 @@ static void add_log_dirs(const struct broker *broker, struct samples *out)
             continue;
         }
         scrape_add_dir_integrity(out, broker->dirs[i]);
+        add_journal(broker->dirs[i], out);
         if (total_bytes >= 0) {
             const struct labels *labels =
                 samples_label(out, NULL, "path", log_dir_path(broker->dirs[i]));

@@ -35,6 +35,7 @@ struct log_fixture {
     struct log_dir *dir;
     struct batch_cache *batch_cache;
     int32_t batch_cache_bytes; /* The capacity that fixture_open_dir() gives the cache. */
+    int32_t journal_bytes;     /* The same for the journal; 0 by default. */
     struct log *log;
     struct log_config config;
     struct uuid topic_id;

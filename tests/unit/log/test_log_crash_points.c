@@ -13,6 +13,8 @@
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/fixture.h"
 
+static int32_t journal_bytes;
+
 static bool append_some(struct log_fixture *fx, int batches)
 {
     for (int i = 0; i < batches; i++) {
@@ -266,6 +268,7 @@ static void crash_compaction_everywhere(enum sim_crash how, uint64_t seed, bool 
     uint64_t k = 1;
     for (;; k++) {
         struct log_fixture *fx = fixture_new(seed);
+        fx->journal_bytes = journal_bytes;
         fixture_crash_at(fx, k, how);
         bool ended = run_compaction_scenario(fx);
         if (!ended) {
@@ -302,6 +305,7 @@ static void crash_everywhere(enum sim_crash how, uint64_t seed, bool twice)
     uint64_t k = 1;
     for (;; k += twice ? 3 : 1) {
         struct log_fixture *fx = fixture_new(seed);
+        fx->journal_bytes = journal_bytes;
         fixture_crash_at(fx, k, how);
         bool ended = run_scenario(fx);
         if (!ended) {
@@ -343,6 +347,16 @@ static void test_power_twice(void **state)
     crash_everywhere(SIM_POWER, 3, true);
 }
 
+static void test_power_with_journal(void **state)
+{
+    (void)state;
+    journal_bytes = LOG_JOURNAL_MIN_BYTES;
+    crash_everywhere(SIM_POWER, 6, false);
+    crash_everywhere(SIM_KILL, 7, true);
+    crash_compaction_everywhere(SIM_POWER, 8, true);
+    journal_bytes = 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -352,6 +366,7 @@ int main(void)
         cmocka_unit_test(test_power_twice),
         cmocka_unit_test(test_kill_compaction_everywhere),
         cmocka_unit_test(test_power_compaction_everywhere),
+        cmocka_unit_test(test_power_with_journal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

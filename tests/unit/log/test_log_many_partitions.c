@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include "broker/log/log_internal.h"
-#include "broker/memory/budget.h"
 #include "tests/unit/log/fixture.h"
 
 static void fill(struct log_fixture *fx, int batches)
@@ -410,44 +409,38 @@ static void test_power_after_a_clean_stop(void **state)
     }
 }
 
-static void append_for(struct log_set *c, int first, int end, struct memory_account *account)
+static void append_to(struct log_set *c, int first, int end, size_t value_bytes)
 {
     for (int i = first; i < end; i++) {
         struct log_append_result result;
-        struct buf *buf = fixture_build(c->fx, 1, 50, -1, 1000);
-        log_append_for_client(c->members[i].log, buf, 0, buf->size, 0, account, &result);
+        struct buf *buf = fixture_build(c->fx, 1, value_bytes, -1, 1000);
+        log_append_as_leader(c->members[i].log, buf, 0, buf->size, 0, &result);
         assert_int_equal(result.error, 0);
         buf_unref(buf);
     }
 }
 
-/* While one principal's wide round runs, another principal's log is synced in a round of its own,
- * and that sync is complete. A further log of the first principal waits for the next wide round. */
-static void test_minority_does_not_wait_for_wide_round(void **state)
+/* While large appends to many logs wait for a slow syncfs, a small one becomes durable. */
+static void test_small_commit_does_not_wait_for_bulk_round(void **state)
 {
     (void)state;
     struct log_set c = {.fx = fixture_new(13)};
-    memory_budget_configure(c.fx->env, (struct memory_limits){.budget_bytes = 1 << 30});
-    struct memory_account *busy = memory_account_of(c.fx->env, "User:busy", "10.0.0.7");
-    struct memory_account *light = memory_account_of(c.fx->env, "User:light", "10.0.0.7");
+    c.fx->journal_bytes = 1 << 20;
+    c.fx->config.segment_bytes = 1 << 20;
     assert_true(log_set_open(&c));
     log_set_append(&c, 0);
     assert_true(log_set_wait(&c) && fixture_run(c.fx, 1000));
     sim_disk_latency(c.fx->node, SIM_SYNC_ALL, (struct sim_latency){900000, 900000, 0, 0});
     sim_disk_latency(c.fx->node, SIM_SYNC, (struct sim_latency){1000, 1000, 0, 0});
-    append_for(&c, 2, LOG_COUNT, busy);
+    append_to(&c, 1, 9, 200 << 10);
     assert_true(fixture_run(c.fx, 500));
-    append_for(&c, 0, 1, light);
-    append_for(&c, 1, 2, busy);
+    append_to(&c, 0, 1, 50);
     assert_true(fixture_run(c.fx, 100));
     for (int i = 0; i < LOG_COUNT; i++) {
         assert_int_equal(log_durable_end(c.members[i].log), i == 0 ? 2 : 1);
     }
     fixture_crash(c.fx, SIM_POWER);
     log_set_drop(&c);
-    memory_account_unref(busy);
-    memory_account_unref(light);
-    memory_budget_close(c.fx->env);
     fixture_restart(c.fx);
     assert_true(log_set_open(&c));
     assert_int_equal(log_end(c.members[0].log), 2);
@@ -609,7 +602,7 @@ int main(void)
         cmocka_unit_test(test_torn_index_at_the_recovery_point),
         cmocka_unit_test(test_power_after_a_clean_stop),
         cmocka_unit_test(test_epoch_checkpoints_enospc),
-        cmocka_unit_test(test_minority_does_not_wait_for_wide_round),
+        cmocka_unit_test(test_small_commit_does_not_wait_for_bulk_round),
         cmocka_unit_test(test_few_files),
         cmocka_unit_test(test_one_file_too_many),
         cmocka_unit_test(test_last_writes_find_a_file),

@@ -528,6 +528,7 @@ static void run_seed(uint64_t seed, bool fills, bool breaks)
     struct scenario s = {.fx = fixture_new(seed)};
     s.fx->keyed = true;
     s.fx->batch_cache_bytes = (int32_t)random_below(&s, 1024U << seed % 10);
+    s.fx->journal_bytes = (int32_t)((seed + fills + breaks) % 4) * LOG_JOURNAL_MIN_BYTES;
     list_init(&s.readers);
     for (int i = 0; i < LOGS; i++) {
         s.logs[i] = (struct partition){.scenario = &s,

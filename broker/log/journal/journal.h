@@ -1,0 +1,133 @@
+/* The write-ahead journal of a log directory. Private to the log module; event loop only.
+ *
+ * Syncing a file that grows makes ext4 and XFS commit their own journal, which takes several times
+ * as long as overwriting a preallocated block. A small append is therefore written to its segment
+ * in the page cache as usual, and made durable by a copy in the journal. A checkpoint later syncs
+ * the segments and makes those entries obsolete, which "releases" them. Only recovery reads the
+ * journal (journal_replay.h).
+ *
+ * Invariants:
+ *  1. A record below log->durable is synced in its segment, or is in an unreleased entry.
+ *  2. Offset checkpoints stay below unreleased entries, so they never rely on the journal, and
+ *     compaction, which stays below the recovery point, never rewrites a segment that has any.
+ *  3. Any other change of a segment's bytes or name first waits for journal_release().
+ *  4. A log with unreleased entries keeps its files open, so that the checkpoint sees every
+ *     write-back error.
+ *  5. A log has entries only while its marker file is durable (format/journal_file.h). */
+#ifndef BROKER_LOG_JOURNAL_JOURNAL_H
+#define BROKER_LOG_JOURNAL_JOURNAL_H
+
+#include "broker/log/dir_statistics.h"
+#include "broker/log/format/journal_file.h"
+
+struct segment_write;
+struct sync_item;
+struct sync_round;
+
+enum journal_state {
+    JOURNAL_ABSENT, /* The first small commit creates the file. */
+    JOURNAL_CREATING,
+    JOURNAL_OPEN,
+    /* An overwrite has run out of space, as it can on a copy-on-write file system. The journal
+     * takes no more entries, and the next checkpoint removes the file. */
+    JOURNAL_RETIRING
+};
+
+struct journal {
+    int64_t configured_bytes; /* log.journal.bytes; 0 disables the journal */
+    enum journal_state state;
+    int64_t create_after_ms; /* The file is not created again before this monotonic time. */
+    struct env_file *file;
+    uint64_t id;
+    int64_t ring_bytes;
+    /* Unreleased commits occupy the bytes [tail, head) of the ring, counted without wrapping. */
+    int64_t tail;
+    int64_t head;
+    int64_t next_sequence;
+    struct list logs;           /* the logs that have unreleased entries */
+    bool has_abandoned_entries; /* A log was freed without being closed, so the file must stay. */
+    size_t copied_bytes;        /* the total size of the logs' pending copies */
+
+    /* The directory's write rate decides how large a small append may be. */
+    int64_t window_start_ms;
+    int64_t window_bytes;
+    int64_t bulk_until_ms;
+
+    bool checkpoint_requested;
+    bool checkpoint_running;
+    struct env_timer checkpoint_timer;
+    struct env_post checkpoint_post;
+    struct env_queue *queue; /* for creation and checkpoints; opened on first use */
+    struct log_journal_stats stats;
+};
+
+/* A log's part in the journal, in its struct log_activity. */
+struct journal_member {
+    struct list node; /* links the log into journal.logs */
+    /* The first offset with an unreleased entry, and the first one that the running checkpoint will
+     * not release. Both are INT64_MAX if there is none. */
+    int64_t first_offset;
+    int64_t next_first_offset;
+    /* A copy of the bytes that are written and wait for a commit. It begins at copy_start_offset,
+     * and copy_entry locates it. */
+    struct bytes copy;
+    int64_t copy_start_offset;
+    struct journal_entry copy_entry;
+};
+
+/* The journal's part of a group commit. The round's job owns it. */
+struct journal_commit {
+    struct bytes content;
+    struct env_file *file;
+    uint64_t id;
+    int64_t sequence;
+    int64_t position;
+    enum { JOURNAL_NOT_WRITTEN, JOURNAL_WRITTEN, JOURNAL_NO_SPACE } result;
+};
+
+/* journal_commit.c */
+
+/* Accounts for a finished segment write, before the log end offset advances. Unless the write is
+ * `committed`, it keeps a copy of a small one for the log's next commit. */
+void journal_on_write(struct log *log, const struct segment_write *write, bool committed);
+void journal_drop_copy(struct log *log);
+/* Returns true if the log's next commit, including `queued_bytes` that it would write first, can go
+ * through the journal now. */
+bool journal_accepts(const struct log *log, int64_t queued_bytes);
+/* Returns true if that commit also fits into the round that is being prepared. */
+bool journal_round_has_room(const struct sync_round *round, const struct log *log,
+                            int64_t queued_bytes);
+/* Adds the log's copy and item->write to the round's commit. */
+void journal_add_item(struct log *log, struct sync_item *item);
+/* Called for a commit that syncs the segments. If it is small, this sets item->journal_marker for a
+ * log without a marker, and starts creating the journal, so that later commits can use it. */
+void journal_prepare_log(struct log *log, struct sync_item *item);
+/* Creates the marker file of an item, in its job. On a full disk it clears item->journal_marker. */
+enum err journal_create_marker(struct sync_item *item, struct env_fs *fs, struct err_text *text);
+/* Removes a log's marker file, if `marker` is not 0. The caller syncs the directory. Worker threads
+ * only. */
+enum err journal_remove_marker(struct env_fs *fs, const char *log_path, uint32_t marker,
+                               struct err_text *text);
+void journal_round_start(struct sync_round *round);
+/* Writes the commit in the round's job. A full disk is not an error, and sets commit->result. */
+enum err journal_commit_write(struct journal_commit *commit, struct env_fs *fs,
+                              struct err_text *text);
+void journal_round_finish(struct sync_round *round);
+
+/* journal_checkpoint.c */
+
+void journal_init(struct log_dir *dir);
+/* Starts creating the file, if it is absent and the disk has room. */
+void journal_create(struct log_dir *dir);
+/* Returns true if the log has no unreleased entry below `offset`, or if the directory is offline.
+ * Otherwise it starts a checkpoint, after which the log's write queue and close step run again. */
+bool journal_release(struct log *log, int64_t offset);
+/* Starts a checkpoint soon, if there is anything to release. */
+void journal_request_checkpoint(struct log_dir *dir);
+/* Starts a checkpoint that is due, and otherwise arms the timer for the next one. */
+void journal_schedule_checkpoint(struct log_dir *dir);
+/* Cancels the checkpoints and closes the file. */
+void journal_stop(struct log_dir *dir);
+void journal_fini(struct log_dir *dir);
+
+#endif

@@ -1,0 +1,337 @@
+/* Creates the journal file, and releases its entries.
+ *
+ * Happy path: a checkpoint starts between two commits. Its job syncs the segments of every log that
+ * has entries, and then records the next commit's sequence number in both headers. Commits continue
+ * meanwhile. A checkpoint is due when half of the ring is used, when a log waits for one, and after
+ * replica.high.watermark.checkpoint.interval.ms, because offset checkpoints cannot pass entries.
+ *
+ * Failure modes: a failed sync takes the directory offline and releases nothing, so the next start
+ * replays the entries. Without space for the file, commits sync the segments. */
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+
+enum {
+    FILL_BYTES = 1 << 20,
+    VOLUME_SHARE = 64, /* The file takes at most this fraction of its volume. */
+    FREE_SPACE_FACTOR = 4,
+    CREATE_RETRY_MS = 60000
+};
+
+struct create_task {
+    struct task task;
+    struct journal_header header;
+    int64_t size;
+    struct env_file *file;
+};
+
+struct checkpoint_task {
+    struct task task;
+    struct env_file **files;
+    size_t file_count;
+    size_t file_capacity;
+    struct env_file *lock;    /* the descriptor for syncfs; NULL to sync each file */
+    struct env_file *journal; /* NULL if the file is to be removed */
+    struct journal_header header;
+    int64_t head;
+};
+
+static void submit(struct task *task)
+{
+    struct log_dir *dir = task->dir;
+    if (dir->journal.queue == NULL) {
+        dir->journal.queue = env_disk_queue_open(dir->env, ENV_WORKER_LIFECYCLE, dir->path);
+    }
+    task_submit(task, dir->journal.queue);
+}
+
+/* The copies are written one after the other, so that a torn write leaves one of them intact. */
+static enum err write_headers(struct env_fs *fs, struct env_file *file,
+                              const struct journal_header *header, struct err_text *text)
+{
+    uint8_t block[ENV_BLOCK_BYTES];
+    const struct env_iov iov = {block, sizeof block};
+    enum err e = ERR_NONE;
+    journal_header_format(header, block);
+    for (int64_t i = 0; e == ERR_NONE && i < JOURNAL_HEADER_COPIES; i++) {
+        e = env_fs_write(fs, file, &iov, 1, i * ENV_BLOCK_BYTES, text);
+    }
+    return e;
+}
+
+/* Blocks from fallocate would not do: the first write to each changes the file's metadata. */
+static enum err fill_file(struct create_task *t, struct env_fs *fs, const char *path)
+{
+    struct env_file *file = NULL;
+    int flags = ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE | ENV_OPEN_SYNC_WRITES;
+    enum err e = env_fs_open(fs, path, flags, &file, &t->task.text);
+    uint8_t *zeros = mem_zalloc(FILL_BYTES);
+    for (int64_t at = 0; e == ERR_NONE && at < t->size; at += FILL_BYTES) {
+        struct env_iov iov = {zeros,
+                              t->size - at < FILL_BYTES ? (size_t)(t->size - at) : FILL_BYTES};
+        e = env_fs_write(fs, file, &iov, 1, at, &t->task.text);
+    }
+    mem_free(zeros);
+    e = e == ERR_NONE ? write_headers(fs, file, &t->header, &t->task.text) : e;
+    env_file_unref(file);
+    return e;
+}
+
+static void create_run(struct task *task, struct env_fs *fs)
+{
+    struct create_task *t = CONTAINER_OF(task, struct create_task, task);
+    char *staged = path_join(task->path, JOURNAL_STAGED_FILE);
+    char *path = path_join(task->path, JOURNAL_FILE);
+    enum err e = fill_file(t, fs, staged);
+    e = e == ERR_NONE ? env_fs_rename(fs, staged, path, &task->text) : e;
+    e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+    if (e == ERR_NONE) {
+        e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &t->file, &task->text);
+    }
+    if (e == ERR_NO_SPACE) {
+        /* A file that remains has no entries, and the next start removes it. */
+        (void)file_remove(fs, staged, NULL);
+        (void)file_remove(fs, path, NULL);
+    }
+    mem_free(staged);
+    mem_free(path);
+    task->error = e;
+}
+
+static void go_without_journal(struct log_dir *dir)
+{
+    dir->journal.state = JOURNAL_ABSENT;
+    if (dir->journal.create_after_ms == 0) {
+        logger_warn(env_logger(dir->env),
+                    "log directory %s has too little space for its write-ahead journal, so small "
+                    "writes are slower, and as durable as before. Free disk space, or lower "
+                    "log.journal.bytes",
+                    dir->path);
+    }
+    dir->journal.create_after_ms = env_now_ms(dir->env) + CREATE_RETRY_MS;
+}
+
+static void create_finished(struct task *task)
+{
+    struct create_task *t = CONTAINER_OF(task, struct create_task, task);
+    struct journal *journal = &task->dir->journal;
+    if (task->error == ERR_NO_SPACE) {
+        go_without_journal(task->dir);
+    } else if (task->error != ERR_NONE) {
+        err_wrap(&task->text, "cannot create the write-ahead journal");
+        dir_fail(task->dir, task->error, &task->text);
+    } else {
+        journal->state = JOURNAL_OPEN;
+        journal->file = env_file_ref(t->file);
+        journal->id = t->header.id;
+        journal->next_sequence = t->header.first_sequence;
+        journal->ring_bytes = t->size - JOURNAL_RING_POSITION;
+        journal->tail = 0;
+        journal->head = 0;
+    }
+}
+
+static void create_release(struct task *task)
+{
+    env_file_unref(CONTAINER_OF(task, struct create_task, task)->file);
+}
+
+void journal_create(struct log_dir *dir)
+{
+    static const struct task_ops task_ops = {create_run, create_finished, create_release};
+    struct journal *journal = &dir->journal;
+    if (journal->state != JOURNAL_ABSENT || env_now_ms(dir->env) < journal->create_after_ms) {
+        return;
+    }
+    ASSERT(list_empty(&journal->logs) && journal->file == NULL);
+    int64_t size = dir->space.total_bytes / VOLUME_SHARE;
+    size = size < journal->configured_bytes ? size : journal->configured_bytes;
+    size = size > LOG_JOURNAL_MIN_BYTES ? size - size % ENV_BLOCK_BYTES : LOG_JOURNAL_MIN_BYTES;
+    if (dir->space.full || dir->space.free_bytes < log_reserved_bytes(dir->space.total_bytes) +
+                                                       FREE_SPACE_FACTOR * size) {
+        go_without_journal(dir);
+        return;
+    }
+    struct create_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+    task->header = (struct journal_header){.id = env_random(dir->env), .first_sequence = 1};
+    task->size = size;
+    journal->state = JOURNAL_CREATING;
+    submit(&task->task);
+}
+
+static struct log *log_of_member(struct list *node)
+{
+    return CONTAINER_OF(node, struct log_activity, journal.node)->log;
+}
+
+static void checkpoint_run(struct task *task, struct env_fs *fs)
+{
+    struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
+    enum err e = t->lock != NULL ? sync_all(fs, t->lock, &task->text) : ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && t->lock == NULL && i < t->file_count; i++) {
+        e = segment_sync(fs, t->files[i], &task->text);
+    }
+    if (e == ERR_NONE && t->journal != NULL) {
+        e = write_headers(fs, t->journal, &t->header, &task->text);
+    } else if (e == ERR_NONE) {
+        e = file_remove_in(fs, task->path, JOURNAL_FILE, &task->text);
+        e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+    }
+    task->error = e;
+}
+
+static void release_entries(struct log *log)
+{
+    struct journal_member *member = &log_activate(log)->journal;
+    member->first_offset = member->next_first_offset;
+    if (member->first_offset == INT64_MAX) {
+        list_remove(&member->node);
+        file_cache_on_sync(log);
+    }
+    write_queue_schedule(log);
+    log_schedule_close_step(log);
+}
+
+static void checkpoint_finished(struct task *task)
+{
+    struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
+    struct log_dir *dir = task->dir;
+    struct journal *journal = &dir->journal;
+    journal->checkpoint_running = false;
+    if (task->error == ERR_NO_SPACE && t->journal != NULL) {
+        journal->state = JOURNAL_RETIRING;
+    } else if (task->error != ERR_NONE) {
+        err_wrap(&task->text, "cannot checkpoint the write-ahead journal");
+        dir_fail(dir, task->error == ERR_NO_SPACE ? ERR_IO : task->error, &task->text);
+    } else if (!dir->failed) {
+        journal->tail = t->head;
+        journal->stats.checkpoints++;
+        LIST_FOREACH(node, &journal->logs) {
+            release_entries(log_of_member(node));
+        }
+        if (t->journal == NULL) {
+            ASSERT(list_empty(&journal->logs));
+            journal_stop(dir);
+            go_without_journal(dir);
+        }
+    }
+    journal_schedule_checkpoint(dir);
+}
+
+static void checkpoint_release(struct task *task)
+{
+    struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
+    for (size_t i = 0; i < t->file_count; i++) {
+        env_file_unref(t->files[i]);
+    }
+    mem_free(t->files);
+    env_file_unref(t->lock);
+    env_file_unref(t->journal);
+}
+
+static void start_checkpoint(struct log_dir *dir)
+{
+    static const struct task_ops task_ops = {checkpoint_run, checkpoint_finished,
+                                             checkpoint_release};
+    struct journal *journal = &dir->journal;
+    struct checkpoint_task *t = task_new(sizeof *t, dir, NULL, &task_ops);
+    LIST_FOREACH(node, &journal->logs) {
+        struct log *log = log_of_member(node);
+        log_activate(log)->journal.next_first_offset = INT64_MAX;
+        for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
+            if (log->segments[i]->file != NULL) {
+                *MEM_PUSH(t->files, t->file_count, t->file_capacity) =
+                    env_file_ref(log->segments[i]->file);
+            }
+        }
+    }
+    t->lock = dir_prefers_sync_all(dir, t->file_count) ? env_file_ref(dir->lock) : NULL;
+    t->journal = journal->state == JOURNAL_OPEN ? env_file_ref(journal->file) : NULL;
+    t->header = (struct journal_header){journal->id, journal->next_sequence};
+    t->head = journal->head;
+    journal->checkpoint_requested = false;
+    journal->checkpoint_running = true;
+    env_timer_cancel(dir->env, &journal->checkpoint_timer);
+    submit(&t->task);
+}
+
+void journal_schedule_checkpoint(struct log_dir *dir)
+{
+    struct journal *journal = &dir->journal;
+    /* A running commit may still be writing to the segments. Its end calls this function again. */
+    if (journal->checkpoint_running || dir->committers[ENV_WORKER_JOURNAL].running || dir->failed ||
+        dir->close.state != DIR_CLOSE_NONE) {
+        return;
+    }
+    bool retiring = journal->state == JOURNAL_RETIRING;
+    if (!retiring && list_empty(&journal->logs)) {
+        journal->checkpoint_requested = false;
+    } else if (retiring || journal->checkpoint_requested ||
+               journal->head - journal->tail >= journal->ring_bytes / 2) {
+        start_checkpoint(dir);
+    } else if (!env_timer_armed(&journal->checkpoint_timer)) {
+        env_timer_after(dir->env, &journal->checkpoint_timer,
+                        dir->checkpoints.high_watermark_interval_ms);
+    }
+}
+
+/* The request is deferred, so that one checkpoint serves all logs that a metadata change affects.
+ */
+void journal_request_checkpoint(struct log_dir *dir)
+{
+    if (!list_empty(&dir->journal.logs)) {
+        dir->journal.checkpoint_requested = true;
+        env_post(dir->env, &dir->journal.checkpoint_post);
+    }
+}
+
+bool journal_release(struct log *log, int64_t offset)
+{
+    const struct journal_member *member = &log->activity->journal;
+    if (member->first_offset >= offset || log->dir->failed) {
+        return true;
+    }
+    if (!log->dir->journal.checkpoint_running || member->next_first_offset < offset) {
+        journal_request_checkpoint(log->dir);
+    }
+    return false;
+}
+
+static void on_checkpoint_post(struct env_post *post)
+{
+    journal_schedule_checkpoint(CONTAINER_OF(post, struct log_dir, journal.checkpoint_post));
+}
+
+static void on_checkpoint_timer(struct env_timer *timer)
+{
+    journal_request_checkpoint(CONTAINER_OF(timer, struct log_dir, journal.checkpoint_timer));
+}
+
+void journal_init(struct log_dir *dir)
+{
+    list_init(&dir->journal.logs);
+    env_post_init(&dir->journal.checkpoint_post, on_checkpoint_post);
+    dir->journal.checkpoint_timer.fire = on_checkpoint_timer;
+}
+
+void log_dir_configure_journal(struct log_dir *dir, int64_t bytes)
+{
+    ASSERT(bytes >= 0 && bytes <= JOURNAL_MAX_BYTES && dir->journal.state == JOURNAL_ABSENT);
+    dir->journal.configured_bytes = bytes;
+}
+
+void journal_stop(struct log_dir *dir)
+{
+    env_timer_cancel(dir->env, &dir->journal.checkpoint_timer);
+    env_post_cancel(dir->env, &dir->journal.checkpoint_post);
+    env_file_unref(dir->journal.file);
+    dir->journal.file = NULL;
+}
+
+void journal_fini(struct log_dir *dir)
+{
+    ASSERT(list_empty(&dir->journal.logs) && dir->journal.copied_bytes == 0);
+    journal_stop(dir);
+    if (dir->journal.queue != NULL) {
+        env_queue_close(dir->env, dir->journal.queue);
+    }
+}

@@ -1,0 +1,284 @@
+/* Decides which commits go through the journal, and writes them.
+ *
+ * Happy path: a log's first small commit syncs its segment and creates its marker file. Later ones
+ * join the journal's own sync group, whose rounds end with one write to the journal. They therefore
+ * never wait for the syncs of bulk data.
+ *
+ * Failure modes: whatever the journal cannot take is committed by syncing the segments: large
+ * appends, new segment files, and everything while the ring or the file cache is full. */
+#include <string.h>
+
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+
+enum {
+    COMMIT_MAX_BYTES = 1 << 20,
+    /* A log's commit is small up to the first size. While the directory receives bulk data, which
+     * must be written only once, it is small up to the second. */
+    SMALL_BYTES = 128 << 10,
+    SMALL_BESIDE_BULK_BYTES = 4 << 10,
+    /* More than 40 MB/s in one window count as bulk data for a second. */
+    WINDOW_MS = 100,
+    BULK_WINDOW_BYTES = 4 << 20,
+    BULK_MS = 1000,
+    COPIES_MAX_BYTES = 2 * COMMIT_MAX_BYTES
+};
+
+static int64_t commit_max_bytes(const struct journal *journal)
+{
+    int64_t share = journal->ring_bytes / 4 / ENV_BLOCK_BYTES * ENV_BLOCK_BYTES;
+    return share < COMMIT_MAX_BYTES ? share : COMMIT_MAX_BYTES;
+}
+
+/* A commit does not wrap, so the ring's end stays unused if the largest one would not fit there. */
+static int64_t next_commit_start(const struct journal *journal)
+{
+    int64_t left = journal->ring_bytes - journal->head % journal->ring_bytes;
+    return journal->head + (left < commit_max_bytes(journal) ? left : 0);
+}
+
+static bool ring_has_room(const struct journal *journal)
+{
+    return next_commit_start(journal) + commit_max_bytes(journal) - journal->tail <=
+           journal->ring_bytes;
+}
+
+/* A log that truncates, closes or moves is waiting for the release of its entries. Files can be
+ * closed only after a release, too. */
+static bool may_use_journal(const struct log *log)
+{
+    const struct log_dir *dir = log->dir;
+    return dir->journal.configured_bytes > 0 && log->config->flush_messages == 1 &&
+           log->commit_worker == ENV_WORKER_COMMIT && log->state == LOG_OPEN &&
+           !log_is_truncating(log) && !log_is_paused(log) && !dir->shutting_down &&
+           list_empty(&dir->files.waiting_logs);
+}
+
+static bool is_small(const struct log *log, int64_t added_bytes)
+{
+    bool beside_bulk = env_now_ms(log->env) < log->dir->journal.bulk_until_ms;
+    return (int64_t)log->activity->journal.copy.size + added_bytes <=
+           (beside_bulk ? SMALL_BESIDE_BULK_BYTES : SMALL_BYTES);
+}
+
+/* Returns true if the copy holds exactly the records that are written and not durable. */
+static bool copy_is_complete(const struct log *log)
+{
+    const struct journal_member *member = &log->activity->journal;
+    return member->copy.size == 0 ? log->written == log->durable
+                                  : member->copy_start_offset == log->durable &&
+                                        member->copy_entry.end_offset == log->written;
+}
+
+static bool suits_journal(const struct log *log, int64_t queued_bytes)
+{
+    return may_use_journal(log) && copy_is_complete(log) && is_small(log, queued_bytes);
+}
+
+/* Replay does not create files, so a segment's name must be durable before it has entries. */
+static bool has_new_segment_file(const struct log *log)
+{
+    for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
+        if (log->segments[i]->name_dirty) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool journal_accepts(const struct log *log, int64_t queued_bytes)
+{
+    const struct journal *journal = &log->dir->journal;
+    return journal->state == JOURNAL_OPEN && log->journal_marker != 0 &&
+           suits_journal(log, queued_bytes) && !has_new_segment_file(log) && ring_has_room(journal);
+}
+
+bool journal_round_has_room(const struct sync_round *round, const struct log *log,
+                            int64_t queued_bytes)
+{
+    size_t headers_bytes =
+        JOURNAL_COMMIT_HEADER_BYTES + 2 * (JOURNAL_ENTRY_HEADER_BYTES + strlen(log->name) + 1);
+    size_t bytes = round->commit.content.size + headers_bytes + log->activity->journal.copy.size;
+    return (int64_t)bytes + queued_bytes <= commit_max_bytes(&log->dir->journal);
+}
+
+static void measure_write_rate(struct log_dir *dir, int64_t bytes)
+{
+    struct journal *journal = &dir->journal;
+    int64_t now_ms = env_now_ms(dir->env);
+    if (now_ms - journal->window_start_ms >= WINDOW_MS) {
+        journal->window_start_ms = now_ms;
+        journal->window_bytes = 0;
+    }
+    journal->window_bytes += bytes;
+    if (journal->window_bytes > BULK_WINDOW_BYTES) {
+        journal->bulk_until_ms = now_ms + BULK_MS;
+    }
+}
+
+static struct journal_entry entry_of(const struct segment_write *write)
+{
+    return (struct journal_entry){.base_offset = write->segment->base_offset,
+                                  .position = write->position,
+                                  .end_offset = write->end_offset,
+                                  .size = (size_t)write->bytes};
+}
+
+static void append_batches(struct bytes *out, const struct segment_write *write)
+{
+    LIST_FOREACH(node, &write->batches) {
+        const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
+        bytes_append(out, pending->buf->data + pending->at, pending->batch.size);
+    }
+}
+
+void journal_drop_copy(struct log *log)
+{
+    if (log->activity->journal.copy.size > 0) {
+        log->dir->journal.copied_bytes -= log->activity->journal.copy.size;
+        bytes_free(&log_activate(log)->journal.copy);
+    }
+}
+
+void journal_on_write(struct log *log, const struct segment_write *write, bool committed)
+{
+    struct journal *journal = &log->dir->journal;
+    struct journal_member *member = &log_activate(log)->journal;
+    struct journal_entry *entry = &member->copy_entry;
+    measure_write_rate(log->dir, write->bytes);
+    bool continues = member->copy.size == 0 || entry->base_offset == write->segment->base_offset;
+    if (committed || !continues || !may_use_journal(log) || !is_small(log, write->bytes) ||
+        journal->copied_bytes + (size_t)write->bytes > COPIES_MAX_BYTES) {
+        journal_drop_copy(log);
+        return;
+    }
+    if (member->copy.size == 0) {
+        *entry = entry_of(write);
+        member->copy_start_offset = log->written;
+    }
+    ASSERT(entry->position + (int64_t)member->copy.size == write->position);
+    append_batches(&member->copy, write);
+    entry->size = member->copy.size;
+    entry->end_offset = write->end_offset;
+    journal->copied_bytes += (size_t)write->bytes;
+}
+
+static void add_entry(const struct log *log, struct bytes *content, struct journal_entry entry)
+{
+    entry.partition = log->name;
+    entry.marker = log->journal_marker;
+    journal_commit_add(content, &entry);
+}
+
+static int64_t min_offset(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+void journal_add_item(struct log *log, struct sync_item *item)
+{
+    struct journal_member *member = &log_activate(log)->journal;
+    struct bytes *content = &item->round->commit.content;
+    ASSERT(log->journal_marker != 0 && copy_is_complete(log) && item->path == NULL);
+    if (member->copy.size > 0) {
+        add_entry(log, content, member->copy_entry);
+        bytes_append(content, member->copy.data, member->copy.size);
+        journal_drop_copy(log);
+    }
+    if (item->write.segment != NULL) {
+        add_entry(log, content, entry_of(&item->write));
+        append_batches(content, &item->write);
+    }
+    member->first_offset = min_offset(member->first_offset, log->durable);
+    member->next_first_offset = min_offset(member->next_first_offset, log->durable);
+    if (list_empty(&member->node)) {
+        list_push(&log->dir->journal.logs, &member->node);
+    }
+}
+
+void journal_prepare_log(struct log *log, struct sync_item *item)
+{
+    bool suits = suits_journal(log, item->write.bytes);
+    journal_drop_copy(log);
+    if (!suits) {
+        return;
+    }
+    journal_create(log->dir);
+    if (log->journal_marker == 0 && log->dir->journal.state != JOURNAL_ABSENT) {
+        item->journal_marker = (uint32_t)env_random(log->env) | 1;
+        item->path = item->path != NULL ? item->path : mem_strdup(log->path);
+    }
+}
+
+enum err journal_create_marker(struct sync_item *item, struct env_fs *fs, struct err_text *text)
+{
+    struct env_file *file = NULL;
+    struct err_text cause;
+    char *path = journal_marker_path(item->path, item->journal_marker);
+    enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &cause);
+    env_file_unref(file);
+    mem_free(path);
+    if (e == ERR_NO_SPACE) {
+        item->journal_marker = 0;
+        return ERR_NONE;
+    }
+    *text = e == ERR_NONE ? *text : cause;
+    return e;
+}
+
+enum err journal_remove_marker(struct env_fs *fs, const char *log_path, uint32_t marker,
+                               struct err_text *text)
+{
+    if (marker == 0) {
+        return ERR_NONE;
+    }
+    char *path = journal_marker_path(log_path, marker);
+    enum err e = file_remove(fs, path, text);
+    mem_free(path);
+    return e;
+}
+
+void journal_round_start(struct sync_round *round)
+{
+    const struct journal *journal = &round->group->dir->journal;
+    struct journal_commit *commit = &round->commit;
+    if (commit->content.size == 0) {
+        return;
+    }
+    ASSERT(journal->state == JOURNAL_OPEN && ring_has_room(journal));
+    ASSERT((int64_t)commit->content.size <= commit_max_bytes(journal));
+    commit->file = env_file_ref(journal->file);
+    commit->id = journal->id;
+    commit->sequence = journal->next_sequence;
+    commit->position = JOURNAL_RING_POSITION + next_commit_start(journal) % journal->ring_bytes;
+}
+
+enum err journal_commit_write(struct journal_commit *commit, struct env_fs *fs,
+                              struct err_text *text)
+{
+    journal_commit_seal(&commit->content, commit->id, commit->sequence);
+    struct env_iov iov = {commit->content.data, commit->content.size};
+    enum err e = env_fs_write(fs, commit->file, &iov, 1, commit->position, text);
+    if (e == ERR_NONE || e == ERR_NO_SPACE) {
+        commit->result = e == ERR_NONE ? JOURNAL_WRITTEN : JOURNAL_NO_SPACE;
+        return ERR_NONE;
+    }
+    return e;
+}
+
+void journal_round_finish(struct sync_round *round)
+{
+    struct log_dir *dir = round->group->dir;
+    struct journal *journal = &dir->journal;
+    const struct journal_commit *commit = &round->commit;
+    if (commit->result == JOURNAL_WRITTEN) {
+        journal->head = next_commit_start(journal) + (int64_t)commit->content.size;
+        journal->next_sequence++;
+        journal->stats.commits++;
+        journal->stats.written_bytes += (int64_t)commit->content.size;
+        ASSERT(journal->head - journal->tail <= journal->ring_bytes);
+    } else if (commit->result == JOURNAL_NO_SPACE) {
+        journal->state = JOURNAL_RETIRING;
+    }
+    journal_schedule_checkpoint(dir);
+}

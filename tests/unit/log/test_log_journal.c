@@ -1,0 +1,467 @@
+/* The write-ahead journal: what goes through it, what replay restores, and what it must leave
+ * alone. test_log_crash_points and test_log_random_ops add crashes and faults at arbitrary moments.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "broker/log/log_internal.h"
+#include "tests/unit/log/dir_save_restore.h"
+#include "tests/unit/log/fixture.h"
+
+#define DIR       "/data/logs"
+#define JOURNAL   DIR "/.barnabas-journal"
+#define PARTITION DIR "/topic-3"
+#define SEGMENT   PARTITION "/00000000000000000000.log"
+
+enum { JOURNAL_BYTES = 256 << 10, SEEDS = 12, BROKER_EPOCH = 5 };
+
+static void commit(struct log_fixture *fx, int count, size_t value_bytes)
+{
+    for (int i = 0; i < count; i++) {
+        assert_int_equal(fixture_append(fx, 1, value_bytes, -1), 0);
+        assert_true(fixture_wait_durable(fx));
+    }
+}
+
+static int64_t journal_commits(const struct log_fixture *fx)
+{
+    return log_dir_journal_stats(fx->dir).commits;
+}
+
+/* Returns a log with one synced record, whose next small commit goes through the journal. */
+static struct log_fixture *open_log(uint64_t seed)
+{
+    struct log_fixture *fx = fixture_new(seed);
+    fx->journal_bytes = JOURNAL_BYTES;
+    fx->config.segment_bytes = 64 << 20;
+    assert_true(fixture_open(fx));
+    log_dir_mark_synced(fx->dir, BROKER_EPOCH);
+    log_begin_epoch(fx->log, fx->epoch);
+    commit(fx, 1, 100);
+    assert_true(fixture_run(fx, 500));
+    return fx;
+}
+
+static size_t file_size(const struct log_fixture *fx, const char *path)
+{
+    const uint8_t *data = NULL;
+    size_t size = 0;
+    assert_true(sim_disk_peek(fx->node, path, &data, &size));
+    return size;
+}
+
+static void cut_file(struct log_fixture *fx, const char *path, size_t size)
+{
+    struct bytes content = {0};
+    assert_true(sim_disk_get(fx->node, path, &content) && content.size >= size);
+    sim_disk_put(fx->node, path, content.data, size);
+    bytes_free(&content);
+}
+
+/* Journals five records, and crashes so that the segment loses all of them. */
+static void lose_five_records(struct log_fixture *fx)
+{
+    size_t synced_size = file_size(fx, SEGMENT);
+    int64_t before = journal_commits(fx);
+    commit(fx, 5, 100);
+    assert_int_equal(journal_commits(fx), before + 5);
+    fixture_crash(fx, SIM_KILL);
+    cut_file(fx, SEGMENT, synced_size);
+}
+
+static void reopen(struct log_fixture *fx)
+{
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+}
+
+static void check_after_power_loss(struct log_fixture *fx)
+{
+    fixture_crash(fx, SIM_POWER);
+    reopen(fx);
+    assert_true(fixture_check(fx));
+    assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+}
+
+static void test_small_commit_is_one_synced_write(void **state)
+{
+    (void)state;
+    for (int has_followers = 0; has_followers < 2; has_followers++) {
+        struct log_fixture *fx = open_log(1);
+        log_set_has_followers(fx->log, has_followers);
+        uint64_t ops = sim_disk_ops(fx->node);
+        commit(fx, 10, 100);
+        /* The segment's write, the journal's write, and the sync that is part of it. */
+        assert_int_equal(sim_disk_ops(fx->node) - ops, 30);
+        assert_int_equal(journal_commits(fx), 10);
+        assert_int_equal(sim_disk_stored_byte(fx->node, SEGMENT, 400), -1);
+        check_after_power_loss(fx);
+        fixture_free(fx);
+    }
+}
+
+static void test_bulk_data_is_written_once(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(2);
+    sim_disk_latency(fx->node, SIM_SYNC, (struct sim_latency){100, 100, 0, 0});
+    commit(fx, 20, 500 << 10);
+    /* Beside bulk data, only the smallest commits use the journal. */
+    commit(fx, 5, 20 << 10);
+    assert_int_equal(journal_commits(fx), 0);
+    commit(fx, 1, 100);
+    assert_int_equal(journal_commits(fx), 1);
+    assert_true(fixture_run(fx, 2000));
+    commit(fx, 1, 20 << 10);
+    assert_int_equal(journal_commits(fx), 2);
+    check_after_power_loss(fx);
+    fixture_free(fx);
+}
+
+static void test_ring_wraps(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct log_fixture *fx = open_log(seed);
+        for (int i = 0; i < 100 + 7 * (int)seed; i++) {
+            commit(fx, 1, rng_below(&fx->rng, 12000));
+        }
+        assert_true(log_dir_journal_stats(fx->dir).written_bytes > 2 * JOURNAL_BYTES);
+        assert_int_equal(file_size(fx, JOURNAL), JOURNAL_BYTES);
+        check_after_power_loss(fx);
+        fixture_free(fx);
+    }
+}
+
+/* No checkpoint ends, so the ring fills up and commits sync the segment instead. */
+static void test_full_ring_is_not_overwritten(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(3);
+    fx->dir->journal.checkpoint_running = true;
+    commit(fx, 100, 100);
+    assert_in_range(journal_commits(fx), 40, JOURNAL_BYTES / ENV_BLOCK_BYTES - 2);
+    check_after_power_loss(fx);
+    fixture_free(fx);
+}
+
+/* Kafka must find an ordinary unclean shutdown if it opens the directory without the journal. */
+static void test_offset_checkpoints_do_not_rely_on_journal(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(4);
+    size_t synced_size = file_size(fx, SEGMENT);
+    commit(fx, 5, 100);
+    log_set_high_watermark(fx->log, 6);
+    dir_request_checkpoint(fx->dir, CHECKPOINT_ALL);
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(fx->log->entry->checkpointed_high_watermark, 1);
+    assert_int_equal(fx->log->entry->checkpointed_recovery_point, 1);
+    assert_true(fixture_run(fx, 11000));
+    assert_int_equal(fx->log->entry->checkpointed_high_watermark, 6);
+    assert_true(sim_disk_stored_byte(fx->node, SEGMENT, (int64_t)synced_size + 500) >= 0);
+    fixture_free(fx);
+}
+
+static void count_journal_files(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    (void)data;
+    (void)size;
+    *(int *)ctx += strstr(path, JOURNAL_FILE) != NULL;
+}
+
+static void test_clean_close_leaves_no_trace(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(5);
+    int count = 0;
+    commit(fx, 5, 100);
+    sim_disk_walk(fx->node, DIR, count_journal_files, &count);
+    assert_int_equal(count, 2);
+    assert_true(fixture_close(fx));
+    fixture_crash(fx, SIM_POWER);
+    sim_disk_walk(fx->node, DIR, count_journal_files, &count);
+    assert_int_equal(count, 2);
+    reopen(fx);
+    assert_true(fx->found.clean_shutdown && fixture_check_exact(fx));
+    fixture_free(fx);
+}
+
+static void test_truncated_records_do_not_return(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct log_fixture *fx = open_log(seed);
+        commit(fx, 8, 100);
+        fixture_truncate(fx, 4);
+        commit(fx, 3, 10);
+        fixture_crash(fx, SIM_POWER);
+        reopen(fx);
+        assert_true(fixture_check_exact(fx));
+        assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+        fixture_free(fx);
+    }
+}
+
+static void test_replay_survives_power_loss(void **state)
+{
+    (void)state;
+    for (uint64_t op = 1; op < 60; op++) {
+        struct log_fixture *fx = open_log(op);
+        lose_five_records(fx);
+        fixture_restart(fx);
+        fixture_crash_at(fx, op, SIM_POWER);
+        if (!fixture_open(fx)) {
+            reopen(fx);
+        }
+        fixture_crash_at(fx, 0, SIM_POWER);
+        assert_true(fixture_check_exact(fx));
+        assert_false(sim_disk_exists(fx->node, JOURNAL));
+        fixture_free(fx);
+    }
+}
+
+static void expect_unclean_end(struct log_fixture *fx, int64_t end_offset)
+{
+    reopen(fx);
+    assert_int_equal(log_end(fx->log), end_offset);
+    assert_int_equal(fx->found.intact_broker_epoch, -1);
+    fixture_free(fx);
+}
+
+/* Kafka 4.4.0 removes a partition's .deleted files when it loads the log. */
+static void test_no_replay_after_another_broker(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(6);
+    char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+    assert_string_equal(strrchr(marker, '.'), ".deleted");
+    lose_five_records(fx);
+    sim_disk_remove(fx->node, marker);
+    mem_free(marker);
+    expect_unclean_end(fx, 1);
+}
+
+static void test_no_replay_into_older_copy(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(7);
+    struct dir_image copy;
+    dir_image_save(&copy, fx->node, PARTITION);
+    commit(fx, 3, 100);
+    assert_true(fixture_run(fx, 6000));
+    lose_five_records(fx);
+    dir_image_restore(&copy);
+    dir_image_free(&copy);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_int_equal(fx->opened.truncated_bytes, 0);
+    fixture_crash(fx, SIM_KILL);
+    reopen(fx);
+    assert_int_equal(log_end(fx->log), 1);
+    fixture_free(fx);
+}
+
+static void test_no_replay_over_other_batches(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(8);
+    struct bytes content = {0};
+    struct buf *other = fixture_build(fx, 2, 30, -1, 1000);
+    lose_five_records(fx);
+    batch_set_base_offset(other->data, 1);
+    batch_set_leader_epoch(other->data, 0);
+    assert_true(sim_disk_get(fx->node, SEGMENT, &content));
+    bytes_append(&content, other->data, other->size);
+    sim_disk_put(fx->node, SEGMENT, content.data, content.size);
+    bytes_free(&content);
+    buf_unref(other);
+    expect_unclean_end(fx, 3);
+}
+
+/* A file system may expose stale blocks at the end of a file after a crash. */
+static void test_replay_overwrites_garbage(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(9);
+    struct bytes content = {0};
+    lose_five_records(fx);
+    assert_true(sim_disk_get(fx->node, SEGMENT, &content));
+    memset(bytes_extend(&content, 300), 0xA5, 300);
+    sim_disk_put(fx->node, SEGMENT, content.data, content.size);
+    bytes_free(&content);
+    reopen(fx);
+    assert_true(fixture_check_exact(fx));
+    fixture_free(fx);
+}
+
+/* A backup has copied the journal long before the segments. */
+static void test_old_journal_does_not_undo_compaction(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(10);
+    struct bytes journal = {0};
+    fx->keyed = true;
+    fx->keys = 1;
+    fx->tombstones_may_expire = true;
+    commit(fx, 20, 100);
+    assert_true(sim_disk_get(fx->node, JOURNAL, &journal));
+    fx->config.compacted = true;
+    fx->config.min_cleanable_dirty_ratio = 0.01;
+    log_configure(fx->log, &fx->config);
+    log_roll(fx->log);
+    commit(fx, 1, 100);
+    log_set_high_watermark(fx->log, log_durable_end(fx->log));
+    assert_true(fixture_run(fx, 130000));
+    size_t compacted_size = file_size(fx, SEGMENT);
+    assert_true(compacted_size < 1000);
+    fixture_crash(fx, SIM_KILL);
+    sim_disk_put(fx->node, JOURNAL, journal.data, journal.size);
+    bytes_free(&journal);
+    reopen(fx);
+    assert_int_equal(file_size(fx, SEGMENT), compacted_size);
+    assert_int_equal(fx->found.intact_broker_epoch, BROKER_EPOCH);
+    fixture_free(fx);
+}
+
+static void test_damaged_journal(void **state)
+{
+    (void)state;
+    static const struct {
+        int blocks[2]; /* the blocks that get a flipped bit; -1 for none */
+        int64_t end_offset;
+        int64_t intact_broker_epoch;
+    } cases[] = {
+        {{0, -1}, 6, BROKER_EPOCH},
+        {{1, -1}, 6, BROKER_EPOCH},
+        {{0, 1}, 1, -1},
+        {{2, -1}, 1, -1},
+        {{4, -1}, 3, -1},
+        {{6, -1}, 5, BROKER_EPOCH}, /* like a torn write */
+        {{20, -1}, 6, BROKER_EPOCH},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct log_fixture *fx = open_log(11);
+        lose_five_records(fx);
+        for (int k = 0; k < 2 && cases[i].blocks[k] >= 0; k++) {
+            int64_t at = (int64_t)cases[i].blocks[k] * ENV_BLOCK_BYTES + 28;
+            assert_true(sim_disk_flip(fx->node, JOURNAL, at, 4));
+        }
+        reopen(fx);
+        assert_int_equal(log_end(fx->log), cases[i].end_offset);
+        assert_int_equal(fx->found.intact_broker_epoch, cases[i].intact_broker_epoch);
+        fixture_free(fx);
+    }
+}
+
+static void test_failed_replay_keeps_journal(void **state)
+{
+    (void)state;
+    static const enum err errors[] = {ERR_NO_SPACE, ERR_IO};
+    for (size_t i = 0; i < sizeof errors / sizeof *errors; i++) {
+        struct log_fixture *fx = open_log(12);
+        lose_five_records(fx);
+        fixture_restart(fx);
+        sim_disk_fail(fx->node, 1U << SIM_WRITE, ".log", 1, errors[i], true);
+        assert_false(fixture_open_dir(fx));
+        assert_non_null(strstr(fx->found.text.text, "cannot replay " JOURNAL));
+        sim_disk_heal(fx->node);
+        fixture_crash(fx, SIM_POWER);
+        reopen(fx);
+        assert_true(fixture_check_exact(fx));
+        fixture_free(fx);
+    }
+}
+
+static void test_failed_commit_is_not_acknowledged(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(13);
+    commit(fx, 3, 100);
+    sim_disk_fail(fx->node, 1U << SIM_SYNC, JOURNAL_FILE, 1, ERR_IO, false);
+    assert_int_equal(fixture_append(fx, 1, 100, -1), 0);
+    assert_false(fixture_wait_durable(fx));
+    assert_true(log_dir_failed(fx->dir) && log_durable_end(fx->log) == 4);
+    check_after_power_loss(fx);
+    fixture_free(fx);
+}
+
+/* The kernel drops the segment's pages, and reports that only to the checkpoint. */
+static void test_failed_writeback_releases_nothing(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(14);
+    commit(fx, 5, 100);
+    log_dir_limit_open_files(fx->dir, OPEN_FILES_MIN);
+    assert_true(list_empty(&fx->dir->files.idle));
+    sim_disk_fail_writeback(fx->node, SEGMENT);
+    assert_true(fixture_run(fx, 6000) && log_dir_failed(fx->dir));
+    check_after_power_loss(fx);
+    assert_int_equal(log_end(fx->log), 6);
+    fixture_free(fx);
+}
+
+/* On a full copy-on-write file system, an overwrite of a commit or of a header can fail. */
+static void test_overwrite_without_space(void **state)
+{
+    (void)state;
+    for (int in_checkpoint = 0; in_checkpoint < 2; in_checkpoint++) {
+        struct log_fixture *fx = open_log(15);
+        commit(fx, 3, 100);
+        sim_disk_fail(fx->node, 1U << SIM_WRITE, JOURNAL_FILE, 1, ERR_NO_SPACE, true);
+        commit(fx, in_checkpoint ? 0 : 1, 100);
+        assert_true(in_checkpoint || sim_disk_stored_byte(fx->node, SEGMENT, 600) >= 0);
+        assert_true(fixture_run(fx, 6000) && !sim_disk_exists(fx->node, JOURNAL));
+        commit(fx, 2, 100);
+        assert_int_equal(journal_commits(fx), 3);
+        sim_disk_heal(fx->node);
+        assert_true(fixture_run(fx, 60000));
+        commit(fx, 1, 100);
+        assert_true(fixture_run(fx, 500));
+        commit(fx, 2, 100);
+        assert_int_equal(journal_commits(fx), 5);
+        check_after_power_loss(fx);
+        fixture_free(fx);
+    }
+}
+
+static void test_journal_needs_free_space(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(16);
+    fx->journal_bytes = JOURNAL_BYTES;
+    sim_disk_limit(fx->node, 3 * LOG_JOURNAL_MIN_BYTES);
+    assert_true(fixture_open(fx));
+    commit(fx, 5, 100);
+    assert_true(fixture_run(fx, 500) && !sim_disk_exists(fx->node, JOURNAL));
+    fixture_free(fx);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_small_commit_is_one_synced_write),
+        cmocka_unit_test(test_bulk_data_is_written_once),
+        cmocka_unit_test(test_ring_wraps),
+        cmocka_unit_test(test_full_ring_is_not_overwritten),
+        cmocka_unit_test(test_offset_checkpoints_do_not_rely_on_journal),
+        cmocka_unit_test(test_clean_close_leaves_no_trace),
+        cmocka_unit_test(test_truncated_records_do_not_return),
+        cmocka_unit_test(test_replay_survives_power_loss),
+        cmocka_unit_test(test_no_replay_after_another_broker),
+        cmocka_unit_test(test_no_replay_into_older_copy),
+        cmocka_unit_test(test_no_replay_over_other_batches),
+        cmocka_unit_test(test_replay_overwrites_garbage),
+        cmocka_unit_test(test_old_journal_does_not_undo_compaction),
+        cmocka_unit_test(test_damaged_journal),
+        cmocka_unit_test(test_failed_replay_keeps_journal),
+        cmocka_unit_test(test_failed_commit_is_not_acknowledged),
+        cmocka_unit_test(test_failed_writeback_releases_nothing),
+        cmocka_unit_test(test_overwrite_without_space),
+        cmocka_unit_test(test_journal_needs_free_space),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
