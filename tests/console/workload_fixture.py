@@ -3,9 +3,11 @@
 They speak the Kafka protocol directly, so that hundreds of partitions and dozens of clients need little CPU.
 """
 import collections
+import contextlib
 import itertools
 import os
 import random
+import selectors
 import struct
 import sys
 import threading
@@ -41,6 +43,13 @@ def read_by_topic(response, read):
     """The inverse of by_topic(). `read` reads the fields that follow the partition number."""
     topics = response.array(lambda: (response.text(), response.array(lambda: (response.take('i'), read()))))
     return {(topic, partition): value for topic, partitions in topics for partition, value in partitions}
+
+
+def readable(sockets, timeout_s):
+    with selectors.PollSelector() as selector:
+        for sock in sockets:
+            selector.register(sock, selectors.EVENT_READ)
+        return [key.fileobj for key, _ in selector.select(timeout_s)]
 
 
 class Client:
@@ -160,17 +169,22 @@ class Group:
         error, node = self.members[0].request(node, FIND_COORDINATOR, 0, text(self.name)).take('hi')
         self.coordinator = None if error else node
 
-    def request_from_all(self, key, version, body_of):
-        """Sends every member's request before it reads a response, because the coordinator waits for all members."""
+    @contextlib.contextmanager
+    def coordinator_connections(self):
         try:
-            for i, member in enumerate(self.members):
-                member.connection(self.coordinator).send(key, version, body_of(i))
-            return [member.connection(self.coordinator).response() for member in self.members]
+            yield [member.connection(self.coordinator) for member in self.members]
         except OSError:
             for member in self.members:
                 member.disconnect(self.coordinator)
             self.coordinator = None
             raise
+
+    def request_from_all(self, key, version, body_of):
+        """Sends every member's request before it reads a response, because the coordinator waits for all members."""
+        with self.coordinator_connections() as connections:
+            for i, connection in enumerate(connections):
+                connection.send(key, version, body_of(i))
+            return [connection.response() for connection in connections]
 
     def accept(self, errors):
         """Returns whether all members succeeded. Otherwise the next poll rejoins or looks for the coordinator."""
@@ -186,18 +200,32 @@ class Group:
     def identity(self, i):
         return text(self.name) + struct.pack('>i', self.generation) + text(self.member_ids[i])
 
-    def join(self):
+    def join_all(self):
+        """Returns each member's error and generation. A member that is answered while the others wait joins again, as a real
+        consumer would after its next heartbeat, because the coordinator may be waiting for that member."""
         subscription = b'\0\0' + array([text(topic) for topic in sorted({topic for topic, _ in self.positions})]) + sized(b'')
-        errors = []
-        for i, response in enumerate(self.request_from_all(JOIN_GROUP, 4, lambda i: (
-                text(self.name) + struct.pack('>ii', 120000, 10000) + text(self.member_ids[i]) + text('consumer') +
-                array([text('roundrobin') + sized(subscription)])))):
-            _, error, self.generation = response.take('ihi')
-            self.member_ids[i] = [response.text() for _ in range(3)][-1] or self.member_ids[i]
-            errors.append(error)
-        if not self.accept(errors):
-            self.generation = None
+        results, waiting, deadline = {}, {}, time.monotonic() + TIMEOUT_S
+        with self.coordinator_connections() as connections:
+            while waiting or not results:
+                if time.monotonic() > deadline:
+                    raise TimeoutError('group %s did not finish its rebalance' % self.name)
+                for i in set(range(len(connections))) - set(waiting.values()):
+                    connections[i].send(JOIN_GROUP, 4, text(self.name) + struct.pack('>ii', 120000, 10000) + text(self.member_ids[i]) +
+                                        text('consumer') + array([text('roundrobin') + sized(subscription)]))
+                    waiting[connections[i].sock] = i
+                while waiting and (ready := readable(waiting, 1)):
+                    i = waiting.pop(ready[0])
+                    response = connections[i].response()
+                    results[i] = response.take('ihi')[1:]
+                    member_id = [response.text() for _ in range(3)][-1]
+                    self.member_ids[i] = '' if results[i][0] == UNKNOWN_MEMBER_ID else member_id or self.member_ids[i]
+        return [results[i] for i in range(len(self.members))]
+
+    def join(self):
+        errors, generations = zip(*self.join_all())
+        if not self.accept(errors) or len(set(generations)) > 1:
             return
+        self.generation = generations[0]
         # Every member sends the assignments. The coordinator uses only the group leader's.
         assignments = array([text(member_id) + sized(b'\0\0' + by_topic(dict.fromkeys(partitions, b'')) + sized(b''))
                              for member_id, partitions in zip(self.member_ids, self.assignments)])
