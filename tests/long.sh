@@ -75,6 +75,10 @@ run_sim() {
     record_result $? "sim --seed $SIM_FIRST --count $SIM_SEEDS"
     build/release/tests/sim/sim --quorum --seed "$SIM_FIRST" --count $((SIM_SEEDS / 3))
     record_result $? "sim --quorum --seed $SIM_FIRST --count $((SIM_SEEDS / 3))"
+    for servers in 3 5 6; do
+        build/release/tests/sim/sim --link-faults --servers "$servers" --seed "$SIM_FIRST" --count $((SIM_SEEDS / 100 + 11))
+        record_result $? "sim --link-faults --servers $servers --seed $SIM_FIRST"
+    done
 }
 
 run_namespaces() {

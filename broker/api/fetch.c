@@ -692,10 +692,33 @@ static bool exceeds_memory(const struct request *request)
              api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME));
 }
 
+/* Tells the replica manager that another broker can reach this one. Returns true if the request was
+ * only a probe, and has been answered. */
+static bool note_contact(struct request *request)
+{
+    const struct fetch_request *body = request->body;
+    if (fetch_replica_id(request) < 0 ||
+        !api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return false;
+    }
+    replicas_note_contact(request->api->replicas, fetch_replica_id(request),
+                          body->replica_state.replica_epoch, body->contact_timeout_ms);
+    if (body->contact_timeout_ms <= 0) {
+        return false;
+    }
+    struct fetch_response *response = api_response(request);
+    response->accepts_probes = true;
+    request_respond(request, response);
+    return true;
+}
+
 void api_fetch(struct request *request)
 {
     if (request->context.listener == API_CONTROLLER) {
         api_quorum_call(request); /* A controller listener serves only the metadata log. */
+        return;
+    }
+    if (note_contact(request)) {
         return;
     }
     if (exceeds_memory(request)) {

@@ -155,6 +155,12 @@ const struct setting_def table_cluster[] = {
            INT64_MAX, "bytes/s", IMPLEMENTED, CLUSTER | UNLISTED,
            "The maximum rate at which replicas are moved between the log directories of one "
            "broker."),
+    NUMBER("replica.contact.timeout.ms", INT, "3000", 2000, INT32_MAX, "ms", IMPLEMENTED,
+           OURS | UNLISTED,
+           "Specifies how long a follower may send no request at all before the leader removes it "
+           "from the ISR, or gives up leadership if the ISR would become too small. If this is not "
+           "set, a larger configured replica.lag.time.max.ms or broker.session.timeout.ms takes "
+           "its place."),
     NUMBER("replica.fetch.backoff.ms", INT, "1000", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The maximum delay before a follower fetches again after an error."),
     NUMBER(
@@ -187,7 +193,9 @@ const struct setting_def table_cluster[] = {
            "The size of the socket receive buffer for the connections over which followers fetch "
            "from leaders."),
     NUMBER("replica.socket.timeout.ms", INT, "30000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
-           "Specifies how long a follower waits for the partition leader to respond to a request."),
+           "Specifies how long a follower waits for the partition leader to respond to a request. "
+           "If this is not set, a follower reconnects sooner when the leader responds on another "
+           "connection."),
     NUMBER("replication.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
            "The number of rate samples that are kept for enforcing replication quotas."),
     NUMBER("replication.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s", IGNORED, 0,

@@ -14,7 +14,8 @@
  *   directory is lost, a completed reassignment removed it, or it left the ISR.
  *
  * A leader whose disk is full hands over leadership by proposing an ISR without itself; the first
- * member becomes the leader. Apache Kafka rejects such a request. */
+ * member becomes the leader. Apache Kafka rejects such a request. A leader that its followers
+ * cannot reach lets the controller choose (reachability.c). */
 #include <inttypes.h>
 #include <string.h>
 
@@ -33,6 +34,7 @@ struct isr_update {
     const struct image_topic *topic; /* NULL if the topic id is unknown */
     struct name_set seen;            /* detects duplicate partitions in the request */
     int32_t changed;
+    int32_t moved_from_unreachable;
     /* a description of the request's first ISR change, for the summary log message */
     struct err_text first;
     int32_t rejected;
@@ -226,6 +228,10 @@ static int16_t alter_isr(struct isr_update *isr_update,
     change.isr = isr;
     change.successor = ids_contain(isr, current->leader) ? NO_BROKER : isr.ids[0];
     change.recovery = (enum image_recovery)requested->leader_recovery_state;
+    if (requested->is_leader_unreachable && reachability_choose_leader(&change)) {
+        change.reason = "the followers cannot reach the leader";
+        isr_update->moved_from_unreachable++;
+    }
     struct image_partition after;
     if (partition_change_add(&change, isr_update->records, &after) && isr_update->changed++ == 0) {
         err_set(&isr_update->first, ": %s-%" PRId32 " from %s to %s", topic->name, id,
@@ -234,7 +240,7 @@ static int16_t alter_isr(struct isr_update *isr_update,
     if (after.leader != current->leader) {
         return reject_partition(isr_update, KAFKA_NEW_LEADER_ELECTED,
                                 "a new leader was elected because a reassignment completed or the "
-                                "old leader's log directory is offline or full");
+                                "old leader cannot serve the partition");
     }
     ASSERT(after.leader_epoch >= current->leader_epoch && ids_contain(after.isr, after.leader));
     out->leader_id = after.leader;
@@ -290,6 +296,14 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
     }
     response->topics.count = request->topics.count;
     ASSERT((size_t)isr_update.changed == records->count);
+    if (isr_update.moved_from_unreachable > 0) {
+        logger_warn(controller_logger(controller),
+                    "controller: moved the leadership of %" PRId32
+                    " partition(s) away from broker %" PRId32
+                    ", which its followers cannot reach; check the network and the firewall rules "
+                    "for its inter-broker listener",
+                    isr_update.moved_from_unreachable, request->broker_id);
+    }
     logger_info(controller_logger(controller),
                 "controller: broker %" PRId32 " changed the ISR of %" PRId32
                 " partition(s)%s%s; %" PRId32 " rejected%s%s",

@@ -26,6 +26,9 @@
 
 struct controller;
 
+/* The number of unreachable brokers that one heartbeat can report. */
+enum { CONTROLLER_UNREACHABLE_MAX = 64 };
+
 /* A supported feature. A new cluster finalizes it at bootstrap_level, unless that is 0. */
 struct controller_feature {
     const char *name;

@@ -57,6 +57,9 @@ struct session {
         int64_t attempt_ms; /* Its latest attempt. */
         int32_t heartbeats; /* The broker's heartbeats since its first attempt. */
     } contender;
+    /* The brokers that this one cannot fetch from, according to its latest heartbeat. */
+    int32_t unreachable[CONTROLLER_UNREACHABLE_MAX];
+    int32_t unreachable_count;
     UT_hash_handle hh;
 };
 
@@ -192,6 +195,8 @@ void bootstrap_records(struct controller *controller, struct record_list *record
 
 /* Returns true if the broker is unfenced and its session has not expired. */
 bool session_is_valid(struct controller *controller, const struct image_broker *broker);
+/* Returns true if broker `reporter` has a session, and says that it cannot reach broker `id`. */
+bool session_reports_unreachable(struct controller *controller, int32_t reporter, int32_t id);
 bool session_is_connected(struct controller *controller, const struct image_broker *broker);
 /* Notes that the process `incarnation_id` tried to register as `broker`, whose session must be
  * valid. Returns true if the broker has kept sending heartbeats since that process first tried,
@@ -245,6 +250,8 @@ struct partition_change partition_change_of(struct controller *controller,
  * elected. Also permits an unclean election if the topic has
  * unclean.leader.election.enable=true. */
 void partition_change_exclude(struct partition_change *change, int32_t broker_id);
+/* Returns true if broker `id` is an active member of the current ISR, and has its log directory. */
+bool partition_change_may_elect(const struct partition_change *change, int32_t id);
 /* Runs the leader election for `change` and adds a PartitionChangeRecord to `records`. Returns
  * false, without adding a record, if the partition is unchanged. The same record completes a
  * reassignment if the new replicas are in sync.
@@ -309,6 +316,13 @@ bool reassign_revert(struct partition_change *change);
 int32_t reassign_target_count(const struct image_partition *partition);
 
 /* These start and stop the periodic preferred leader election. */
+/* Returns true if an ISR member reports that it cannot reach broker `leader`. */
+bool reachability_is_disputed(struct controller *controller,
+                              const struct image_partition *partition, int32_t leader);
+/* Sets the successor and the ISR of `change`, and returns true, if too few ISR members can reach
+ * the leader and enough can reach another member. */
+bool reachability_choose_leader(struct partition_change *change);
+
 void leader_rebalance_start(struct controller *controller);
 void leader_rebalance_stop(struct controller *controller);
 

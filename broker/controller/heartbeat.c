@@ -35,6 +35,23 @@ bool session_is_connected(struct controller *controller, const struct image_brok
     return session != NULL && session->broker_epoch == broker->epoch && session->connected;
 }
 
+bool session_reports_unreachable(struct controller *controller, int32_t reporter, int32_t id)
+{
+    const struct session *session = session_of(controller, reporter);
+    return session != NULL &&
+           ids_contain((struct image_ids){session->unreachable, session->unreachable_count}, id);
+}
+
+static void store_unreachable(struct session *session,
+                              const struct broker_heartbeat_request *request)
+{
+    session->unreachable_count = 0;
+    for (int32_t i = 0; i < request->unreachable_brokers.count && i < CONTROLLER_UNREACHABLE_MAX;
+         i++) {
+        session->unreachable[session->unreachable_count++] = request->unreachable_brokers.items[i];
+    }
+}
+
 bool session_outlives(struct controller *controller, const struct image_broker *broker,
                       const struct uuid *incarnation_id)
 {
@@ -451,6 +468,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     session->connected = true;
     session->metadata_offset = request->current_metadata_offset;
     count_heartbeat_for_contender(session, request);
+    store_unreachable(session, request);
     if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
         enter_state(controller, broker, next, records);
     } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {

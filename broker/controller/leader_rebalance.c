@@ -1,8 +1,8 @@
 /* Automatic preferred leader election (auto.leader.rebalance.enable). Leader changes interrupt
  * producers, so it runs periodically and moves a limited number of partitions at a time.
  *
- * A preferred replica that is inactive or out of sync is skipped until the next check. As in
- * Kafka's KRaft controller, there is no minimum imbalance threshold. */
+ * A preferred replica that is inactive, out of sync or unreachable for a follower is skipped until
+ * the next check. As in Kafka's KRaft controller, there is no minimum imbalance threshold. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -23,7 +23,8 @@ static bool elect_preferred(void *ctx, const struct image_topic *topic,
     struct balance *balance = ctx;
     int32_t preferred = partition->replicas.ids[0];
     if (!broker_active(balance->controller->image, preferred) ||
-        !ids_contain(partition->isr, preferred)) {
+        !ids_contain(partition->isr, preferred) ||
+        reachability_is_disputed(balance->controller, partition, preferred)) {
         balance->waiting++;
         return true;
     }

@@ -162,6 +162,11 @@ static bool may_lead_with_directory(const struct partition_change *change, int32
     return may_lead(change, id) && has_directory(change, id);
 }
 
+bool partition_change_may_elect(const struct partition_change *change, int32_t id)
+{
+    return ids_contain(change->partition->isr, id) && may_lead_with_directory(change, id);
+}
+
 /* Returns true if the broker can be elected without data loss: it is in the ISR, or the ISR is
  * empty and it is in the ELR. After the ELR feature is disabled, a leftover ELR can become stale.
  * It is then used only if the ISR was already empty before this change. */

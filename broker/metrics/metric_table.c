@@ -147,6 +147,14 @@ const struct metric_def metric_table[METRICS] = {
                             "Times that the ISR of a led partition shrank.", NULL},
     [METRIC_ISR_EXPANDS] = {"kafka_server_replicamanager_isrexpands_total", "counter", "",
                             "Times that the ISR of a led partition grew.", NULL},
+    [METRIC_LINK_DOWN] = {"barnabas_replication_link_down", "gauge", "peer, direction",
+                          "1 if the peer does not respond to this broker (outbound), or if its "
+                          "requests no longer arrive (inbound).",
+                          NULL},
+    [METRIC_OVERDUE_FETCHES] = {"barnabas_replication_overdue_fetches_total", "counter", "",
+                                "Fetch connections that were replaced because the leader responded "
+                                "only on other connections.",
+                                NULL},
     [METRIC_MAX_FETCHER_LAG] = {"kafka_server_replicafetchermanager_maxlag", "gauge", "clientId",
                                 "The largest lag of a follower replica on this broker, in offsets.",
                                 NULL},

@@ -64,7 +64,8 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     if (error != KAFKA_NONE) {
         return reject_append(append, error, NULL);
     }
-    if (acks == -1 && replica_is_isolated(replica)) {
+    if ((acks == -1 && replica_is_isolated(replica)) ||
+        (acks == 1 && peer_contact_is_moving_leader(replica))) {
         return reject_append(append, KAFKA_NOT_LEADER_OR_FOLLOWER, NULL);
     }
     if (acks == -1 && replica->isr.count < replica_min_isr(replica)) {
@@ -92,6 +93,10 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
         return true;
     }
     append->wait_offset = result.last_offset + 1;
+    int64_t exposure = append->wait_offset - replica->high_watermark;
+    if (acks == 1 && exposure > replica->acks_one_exposure) {
+        replica->acks_one_exposure = exposure < INT32_MAX ? (int32_t)exposure : INT32_MAX;
+    }
     append->wait_high_watermark = acks == -1;
     delay_append(replica, append);
     if (result.duplicate) {

@@ -10,6 +10,8 @@
  * Failure modes:
  * - A failed request ends the session, and a full fetch follows after exponential backoff. An
  *   unknown session ID or invalid session epoch is retried at once.
+ * - A request that is overdue while the leader answers probes (peer_contact.c) is resent on a new
+ *   connection. Its replacement gets twice as long, in case the leader's disk is slow.
  * - If the leader creates no session, every request is a full fetch.
  * - A failing partition leaves the session until its backoff ends.
  * - A partition whose write takes more than a second leaves the session until it has finished.
@@ -27,6 +29,9 @@
 enum { FETCH_MIN_VERSION = 15, FETCH_MAX_VERSION = 18 };
 enum { FIRST_BACKOFF_MS = 10, WRITE_WAIT_MS = 1000 };
 enum { RESTART_DELAY_MS = 10, RESTART_DOUBLINGS_MAX = 4 };
+/* A response is overdue this long after max_wait_ms, or after its latest bytes. Catch-up fetches
+ * read from the leader's disk, so they start with a few doublings. */
+enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6 };
 
 struct fetcher {
     struct replica_manager *manager;
@@ -46,6 +51,9 @@ struct fetcher {
     struct list pending;
     struct bytes forgotten; /* Array of replica_key to remove from the leader's session. */
     bool sent;
+    int64_t due_ms; /* When the in-flight request's max_wait_ms ends. */
+    int64_t responded_ms;
+    int32_t overdue_doublings;
     struct replica_call call;
     struct arena arena; /* Owns the memory of the in-flight Fetch request. */
     int32_t failures;
@@ -141,6 +149,10 @@ static void on_response(struct replica_call *call, const struct replica_call_res
         back_off(fetcher, result->reason);
         fetcher_wake(fetcher);
         return;
+    }
+    fetcher->responded_ms = env_now_ms(fetcher->manager->env);
+    if (fetcher->overdue_doublings > 0 && fetcher->responded_ms < fetcher->due_ms + OVERDUE_MS) {
+        fetcher->overdue_doublings--;
     }
     if (response->error_code != KAFKA_NONE) {
         handle_request_error(fetcher, response->error_code);
@@ -337,6 +349,7 @@ static void send_fetch(struct fetcher *fetcher)
     request->min_bytes = manager->config.replication.fetch_min_bytes;
     request->max_bytes = manager->config.replication.fetch_response_max_bytes;
     fetcher->sent = true;
+    fetcher->due_ms = env_now_ms(manager->env) + request->max_wait_ms;
     fetcher->call = (struct replica_call){.broker_id = fetcher->source,
                                           .channel = fetcher->channel,
                                           .api_key = WIRE_FETCH,
@@ -364,6 +377,59 @@ static void on_restart_timer(struct env_timer *timer)
     struct fetcher *fetcher = CONTAINER_OF(timer, struct fetcher, restart_timer);
     if (fetcher->sent) {
         fetcher->restarts++;
+        cancel_fetch(fetcher);
+        fetcher_wake(fetcher);
+    }
+}
+
+static int64_t progress_ms(const struct fetcher *fetcher)
+{
+    const struct replica_transport *transport = fetcher->manager->config.transport;
+    return fetcher->sent ? transport->progress_ms(transport->ctx, &fetcher->call) : INT64_MIN;
+}
+
+static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
+{
+    if (!fetcher->sent || fetcher->manager->config.replication.is_socket_timeout_fixed) {
+        return false;
+    }
+    int32_t doublings = fetcher->overdue_doublings +
+                        (fetcher->channel == REPLICA_CHANNEL_CATCH_UP ? CATCH_UP_DOUBLINGS : 0);
+    int64_t since_ms = at_ms - ((int64_t)OVERDUE_MS << doublings);
+    return fetcher->due_ms <= since_ms && progress_ms(fetcher) <= since_ms;
+}
+
+struct fetch_activity fetchers_activity(const struct replica_manager *manager, int32_t source)
+{
+    struct fetch_activity activity = {.responded_ms = INT64_MIN};
+    LIST_FOREACH(node, &manager->fetchers) {
+        const struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);
+        if (fetcher->source != source) {
+            continue;
+        }
+        int64_t latest_ms = progress_ms(fetcher);
+        latest_ms = latest_ms > fetcher->responded_ms ? latest_ms : fetcher->responded_ms;
+        activity.responded_ms =
+            latest_ms > activity.responded_ms ? latest_ms : activity.responded_ms;
+        activity.is_overdue = activity.is_overdue || is_overdue(fetcher, env_now_ms(manager->env));
+    }
+    return activity;
+}
+
+void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, int64_t at_ms)
+{
+    LIST_FOREACH(node, &manager->fetchers) {
+        struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);
+        if (fetcher->source != source || !is_overdue(fetcher, at_ms)) {
+            continue;
+        }
+        logger_warn(env_logger(manager->env),
+                    "fetch from broker %d is %lld ms overdue, although that broker responds on "
+                    "another connection; reconnecting. If this recurs, check its disks and any "
+                    "firewall or NAT between the brokers",
+                    source, (long long)(env_now_ms(manager->env) - fetcher->due_ms));
+        counters_add(manager->env->counters, COUNTER_OVERDUE_FETCHES, 1);
+        fetcher->overdue_doublings += fetcher->overdue_doublings < OVERDUE_DOUBLINGS_MAX;
         cancel_fetch(fetcher);
         fetcher_wake(fetcher);
     }
@@ -472,6 +538,7 @@ static struct fetcher *find_or_create_fetcher(struct replica_manager *manager, i
     fetcher->source = source;
     fetcher->channel = channel;
     fetcher->retry_at_ms = INT64_MIN;
+    fetcher->responded_ms = INT64_MIN;
     fetcher->timer.fire = on_timer;
     fetcher->restart_timer.fire = on_restart_timer;
     list_init(&fetcher->members);
@@ -502,6 +569,7 @@ void fetcher_join(struct replica *replica)
     struct fetcher *fetcher =
         find_or_create_fetcher(replica->manager, replica->following->source, channel_of(replica));
     replica->following->fetcher = fetcher;
+    peer_contact_keep(replica->manager, fetcher->source);
     /* A new partition goes to the front of the fetch order. */
     list_push(fetcher->members.next, &replica->following->node);
     fetcher->member_count++;

@@ -151,15 +151,24 @@ int64_t follower_last_fetch_ms(const struct follower *follower)
     return later(caught_up_at(follower), follower->last_fetch_ms);
 }
 
-bool follower_caught_up(const struct replica *replica, const struct follower *follower)
+bool follower_lags(const struct replica *replica, const struct follower *follower)
 {
     ASSERT(replica->leading);
-    if (follower->disk_full) {
-        return false;
-    }
     int64_t lag_ms = env_now_ms(replica->manager->env) - caught_up_at(follower);
-    return follower->end == log_end(replica->log) ||
-           lag_ms <= replica->manager->config.replication.lag_time_max_ms;
+    return follower->end != log_end(replica->log) &&
+           lag_ms > replica->manager->config.replication.lag_time_max_ms;
+}
+
+bool follower_caught_up(const struct replica *replica, const struct follower *follower)
+{
+    return follower->fault == FOLLOWER_NO_FAULT && !follower_lags(replica, follower);
+}
+
+void follower_forget_progress(struct follower *follower)
+{
+    detach_clock(follower);
+    follower->last_caught_up_ms = long_ago_ms;
+    follower->last_fetch_ms = long_ago_ms;
 }
 
 int32_t replica_count(const struct replica *replica)

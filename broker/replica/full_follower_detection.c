@@ -34,6 +34,11 @@ static void query_free(struct space_query *query)
     mem_free(query);
 }
 
+static bool is_full(const struct follower *follower)
+{
+    return follower->fault == FOLLOWER_DISK_FULL;
+}
+
 static bool is_behind_in_isr(const struct replica *replica, const struct follower *follower)
 {
     return follower->end < log_end(replica->log) && isr_maximal_has(replica, follower->id);
@@ -43,12 +48,12 @@ static void apply_free_space(struct replica *replica, struct follower *follower,
                              const struct describe_log_dirs_response_result *dir)
 {
     if (dir->usable_bytes == 0 && is_behind_in_isr(replica, follower)) {
-        follower->disk_full = true;
+        follower->fault = FOLLOWER_DISK_FULL;
         follower->disk_full_end = follower->end;
         full_followers_watch(replica);
-    } else if (follower->disk_full && follower->end != follower->disk_full_end &&
+    } else if (is_full(follower) && follower->end != follower->disk_full_end &&
                dir->usable_bytes >= 2 * log_reserved_bytes(dir->total_bytes)) {
-        follower->disk_full = false;
+        follower->fault = FOLLOWER_NO_FAULT;
     }
 }
 
@@ -85,9 +90,9 @@ static void on_response(struct replica_call *call, const struct replica_call_res
     LIST_FOREACH(node, &query->manager->full_followers.watched) {
         struct replica *replica = CONTAINER_OF(node, struct replica, lag_node);
         struct follower *follower = followers_find(replica, call->broker_id);
-        if (follower != NULL && rejected) {
-            follower->disk_full = false; /* The leader can no longer learn of free space. */
-        } else if (follower != NULL && follower->disk_full) {
+        if (follower != NULL && is_full(follower) && rejected) {
+            follower->fault = FOLLOWER_NO_FAULT; /* The leader can no longer learn of free space. */
+        } else if (follower != NULL && is_full(follower)) {
             isr_maybe_shrink(replica, &logged);
         }
     }
@@ -118,11 +123,11 @@ static bool query_stalled_followers(struct replica *replica)
     bool keep_watching = false;
     for (int32_t i = 0; i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
-        if (!follower->disk_full && !is_behind_in_isr(replica, follower)) {
+        if (!is_full(follower) && !is_behind_in_isr(replica, follower)) {
             continue;
         }
         keep_watching = true;
-        if (!follower->disk_full && now_ms - follower->last_caught_up_ms < STALLED_MS) {
+        if (!is_full(follower) && now_ms - follower->last_caught_up_ms < STALLED_MS) {
             continue;
         }
         struct space_query *query = find_or_add_query(replica->manager, follower->id);

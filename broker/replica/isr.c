@@ -85,7 +85,7 @@ bool isr_eligible(const struct replica *replica, const struct follower *follower
     const struct image_broker *broker = replicas_broker(replica->manager, follower->id);
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown &&
            (follower->broker_epoch == -1 || follower->broker_epoch == broker->epoch) &&
-           !follower->disk_full && has_online_dir(replica, broker);
+           follower->fault == FOLLOWER_NO_FAULT && has_online_dir(replica, broker);
 }
 
 static void propose_change(struct replica *replica, enum isr_change change, int32_t *ids,
@@ -142,6 +142,14 @@ void isr_propose_handoff(struct replica *replica, int32_t successor)
     propose_change(replica, ISR_SHRINKING, ids, count);
 }
 
+void isr_propose_leader_move(struct replica *replica)
+{
+    const struct isr *isr = &replica->isr;
+    int32_t *ids = mem_array((size_t)isr->count, sizeof *ids);
+    memcpy(ids, isr->ids, (size_t)isr->count * sizeof *ids);
+    propose_change(replica, ISR_MOVING_LEADER, ids, isr->count);
+}
+
 void isr_propose_removal(struct replica *replica, int32_t id)
 {
     const struct isr *isr = &replica->isr;
@@ -159,6 +167,32 @@ void isr_propose_removal(struct replica *replica, int32_t id)
  * are logged at WARN, and the rest at INFO. */
 enum { SHRINK_WARNINGS_MAX = 10 };
 
+static int32_t count_caught_up(const struct replica *replica)
+{
+    int32_t count = 0;
+    for (int32_t i = 0; i < replica->isr.count; i++) {
+        const struct follower *follower = followers_find(replica, replica->isr.ids[i]);
+        count += follower == NULL || follower_caught_up(replica, follower);
+    }
+    return count;
+}
+
+/* Returns why the follower must leave the ISR, or NULL if it stays. */
+static const char *removal_reason(const struct replica *replica, const struct follower *follower)
+{
+    if (follower->fault == FOLLOWER_DISK_FULL) {
+        return "a full disk";
+    }
+    if (follower_lags(replica, follower)) {
+        return "lagged for longer than replica.lag.time.max.ms";
+    }
+    if (follower->fault == FOLLOWER_UNREACHABLE &&
+        count_caught_up(replica) >= replica_min_isr(replica)) {
+        return "sent no request for replica.contact.timeout.ms";
+    }
+    return NULL;
+}
+
 void isr_maybe_shrink(struct replica *replica, int *logged)
 {
     struct isr *isr = &replica->isr;
@@ -169,16 +203,16 @@ void isr_maybe_shrink(struct replica *replica, int *logged)
     int32_t count = 0;
     for (int32_t i = 0; i < isr->count; i++) {
         const struct follower *follower = followers_find(replica, isr->ids[i]);
-        if (follower == NULL || follower_caught_up(replica, follower)) {
+        const char *reason = follower != NULL ? removal_reason(replica, follower) : NULL;
+        if (reason == NULL) {
             ids[count++] = isr->ids[i]; /* `follower` is NULL for the leader itself. */
             continue;
         }
         replica_log_line(
             replica, ++*logged <= SHRINK_WARNINGS_MAX ? LOGGER_WARN : LOGGER_INFO,
             "%s-%d: shrinking the ISR: broker %d has %s (fetch offset %lld, log end offset %lld)",
-            replica->topic, replica->key.partition, follower->id,
-            follower->disk_full ? "a full disk" : "lagged for longer than replica.lag.time.max.ms",
-            (long long)follower->end, (long long)log_end(replica->log));
+            replica->topic, replica->key.partition, follower->id, reason, (long long)follower->end,
+            (long long)log_end(replica->log));
     }
     if (count == isr->count || count == 0) {
         mem_free(ids);
@@ -211,6 +245,10 @@ static void requeue_change(struct replica *replica)
 static void handle_success(struct replica *replica,
                            const struct alter_partition_response_partition *part)
 {
+    if (replica->isr.change == ISR_MOVING_LEADER) {
+        drop_change(&replica->isr); /* The controller has left leadership where it is. */
+        return;
+    }
     if (part->leader_epoch != replica->leader_epoch ||
         !ids_contain((struct image_ids){part->isr.items, part->isr.count},
                      replica->manager->config.broker_id) ||
@@ -330,6 +368,7 @@ static void fill_partition(struct replica *replica, struct arena *arena,
     part->partition_index = replica->key.partition;
     part->leader_epoch = replica->leader_epoch;
     part->partition_epoch = replica->partition_epoch;
+    part->is_leader_unreachable = isr->change == ISR_MOVING_LEADER;
     part->new_isr_with_epochs.count = isr->proposed_count;
     part->new_isr_with_epochs.items =
         arena_array(arena, (size_t)isr->proposed_count, sizeof *part->new_isr_with_epochs.items);

@@ -69,6 +69,8 @@ struct replicas_config {
     /* Called when a replica goes offline or is not in the log directory that the metadata assigns
      * (see replicas_misplaced). May be NULL. */
     void (*misplaced)(void *ctx);
+    /* Called when is_outbound_lost has changed for a link (see replicas_each_link). May be NULL. */
+    void (*reachability_changed)(void *ctx);
     /* Sends requests to other nodes. Owned by the caller, and must outlive the replica manager. If
      * NULL, the broker neither fetches from leaders nor changes ISRs. */
     const struct replica_transport *transport;
@@ -196,6 +198,22 @@ bool replicas_leader_is_isolated(struct replica_manager *manager, const struct u
  * controller and its followers. */
 bool replicas_should_redirect(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition);
+
+/* Records an authorized Fetch request from another broker. `probe_timeout_ms` is the request's
+ * contact_timeout_ms, which is positive in a probe (see peer_contact.c). */
+void replicas_note_contact(struct replica_manager *manager, int32_t broker_id, int64_t broker_epoch,
+                           int32_t probe_timeout_ms);
+
+/* The replication links between this broker and another one. */
+struct replication_link {
+    int32_t broker_id;
+    bool is_outbound_lost; /* That broker does not respond to this one. */
+    bool is_inbound_lost;  /* Its requests no longer arrive, although it is not fenced. */
+};
+
+/* Calls `each` for every registered broker that has fetched from this one, or the reverse. */
+void replicas_each_link(const struct replica_manager *manager,
+                        void (*each)(void *ctx, const struct replication_link *link), void *ctx);
 
 /* One append and its result. See replica_append for the fields and their ownership. */
 struct replica_append {

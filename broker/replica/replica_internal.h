@@ -6,6 +6,7 @@
 
 #include "broker/metrics/counters.h"
 #include "broker/replica/compaction.h"
+#include "broker/replica/peer_contact.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replication.h"
 #include "broker/replica/statistics.h"
@@ -116,11 +117,14 @@ struct replica {
     int32_t initial_epoch; /* The leader epoch when the replica was created, before its role. */
     int32_t partition_epoch;
     int32_t replica_count;
+    /* On a leader, how far beyond the high watermark its acks=1 records reach, in offsets. Another
+     * leader could lack them. */
+    int32_t acks_one_exposure;
     const int32_t *replica_ids;
     struct isr isr;
     /* The following fields are used while this broker leads the partition. */
-    bool leading;  /* This broker has begun its leader epoch in the log. */
-    bool resigned; /* Leadership was lost, but the metadata does not show it yet. */
+    bool leading;           /* This broker has begun its leader epoch in the log. */
+    bool resigned;          /* Leadership was lost, but the metadata does not show it yet. */
     uint8_t handoff_reason; /* Why another broker should take over (enum handoff_reason). */
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
@@ -181,6 +185,7 @@ struct replica_manager {
     struct leader_recoveries recoveries;
     struct handoff handoff;
     struct full_followers full_followers;
+    struct peer_contacts contacts;
     struct dir_moves moves;
     struct repairs repairs;
     struct replica_throttle leader_throttle;

@@ -524,6 +524,7 @@ void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), vo
     leader_recoveries_stop(manager);
     handoff_stop(manager);
     full_followers_stop(manager);
+    peer_contacts_stop(manager);
     dir_moves_stop(manager);
     for (int i = 0; i < manager->dir_count; i++) {
         log_dir_begin_shutdown(manager->dirs[i]);
@@ -577,6 +578,7 @@ void replicas_free(struct replica_manager *manager)
     leader_recoveries_stop(manager);
     handoff_stop(manager);
     full_followers_stop(manager);
+    peer_contacts_stop(manager);
     dir_moves_stop(manager);
     image_free(manager->image);
     metadata_update_free(&manager->update);

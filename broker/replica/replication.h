@@ -24,6 +24,13 @@ struct fetcher;
  * means that the follower's Fetch request carried no broker epoch. */
 enum { EPOCH_UNSEEN = -2 };
 
+/* Why a follower does not count as caught up, before replica.lag.time.max.ms has passed. */
+enum follower_fault {
+    FOLLOWER_NO_FAULT,
+    FOLLOWER_DISK_FULL,  /* See full_follower_detection.c. */
+    FOLLOWER_UNREACHABLE /* See peer_contact.c. */
+};
+
 /* The leader's view of a follower in the current leader epoch (Kafka's ReplicaState). */
 struct follower {
     int32_t id;
@@ -40,7 +47,7 @@ struct follower {
      * `end`. -1 while the follower is at the log end offset. */
     int64_t behind_since_ms;
     int64_t broker_epoch;
-    bool disk_full;        /* A full disk keeps the follower out of the ISR. */
+    enum follower_fault fault;
     int64_t disk_full_end; /* The value of `end` when the full disk was detected. */
     /* The time of the latest request in the follower's fetch session. It keeps the follower in the
      * ISR of an idle partition, which incremental fetches omit. NULL unless the follower is at the
@@ -64,14 +71,19 @@ struct follower *followers_find(const struct replica *replica, int32_t id);
 /* Returns the upper bound for the high watermark: the smallest end offset among the ISR and the
  * followers that are about to join it. */
 int64_t followers_min_end(const struct replica *replica);
+/* Returns true if the follower has not caught up for replica.lag.time.max.ms. */
+bool follower_lags(const struct replica *replica, const struct follower *follower);
+/* Returns true if the follower neither lags nor has a fault. */
 bool follower_caught_up(const struct replica *replica, const struct follower *follower);
+/* Keeps the high watermark from waiting for a follower outside the ISR until it has caught up. */
+void follower_forget_progress(struct follower *follower);
 /* Returns the time of the follower's last fetch, including incremental fetches of its session. */
 int64_t follower_last_fetch_ms(const struct follower *follower);
 /* Called when the leader's log grows. While a partition is idle, any request in a follower's fetch
  * session counts as being caught up. This ends that rule for the followers that are now behind. */
 void followers_on_log_growth(struct replica *replica);
 
-enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING };
+enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING, ISR_MOVING_LEADER };
 
 struct isr {
     const int32_t *ids; /* The ISR that the controller has committed. */
@@ -110,15 +122,19 @@ int32_t isr_maximal_count(const struct replica *replica);
 /* Sets the committed ISR and discards any pending change. */
 void isr_set(struct replica *replica, const int32_t *ids, int32_t count);
 /* Returns true if the follower may join the ISR: it is unfenced, is not shutting down, fetched with
- * its current broker epoch (KIP-841, KIP-903), and its log directory is online and not full. */
+ * its current broker epoch (KIP-841, KIP-903), has no fault, and its log directory is online. */
 bool isr_eligible(const struct replica *replica, const struct follower *follower);
 void isr_maybe_expand(struct replica *replica, const struct follower *follower);
-/* Proposes an ISR without the followers that lag or have a full disk. *logged counts the messages,
- * of which only the first few are warnings. */
+/* Proposes an ISR without the followers that lag or have a fault. Unreachable followers stay if the
+ * ISR would fall below min.insync.replicas. *logged counts the messages, of which only the first
+ * few are warnings. */
 void isr_maybe_shrink(struct replica *replica, int *logged);
 /* Proposes an ISR without this broker, with the in-sync follower `successor` as the new leader. No
  * other ISR change may be pending. */
 void isr_propose_handoff(struct replica *replica, int32_t successor);
+/* Asks the controller for a leader that the followers can reach. The request repeats the ISR, so a
+ * controller that does not know its tag changes nothing. No other ISR change may be pending. */
+void isr_propose_leader_move(struct replica *replica);
 /* Proposes an ISR without the follower `id`. No other ISR change may be pending. */
 void isr_propose_removal(struct replica *replica, int32_t id);
 void isr_sender_init(struct replica_manager *manager);
@@ -253,6 +269,16 @@ void fetcher_wake(struct fetcher *fetcher);
 void fetcher_count_writing(struct fetcher *fetcher, bool increment);
 /* Returns the retry delay after `failures` consecutive failures. */
 int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failures);
+
+/* The combined state of the fetchers for one broker. */
+struct fetch_activity {
+    int64_t responded_ms; /* When a response, or part of one, last arrived; INT64_MIN if never. */
+    bool is_overdue;      /* A response should have arrived by now. */
+};
+
+struct fetch_activity fetchers_activity(const struct replica_manager *manager, int32_t source);
+/* Resends, on new connections, the Fetch requests to `source` that were overdue at `at_ms`. */
+void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, int64_t at_ms);
 void fetchers_stop(struct replica_manager *manager);
 
 #endif

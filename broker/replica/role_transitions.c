@@ -79,6 +79,8 @@ bool replica_advance_high_watermark(struct replica *replica)
     if (end <= replica->high_watermark) {
         return false;
     }
+    int64_t exposure = replica->high_watermark + replica->acks_one_exposure - end;
+    replica->acks_one_exposure = exposure > 0 ? (int32_t)exposure : 0;
     replica->high_watermark = end;
     replica_mark_changed(replica);
     log_set_high_watermark(replica->log, end);
@@ -145,6 +147,7 @@ void replica_begin_leading(struct replica *replica)
     replica->leading = true;
     replica->epoch_start = log_assigned_end(replica->log);
     replica->announce_leader = true;
+    replica->acks_one_exposure = 0;
     followers_rebuild(replica, false);
     /* If the leader is the only ISR member, advance the high watermark now, so that clients never
      * see the older value from the checkpoint file. */
@@ -205,6 +208,12 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
     replica->replica_ids = intern_replace(&replica->manager->shared, replica->replica_ids,
                                           partition->replicas.ids, bytes);
     replica->replica_count = partition->replicas.count;
+    for (int32_t i = 0; i < replica->followers.count; i++) {
+        struct follower *follower = &replica->followers.items[i];
+        if (isr_has(replica, follower->id) && !ids_contain(partition->isr, follower->id)) {
+            follower_forget_progress(follower);
+        }
+    }
     isr_set(replica, partition->isr.ids, partition->isr.count);
     if (replica->leading) {
         followers_rebuild(replica, true);

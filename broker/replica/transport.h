@@ -8,6 +8,7 @@
 #ifndef BROKER_REPLICA_TRANSPORT_H
 #define BROKER_REPLICA_TRANSPORT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "common/base/buf.h"
@@ -24,6 +25,7 @@ enum replica_channel {
     REPLICA_CHANNEL_TXN_VERIFY,  /* AddPartitionsToTxn, from partition leaders. */
     REPLICA_CHANNEL_METRICS,     /* ListOffsets, for the lag of consumer groups. */
     REPLICA_CHANNEL_REPAIR,      /* Fetches of batches that are damaged in the local log. */
+    REPLICA_CHANNEL_PROBE,       /* Fetches without partitions, which test the link. */
     REPLICA_CHANNELS
 };
 enum { REPLICA_CONTROLLER = -1 };
@@ -56,6 +58,9 @@ struct replica_transport {
     /* Cancels an in-flight request, so that its `done` callback never runs. Later requests to the
      * same broker do not wait for the response to the cancelled one. */
     void (*cancel)(void *ctx, struct replica_call *call);
+    /* Returns when part of the response to an in-flight request last arrived, or INT64_MIN. May be
+     * NULL if contact_timeout_ms is 0. */
+    int64_t (*progress_ms)(void *ctx, const struct replica_call *call);
     void *ctx;
 };
 
@@ -70,6 +75,10 @@ struct replication_settings {
     int32_t socket_timeout_ms; /* replica.socket.timeout.ms (default 30000) */
     /* leader.recovery.timeout.ms. It has no default here: 0 disables leader recovery. */
     int32_t leader_recovery_timeout_ms;
+    /* replica.contact.timeout.ms. It has no default here: 0 disables peer_contact.c. */
+    int32_t contact_timeout_ms;
+    /* True if a Fetch gets all of socket_timeout_ms, even while the leader answers probes. */
+    bool is_socket_timeout_fixed;
 };
 
 #endif

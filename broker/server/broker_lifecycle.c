@@ -422,6 +422,22 @@ static void fill_cordoned_dirs(struct broker *broker, struct broker_heartbeat_re
     }
 }
 
+static void add_if_unreachable(void *ctx, const struct replication_link *link)
+{
+    struct broker_heartbeat_request *request = ctx;
+    if (link->is_outbound_lost && request->unreachable_brokers.count < CONTROLLER_UNREACHABLE_MAX) {
+        request->unreachable_brokers.items[request->unreachable_brokers.count++] = link->broker_id;
+    }
+}
+
+static void fill_unreachable_brokers(struct broker *broker,
+                                     struct broker_heartbeat_request *request)
+{
+    request->unreachable_brokers.items =
+        arena_array(&broker->registration.arena, CONTROLLER_UNREACHABLE_MAX, sizeof(int32_t));
+    replicas_each_link(broker->replicas, add_if_unreachable, request);
+}
+
 /* Returns true if a full disk has stalled the metadata log for a whole session. Such a broker
  * misses leadership changes. Kafka exits in this case; this broker requests fencing until space is
  * available. */
@@ -464,6 +480,7 @@ static void send_heartbeat(struct broker *broker)
     struct broker_heartbeat_request *request = arena_alloc(&self->arena, sizeof *request);
     wire_defaults(&wire_broker_heartbeat_request, request);
     fill_offline_dirs(broker, request);
+    fill_unreachable_brokers(broker, request);
     if (image_feature_level(broker->image, "metadata.version") >= METADATA_VERSION_WITH_CORDONS) {
         fill_cordoned_dirs(broker, request);
     }
@@ -553,6 +570,11 @@ void node_report_failed_dirs(struct broker *broker)
     if (failed > broker->registration.reported_failed_dirs) {
         send_heartbeat(broker);
     }
+}
+
+void node_report_unreachable_brokers(void *broker)
+{
+    send_heartbeat(broker);
 }
 
 void node_report_cordoned_dirs(struct broker *broker)

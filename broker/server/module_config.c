@@ -147,6 +147,25 @@ int32_t node_setting_at_least_one(const struct settings *values, const char *nam
     return value > 0 ? value : 1;
 }
 
+/* An operator who has chosen how long a broker may lag or be silent keeps that time. */
+static int32_t contact_timeout_ms(const struct settings *values)
+{
+    static const char name[] = "replica.contact.timeout.ms";
+    static const char lag[] = "replica.lag.time.max.ms";
+    static const char session[] = "broker.session.timeout.ms";
+    int64_t timeout_ms = settings_int(values, name);
+    if (settings_is_set(values, name)) {
+        return (int32_t)timeout_ms;
+    }
+    if (settings_is_set(values, lag) && settings_long(values, lag) > timeout_ms) {
+        timeout_ms = settings_long(values, lag);
+    }
+    if (settings_is_set(values, session) && settings_int(values, session) > timeout_ms) {
+        timeout_ms = settings_int(values, session);
+    }
+    return timeout_ms < INT32_MAX ? (int32_t)timeout_ms : INT32_MAX;
+}
+
 struct replication_settings node_replication_settings(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
@@ -160,6 +179,8 @@ struct replication_settings node_replication_settings(const struct broker *broke
         .fetch_backoff_ms = node_setting_at_least_one(values, "replica.fetch.backoff.ms"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
         .leader_recovery_timeout_ms = settings_int(values, "leader.recovery.timeout.ms"),
+        .contact_timeout_ms = contact_timeout_ms(values),
+        .is_socket_timeout_fixed = settings_is_set(values, "replica.socket.timeout.ms"),
     };
 }
 

@@ -335,12 +335,19 @@ static void cancel_call(void *ctx, struct replica_call *call)
     pending_free(pending);
 }
 
+static int64_t call_progress_ms(void *ctx, const struct replica_call *call)
+{
+    const struct pending_call *pending = call->transport_state;
+    (void)ctx;
+    return pending->conn != NULL ? node_client_progress_ms(pending->conn->peer) : INT64_MIN;
+}
+
 struct replica_client *replica_client_new(struct broker *broker)
 {
     struct replica_client *client = mem_zalloc(sizeof *client);
     client->broker = broker;
-    client->vtable =
-        (struct replica_transport){.send = send_call, .cancel = cancel_call, .ctx = client};
+    client->vtable = (struct replica_transport){
+        .send = send_call, .cancel = cancel_call, .progress_ms = call_progress_ms, .ctx = client};
     list_init(&client->conns);
     list_init(&client->retired);
     list_init(&client->failed);

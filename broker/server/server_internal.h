@@ -434,6 +434,8 @@ void node_report_cordoned_dirs(struct broker *broker);
 /* Requests a controlled shutdown, which ends in node_stop_begin(). Returns false if this broker is
  * not live or no other broker can take over; the caller may then stop immediately. */
 bool node_begin_controlled_shutdown(struct broker *broker);
+/* Sends a heartbeat now, because the list of brokers that this one cannot reach has changed. */
+void node_report_unreachable_brokers(void *broker);
 void node_registration_stop(struct broker *broker);
 
 /* Reports replica directory assignments to the controller, if any differ from the metadata. */

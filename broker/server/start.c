@@ -564,6 +564,7 @@ static void open_quorum(struct broker *broker)
                                        .lost_leadership = on_lost_leadership,
                                        .logs_opened = on_settled,
                                        .misplaced = on_misplaced,
+                                       .reachability_changed = node_report_unreachable_brokers,
                                        .ctx = broker,
                                        .replication = node_replication_settings(broker)};
     replicas.retention_check_ms =

@@ -100,6 +100,14 @@ groups:
           summary: "{{ $labels.instance }} does not serve {{ $value }} partition(s) until it has the other replicas' records."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasleaderrecoverystalled
 
+      - alert: BarnabasReplicationLinkDown
+        expr: barnabas_replication_link_down{direction="inbound"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Broker {{ $labels.peer }} is running, but cannot fetch from {{ $labels.instance }}."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasreplicationlinkdown
+
       - alert: BarnabasStorageOffline
         expr: |
           kafka_log_logmanager_offlinelogdirectorycount > 0

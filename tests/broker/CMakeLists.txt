@@ -35,6 +35,7 @@ unit_test(test_statistics SOURCES test_statistics.c consumer_group_fixture.c thr
 unit_test(test_crash_recovery SOURCES test_crash_recovery.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_clock_jumps SOURCES test_clock_jumps.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_leader_network_partition SOURCES test_leader_network_partition.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_broken_links SOURCES test_broken_links.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_unclean_election SOURCES test_unclean_election.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_transactions SOURCES test_transactions.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_transaction_recovery SOURCES test_transaction_recovery.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)

@@ -15,6 +15,7 @@ import cluster_fixture
 
 NETWORK = os.environ.get('NETWORK', 'build/debug/tests/integration/network_fault_injector')
 INSIDE = 'BARNABAS_TEST_INSIDE'
+DROP_TABLE = '100'  # A routing table that delivers nothing.
 CLIENTS = 0  # The switch port of the clients. Node N uses switch port N.
 
 
@@ -96,6 +97,20 @@ class Network:
         for other in peers:
             self.block(port, other)
             self.block(other, port)
+
+    @staticmethod
+    def drop_outgoing(source, *selector):
+        """Silently drops the TCP packets from node `source` that match a selector of ip-rule(8), such as 'dport', '9092'."""
+        at = ['-n', 'n%d' % source]
+        ip(*at, 'route', 'replace', 'default', 'dev', 'lo', 'table', DROP_TABLE)
+        ip(*at, 'rule', 'add', 'ipproto', 'tcp', *selector, 'table', DROP_TABLE)
+
+    @staticmethod
+    def sockets(node, condition, kill=False):
+        """Returns the local ports of a node's connections that match a filter of ss(8), and optionally aborts them."""
+        listing = subprocess.run(['ss', '-N', 'n%d' % node, '-HtnK' if kill else '-Htn', 'state', 'established', condition],
+                                 check=True, capture_output=True, text=True).stdout
+        return [line.split()[2].rpartition(':')[2] for line in listing.splitlines()]
 
     def set_all_links(self, **options):
         for source in range(self.count):

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "tests/sim/simulation.h"
+#include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/workloads/transactions.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
@@ -42,6 +42,18 @@ static void add_mapped_listener(struct server *server, const char *others)
         "EXTERNAL:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
 }
 
+static void set_timeouts(struct server *server)
+{
+    const struct cluster_config *config = &server->simulation->config;
+    set_number(server, "controller.quorum.election.timeout.ms", config->election_ms);
+    set_number(server, "controller.quorum.fetch.timeout.ms", config->quorum_fetch_ms);
+    set_number(server, "controller.quorum.election.backoff.max.ms", config->election_ms);
+    set_number(server, "broker.session.timeout.ms", config->session_ms);
+    set_number(server, "broker.heartbeat.interval.ms", config->session_ms / 4);
+    set_number(server, "replica.lag.time.max.ms", config->lag_ms);
+    set_number(server, "replica.contact.timeout.ms", 2000 + 500 * (server->id % 2));
+}
+
 static void set_quorum(struct server *server, const char *voters)
 {
     const struct cluster_config *config = &server->simulation->config;
@@ -68,14 +80,11 @@ static void set_quorum(struct server *server, const char *voters)
     } else {
         set(server, "listeners", text);
     }
-    set_number(server, "controller.quorum.election.timeout.ms", config->election_ms);
-    set_number(server, "controller.quorum.fetch.timeout.ms", config->quorum_fetch_ms);
-    set_number(server, "controller.quorum.election.backoff.max.ms", config->election_ms);
-    set_number(server, "broker.session.timeout.ms", config->session_ms);
-    set_number(server, "broker.heartbeat.interval.ms", config->session_ms / 4);
+    if (!server->simulation->link_faults) {
+        set_timeouts(server);
+    }
     /* Faults can keep a starting broker from the quorum for any length of time. */
     set_number(server, "initial.broker.registration.timeout.ms", INT32_MAX);
-    set_number(server, "replica.lag.time.max.ms", config->lag_ms);
     /* A restored broker is safe only if the others return within this timeout. */
     set_number(server, "leader.recovery.timeout.ms",
                server->simulation->restoring ? 6 * CLUSTER_DOWN_MAX_MS : config->lag_ms / 2);
@@ -186,8 +195,14 @@ void server_configure(struct server *server, const char *voters)
         /* These runs compare __consumer_offsets byte for byte, and a repair can roll it. */
         set(server, "log.cleaner.enable", "false");
     }
-    /* On about half of the nodes, run automatic preferred leader elections every few seconds. */
-    if (random_chance(run, 50)) {
+    if (run->link_faults) {
+        /* Any election may lose acks=1 records. */
+        set(server, "auto.leader.rebalance.enable",
+            link_faults_has_acks_one(run) ? "false" : "true");
+        set_number(server, "leader.imbalance.check.interval.seconds", 1);
+    } else if (random_chance(run, 50)) {
+        /* On about half of the nodes, run automatic preferred leader elections every few seconds.
+         */
         set_number(server, "leader.imbalance.check.interval.seconds", 1 + random_below(run, 5));
     }
     set_number(server, "offsets.topic.num.partitions", OFFSETS_PARTITIONS);

@@ -22,6 +22,7 @@ struct arguments {
     bool transactions;
     bool dir_moves;
     bool full_follower;
+    bool link_faults;
     bool restores;
     bool epoch_jumps;
     bool stop;
@@ -78,6 +79,7 @@ static int usage(void)
           "  --transactions run transactions with every seed (default: every third)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
+          "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
           "  --stop         stop at the first failing seed\n",
@@ -112,6 +114,10 @@ static bool parse(int argc, char **argv, struct arguments *a)
         }
         if (strcmp(argv[i], "--dir-moves") == 0) {
             a->dir_moves = true;
+            continue;
+        }
+        if (strcmp(argv[i], "--link-faults") == 0) {
+            a->link_faults = true;
             continue;
         }
         if (strcmp(argv[i], "--full-follower") == 0) {
@@ -198,6 +204,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.restores = a->restores;
     options.dir_moves = a->dir_moves;
     options.full_follower = a->full_follower;
+    options.link_faults = a->link_faults;
     snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",
              (unsigned long long)seed);
     simulation_run(&options, stats, &result);

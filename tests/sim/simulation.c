@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
@@ -138,6 +139,9 @@ static void choose_config(struct simulation *run)
         /* The high watermark then stops at the full follower, so it appears to be caught up. */
         config->min_insync = run->replicas;
     }
+    if (run->link_faults) {
+        link_faults_configure(run);
+    }
     bool times_out = run->transactions != NULL && random_chance(run, 60);
     config->compaction_timeout_ms = times_out ? random_below(run, random_below(run, 2000)) : -1;
     choose_snapshots(run);
@@ -159,6 +163,7 @@ static void make_servers(struct simulation *run, const struct simulation_options
     bool dedicated = run->broker_count < run->server_count;
     int voters_count = run->server_count == 5 && random_chance(run, 50) ? 3 : run->server_count;
     run->restoring = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
+                     !options->link_faults &&
                      (options->restores || options->seed % RESTORES_EVERY_SEEDS == 0);
     choose_config(run);
     run->config.min_insync = run->replicas == 1 ? 1 : run->config.min_insync;
@@ -184,8 +189,10 @@ static void make_servers(struct simulation *run, const struct simulation_options
     for (int i = 0; i < run->server_count; i++) {
         server_configure(&run->servers[i], run->dynamic ? addresses : voters);
     }
-    slow_some_disks(run);
-    slow_some_paths(run);
+    if (!run->link_faults) {
+        slow_some_disks(run);
+        slow_some_paths(run);
+    }
 }
 
 static void add(struct simulation *run, struct actor *actor)
@@ -218,6 +225,9 @@ static void make_actors(struct simulation *run)
     add(run, consumer_new(run, 0, true));
     for (int i = 0; i < GROUP_MEMBERS; i++) {
         add(run, member_new(run, i));
+    }
+    if (run->link_faults) {
+        return; /* The checker attributes every change of a leader or an ISR to its fault. */
     }
     if (run->server_count > 1) {
         add(run, preferred_election_new(run));
@@ -256,6 +266,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
         .seed = options->seed, .max_events = options->max_events, .stats = stats};
     run->blackouts = options->blackouts;
     run->full_follower = options->full_follower;
+    run->link_faults = options->link_faults;
     run->dir_moves =
         !options->quorum && (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->epoch_jumps =
@@ -263,11 +274,11 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->sim = sim_new(&sim);
     run->rng = sim_rng(run->sim);
     run->history = client_history_new(&run->status);
-    if (!options->quorum &&
+    if (!options->quorum && !options->link_faults &&
         (options->transactions || options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
         run->transactions = txn_history_new(&run->status);
     }
-    sim_net_timeouts(run->sim, 8000, 3000);
+    sim_net_timeouts(run->sim, run->link_faults ? 60000 : 8000, 3000);
     plan_topics(run);
     make_servers(run, options);
     run->checker = checker_new(run);
@@ -394,6 +405,8 @@ static void run_phases(struct simulation *run)
 {
     if (run->full_follower) {
         full_follower_run(run, check_invariants);
+    } else if (run->link_faults) {
+        link_faults_run(run, check_invariants);
     } else {
         faults_begin(run);
         if (run->restoring) {

@@ -201,6 +201,7 @@ struct simulation {
     bool blackouts;     /* Inject only cluster-wide power failures. */
     bool dir_moves;     /* Every broker has two log directories, and replicas move between them. */
     bool full_follower; /* The only fault is one full disk. */
+    bool link_faults;   /* The only fault is one of checkers/link_faults.c. */
     bool restoring;     /* Brokers are restored from old copies of their disks. */
     bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
     struct restores *restores;
@@ -259,6 +260,7 @@ struct simulation_options {
     bool dir_moves;                            /* Move replicas with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
+    bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */
     bool quorum;                               /* Run controllers only and fail their leaders. */
     bool blackouts;                            /* Inject only cluster-wide power failures. */

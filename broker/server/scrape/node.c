@@ -46,6 +46,18 @@ void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, cons
     }
 }
 
+static void add_link(void *ctx, const struct replication_link *link)
+{
+    struct samples *out = ctx;
+    char id[16];
+    snprintf(id, sizeof id, "%d", link->broker_id);
+    const struct labels *peer = samples_label(out, NULL, "peer", id);
+    samples_add(out, METRIC_LINK_DOWN, samples_label(out, peer, "direction", "outbound"),
+                link->is_outbound_lost);
+    samples_add(out, METRIC_LINK_DOWN, samples_label(out, peer, "direction", "inbound"),
+                link->is_inbound_lost);
+}
+
 static void add_broker(struct scrape *scrape)
 {
     const struct broker *broker = scrape->broker;
@@ -57,12 +69,14 @@ static void add_broker(struct scrape *scrape)
     samples_add(out, METRIC_REPLICATION_BYTES_OUT, NULL, totals[COUNTER_REPLICATION_BYTES_OUT]);
     samples_add(out, METRIC_ISR_SHRINKS, NULL, totals[COUNTER_ISR_SHRINKS]);
     samples_add(out, METRIC_ISR_EXPANDS, NULL, totals[COUNTER_ISR_EXPANDS]);
+    samples_add(out, METRIC_OVERDUE_FETCHES, NULL, totals[COUNTER_OVERDUE_FETCHES]);
     struct batch_cache_stats cache = batch_cache_stats(broker->batch_cache);
     samples_add(out, METRIC_CACHE_HITS, NULL, (int64_t)cache.hits);
     samples_add(out, METRIC_CACHE_MISSES, NULL, (int64_t)cache.misses);
     if (node_serves(broker->phase)) {
         samples_add(out, METRIC_FETCH_SESSIONS, NULL,
                     fetch_sessions_count(broker->api.fetch_sessions));
+        replicas_each_link(broker->replicas, add_link, out);
     }
 }
 

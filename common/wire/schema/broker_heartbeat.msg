@@ -6,6 +6,7 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
   want_shut_down bool 0-
   offline_log_dirs []uuid 1- tag 0 1-
   cordoned_log_dirs []uuid 2- null 2- tag 1 2- default null
+  unreachable_brokers []int32 0- tag 10020 0- ignorable  # the sender cannot fetch from these
 response broker_heartbeat_response versions 0-2 flexible 0- key 63
   throttle_time_ms int32 0-
   error_code int16 0-

@@ -55,6 +55,47 @@ def partition(cluster, victim):
     yield
 
 
+@contextlib.contextmanager
+def block_broker_port(cluster, victim):
+    for peer in peers_of(cluster, victim):
+        cluster.network.drop_outgoing(peer, 'to', cluster.network.host(victim.node_id), 'dport', '9092')
+    yield
+
+
+@contextlib.contextmanager
+def cut_link(cluster, victim):
+    """The other end is never the active controller."""
+    with Conn(victim.address) as conn:
+        controller, _ = conn.quorum_leader()
+    cluster.network.isolate(victim.node_id, [next(peer for peer in peers_of(cluster, victim) if peer != controller)])
+    yield
+
+
+@contextlib.contextmanager
+def block_connections(cluster, victim):
+    cluster.network.drop_outgoing(victim.node_id, 'dport', '9092-9093')
+    yield
+
+
+def half_open(noticed_by):
+    """Returns a fault that ends one follower's connections to the victim. Only the 'leader', the 'follower' or neither notices."""
+    @contextlib.contextmanager
+    def inject(cluster, victim):
+        network, leader, follower = cluster.network, victim.node_id, peers_of(cluster, victim)[0]
+        to_leader = 'dst %s:9092' % network.host(leader)
+        ports = network.sockets(follower, to_leader)
+        assert ports, 'node %d has no connection to node %d' % (follower, leader)
+        for port in ports:
+            network.drop_outgoing(follower, 'sport', port)
+            network.drop_outgoing(leader, 'to', network.host(follower), 'dport', port)
+        if noticed_by == 'leader':
+            assert network.sockets(leader, 'sport = :9092 and dst %s' % network.host(follower), kill=True), 'ss -K is not supported'
+        elif noticed_by == 'follower':
+            assert network.sockets(follower, to_leader, kill=True), 'ss -K is not supported'
+        yield
+    return inject
+
+
 # inject(cluster, victim) is a context manager that holds the fault. It undoes only what would keep the nodes from being killed.
 # prepare(cluster) is a context manager that is entered before the nodes start, and left after they have been killed.
 Fault = collections.namedtuple('Fault', 'description target_s inject prepare', defaults=[contextlib.nullcontext])
@@ -63,6 +104,12 @@ FAULTS = {
     'frozen': Fault('the process is frozen', 3, freeze),
     'powered-off': Fault('the host is powered off', 3, power_off),
     'partitioned': Fault('the node is cut off from the others', 3, partition),
+    'unreachable': Fault('the followers cannot reach the leader', 6, block_broker_port),
+    'link-cut': Fault('one link between two nodes is cut', 6, cut_link),
+    'no-connections': Fault('the node cannot open connections', 6, block_connections),
+    'half-open-leader': Fault('a fetch connection ends, and only the leader notices', 3, half_open('leader')),
+    'half-open-follower': Fault('a fetch connection ends, and only the follower notices', 3, half_open('follower')),
+    'half-open': Fault('a fetch connection ends, and neither side notices', 3, half_open(None)),
 }
 
 

@@ -197,6 +197,7 @@ struct sim_path {
     int64_t delay_max_us;
     int64_t bytes_per_ms; /* Bandwidth; 0 means unlimited. */
     bool blocked;
+    int32_t blocked_port; /* See sim_block_port. */
 };
 
 /* These get and set the properties of the one-way network path between two nodes. */
@@ -207,6 +208,14 @@ void sim_block(struct sim_node *from, struct sim_node *to, bool blocked);
 /* Creates or heals a network partition between two nodes, in both directions. */
 void sim_partition(struct sim_node *a, struct sim_node *b, bool blocked);
 void sim_isolate(struct sim_node *node, bool blocked); /* Partitions the node from all others. */
+enum { SIM_ALL_PORTS = -1 };
+/* Drops all packets of the connections, new or established, that `from` opens to a port of `to`,
+ * like a firewall rule. Port 0 removes the rule. */
+void sim_block_port(struct sim_node *from, struct sim_node *to, int32_t port);
+/* Which side of a half-open connection learns that it has ended. */
+enum sim_stranding { SIM_SERVER_NOTICES, SIM_CLIENT_NOTICES, SIM_NEITHER_NOTICES, SIM_STRANDINGS };
+/* Drops all further packets of the established connections from `from` to a port of `to`. */
+void sim_strand(struct sim_node *from, struct sim_node *to, uint16_t port, enum sim_stranding how);
 /* Resets all connections between two nodes. Both sides receive ERR_CLOSED. */
 void sim_reset(struct sim_node *a, struct sim_node *b);
 /* Sets the timeout for a blocked path or silent peer (default 60 s) and for connecting (default 10

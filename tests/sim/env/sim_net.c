@@ -206,7 +206,8 @@ static void connect_fire(struct sim_event *event)
         notify_client(link, unreachable_fire, 0);
         return;
     }
-    if (!sim_reachable(from, link->target) || !sim_reachable(link->target, from)) {
+    if (!sim_reachable(from, link->target) || !sim_reachable(link->target, from) ||
+        sim_link_is_filtered(link)) {
         int64_t again_us = sim->now_us + CONNECT_RETRY_US;
         sim_schedule(sim, event,
                      again_us < link->connect_deadline_us ? again_us : link->connect_deadline_us);
@@ -394,6 +395,27 @@ void sim_isolate(struct sim_node *node, bool blocked)
     for (int i = 0; i < node->sim->node_count; i++) {
         if (node->sim->nodes[i] != node) {
             sim_partition(node, node->sim->nodes[i], blocked);
+        }
+    }
+}
+
+void sim_block_port(struct sim_node *from, struct sim_node *to, int32_t port)
+{
+    sim_record(from->sim, from, "block port", to->name, port, 0);
+    sim_path_at(from, to)->blocked_port = port;
+}
+
+void sim_strand(struct sim_node *from, struct sim_node *to, uint16_t port, enum sim_stranding how)
+{
+    sim_record(from->sim, from, "strand", to->name, port, how);
+    LIST_FOREACH(all, &from->sim->links) {
+        struct sim_link *link = CONTAINER_OF(all, struct sim_link, all);
+        if (link->accepted && link->ends[0].node == from && link->target == to &&
+            link->port == port) {
+            link->stranded = true;
+            if (how != SIM_NEITHER_NOTICES) {
+                sim_end_reset(&link->ends[how == SIM_SERVER_NOTICES]);
+            }
         }
     }
 }

@@ -22,6 +22,12 @@ bool sim_reachable(const struct sim_node *from, const struct sim_node *to)
     return from->host_up && to->host_up && !sim_path_at(from, to)->blocked;
 }
 
+bool sim_link_is_filtered(const struct sim_link *link)
+{
+    int32_t port = sim_path_at(link->ends[0].node, link->target)->blocked_port;
+    return link->stranded || port == SIM_ALL_PORTS || (port != 0 && port == link->port);
+}
+
 static void send_fire(struct sim_event *event);
 static void arrive_fire(struct sim_event *event);
 static void deliver_fire(struct sim_event *event);
@@ -365,7 +371,7 @@ static void arrive_fire(struct sim_event *event)
     struct sim_end *end = CONTAINER_OF(event, struct sim_end, arrive);
     struct sim_link *link = end->link;
     struct sim *sim = link->sim;
-    if (!sim_reachable(end->node, sim_other(end)->node)) {
+    if (!sim_reachable(end->node, sim_other(end)->node) || sim_link_is_filtered(link)) {
         if (end->blocked_since_us < 0) {
             end->blocked_since_us = sim->now_us;
         }

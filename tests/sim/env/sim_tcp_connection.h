@@ -60,6 +60,7 @@ struct sim_link {
     struct sim_end ends[2]; /* ends[0] is the client and ends[1] the server. */
     uint64_t number;
     bool accepted; /* The server accepted the connection, so ends[1] is valid. */
+    bool stranded; /* See sim_strand. */
     /* State of the connection attempt. */
     struct sim_event connect;
     int64_t connect_deadline_us;
@@ -111,5 +112,7 @@ void sim_end_reset(struct sim_end *end);
 struct sim_path *sim_path_at(const struct sim_node *from, const struct sim_node *to);
 /* Returns true if a packet sent now would arrive. */
 bool sim_reachable(const struct sim_node *from, const struct sim_node *to);
+/* Returns true if the connection is stranded or its port is blocked. */
+bool sim_link_is_filtered(const struct sim_link *link);
 
 #endif

@@ -130,6 +130,10 @@ void faults_reset_connections(struct simulation *run)
         for (int k = 0; k < i; k++) {
             if (random_chance(run, 50)) {
                 sim_reset(run->servers[i].node, run->servers[k].node);
+            } else if (random_chance(run, 25)) {
+                enum { BROKER_PORT = 9092 };
+                sim_strand(run->servers[i].node, run->servers[k].node, BROKER_PORT,
+                           (enum sim_stranding)random_below(run, SIM_STRANDINGS));
             }
         }
     }

@@ -12,7 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
-#include "tests/sim/simulation.h"
+#include "tests/sim/checkers/link_faults.h"
 
 enum { QUEUE_BATCHES = 5, BATCH_RECORDS = 12, TIMEOUT_MS = 1500 };
 
@@ -412,9 +412,12 @@ struct actor *producer_new(struct simulation *run, int index)
     struct producer *p = mem_zalloc(sizeof *p);
     char name[16];
     p->idempotent = index != 2;
-    bool losable = run->server_count > 1 && !p->idempotent && random_chance(run, 50);
+    bool losable =
+        run->server_count > 1 && !run->link_faults && !p->idempotent && random_chance(run, 50);
     p->acks = random_chance(run, 25) && run->server_count == 1 ? 1 : -1;
-    p->acks = losable ? 1 : p->acks;
+    if (losable || (run->link_faults && !p->idempotent && link_faults_has_acks_one(run))) {
+        p->acks = 1;
+    }
     p->max_version = (int16_t)(9 + random_below(run, 5));
     p->codec = codecs[random_below(run, 4)];
     p->think_ms = 10 + random_below(run, 150);

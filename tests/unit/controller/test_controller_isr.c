@@ -44,6 +44,7 @@ struct request_params {
     int64_t member_epoch;     /* the last ISR member's broker epoch; 0 selects the registered one */
     int32_t partition;
     bool other_topic;
+    bool is_leader_unreachable;
 };
 
 /* Sends the request and returns the top-level error. On success, `out` receives the partition's
@@ -65,6 +66,7 @@ static int16_t alter_isr(struct cluster *cluster, const struct request_params *p
     part.partition_epoch =
         partition_state(cluster)->partition_epoch + params->partition_epoch_delta;
     part.leader_recovery_state = params->recovery;
+    part.is_leader_unreachable = params->is_leader_unreachable;
     int32_t count = 0;
     int32_t ids[MEMBERS_MAX] = {0};
     __typeof__(part.new_isr_with_epochs.items[0]) members[MEMBERS_MAX] = {{0}};
@@ -361,6 +363,50 @@ static void a_leader_elected_unclean_recovers(void **state)
     fixture_stop(&cluster.fixture);
 }
 
+static void report_unreachable(struct cluster *cluster, int32_t reporter, int32_t id)
+{
+    struct broker_heartbeat_request request;
+    wire_defaults(&wire_broker_heartbeat_request, &request);
+    request.broker_id = reporter;
+    request.broker_epoch = request.current_metadata_offset = cluster->epochs[reporter];
+    request.unreachable_brokers.items = &id;
+    request.unreachable_brokers.count = 1;
+    struct fixture_call call;
+    fixture_exchange(&cluster->fixture, &call, WIRE_BROKER_HEARTBEAT, 1, &request);
+    assert_int_equal(call.response.heartbeat.error_code, 0);
+    fixture_call_free(&call);
+}
+
+/* Returns the leader after broker 1 has asked for a successor. */
+static int32_t request_move(struct cluster *cluster)
+{
+    struct request_params params = {
+        .version = 3, .broker = 1, .isr = {1, 2, 3}, .is_leader_unreachable = true};
+    struct alter_partition_response_partition part;
+    assert_int_equal(alter_isr(cluster, &params, &part), 0);
+    return partition_state(cluster)->leader;
+}
+
+/* Followers that have stopped are silent too, and must not be elected. */
+static void leadership_moves_only_if_followers_confirm(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster);
+    fixture_configure(&cluster.fixture, 2, "a", "min.insync.replicas", "2");
+    assert_int_equal(request_move(&cluster), 1);
+    report_unreachable(&cluster, 2, 1);
+    assert_int_equal(request_move(&cluster), 1);
+    assert_int_equal(heartbeat(&cluster, 2, false, false), 0); /* Withdraws the report. */
+    report_unreachable(&cluster, 3, 1);
+    assert_int_equal(request_move(&cluster), 1);
+    report_unreachable(&cluster, 2, 1);
+    assert_int_equal(request_move(&cluster), 2);
+    assert_int_equal(partition_state(&cluster)->isr.count, 2);
+    assert_true(ids_contain(partition_state(&cluster)->isr, 3));
+    fixture_stop(&cluster.fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -368,6 +414,7 @@ int main(void)
         cmocka_unit_test(invalid_isr_changes_are_rejected),
         cmocka_unit_test(leader_can_hand_over_by_leaving_isr),
         cmocka_unit_test(broker_in_controlled_shutdown_cannot_join_isr),
+        cmocka_unit_test(leadership_moves_only_if_followers_confirm),
         cmocka_unit_test(stale_broker_epoch_is_rejected),
         cmocka_unit_test(inactive_controller_returns_not_controller),
         cmocka_unit_test(partitions_succeed_or_fail_independently),

@@ -130,7 +130,7 @@ static void test_become_leader_during_truncation(void **state)
     (void)state;
     struct fixture *f = fixture_new(1);
     struct peer peer = {.w = f};
-    peer.links = (struct replica_transport){on_send, on_cancel, &peer};
+    peer.links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = &peer};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     append_batch(f, fixture_replica(f, id, 0), 1);
     append_batch(f, fixture_replica(f, id, 0), RECORDS);
@@ -167,7 +167,7 @@ static void test_later_epoch_batches_are_ignored(void **state)
     (void)state;
     struct fixture *f = fixture_new(3);
     struct peer peer = {.w = f};
-    peer.links = (struct replica_transport){on_send, on_cancel, &peer};
+    peer.links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = &peer};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     fixture_close(f);
     f->links = &peer.links;
@@ -199,7 +199,7 @@ static void test_later_epoch_batches_are_ignored(void **state)
 /* Makes this broker follow both partitions of a new topic, and waits for its first Fetch. */
 static struct uuid follow_two_partitions(struct fixture *f, struct peer *peer)
 {
-    peer->links = (struct replica_transport){on_send, on_cancel, peer};
+    peer->links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = peer};
     fixture_close(f);
     f->links = &peer->links;
     fixture_open(f);
@@ -305,7 +305,7 @@ static void test_outdated_log_is_copied_again(void **state)
     (void)state;
     struct fixture *f = fixture_new(5);
     struct peer peer = {.w = f};
-    peer.links = (struct replica_transport){on_send, on_cancel, &peer};
+    peer.links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = &peer};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     fixture_close(f);
     f->links = &peer.links;
@@ -344,7 +344,7 @@ static void test_rejoined_partition_stays_in_session(void **state)
     (void)state;
     struct fixture *f = fixture_new(4);
     struct peer peer = {.w = f, .session = 5};
-    peer.links = (struct replica_transport){on_send, on_cancel, &peer};
+    peer.links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = &peer};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     fixture_close(f);
     f->links = &peer.links;

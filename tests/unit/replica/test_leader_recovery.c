@@ -123,7 +123,8 @@ static void begin(struct scene *s, int64_t high_watermark, int32_t eligible)
 {
     static const int32_t replicas[] = {2, 1, 3};
     struct record_list list = {0};
-    *s = (struct scene){.f = fixture_new(1), .links = {on_send, on_cancel, s}};
+    *s = (struct scene){.f = fixture_new(1),
+                        .links = {.send = on_send, .cancel = on_cancel, .ctx = s}};
     struct fixture *f = s->f;
     fixture_topic(f, "formatted", 1, &all[1], 1);
     fixture_close(f);

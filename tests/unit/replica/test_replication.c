@@ -550,8 +550,9 @@ static void check_latency_during_catch_up(int64_t bytes_per_ms, int64_t sync_ms,
     while (log_bytes(replica_log(leader_of(c, HARD + 1))) < 60000) {
         assert_true(produce_within(c, HARD + 1, 1000));
     }
-    sim_path_set(c->nodes[1].sim, c->nodes[3].sim,
-                 (struct sim_path){100, 100, bytes_per_ms, false});
+    sim_path_set(
+        c->nodes[1].sim, c->nodes[3].sim,
+        (struct sim_path){.delay_min_us = 100, .delay_max_us = 100, .bytes_per_ms = bytes_per_ms});
     slow_syncs(c, 3, sync_ms);
     c->nodes[3].restart_at_us = sim_now_us(c->sim);
     while (c->parts[HARD].isr_count < BROKERS) {

@@ -44,6 +44,8 @@ public class SettingsTable {
         intend("extra", "metadata.slice.max.items");
         // Kafka's leaders do not compare their logs with the other replicas.
         intend("extra", "leader.recovery.timeout.ms");
+        // Kafka's leaders do not tell a silent follower from a slow one.
+        intend("extra", "replica.contact.timeout.ms");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");

@@ -1,0 +1,27 @@
+/* Detects broken replication links between this broker and the others (peer_contact.c). Private to
+ * the replica module. */
+#ifndef BROKER_REPLICA_PEER_CONTACT_H
+#define BROKER_REPLICA_PEER_CONTACT_H
+
+#include "broker/env/env.h"
+
+struct replica;
+struct replica_manager;
+
+struct peer_contacts {
+    struct peer *by_id;      /* A hash table of registered brokers. */
+    struct env_timer timer;  /* Armed while the table is not empty. */
+    bool must_review;        /* A follower may be marked as unreachable. */
+    int64_t last_lost_ms;    /* When a follower last became silent. */
+    int64_t next_move_ms;    /* The earliest time of the next request to move leadership. */
+    int64_t moving_until_ms; /* The controller should have answered the last one by then. */
+};
+
+/* Keeps contact with broker `id`, from which this broker fetches, until it is unregistered. */
+void peer_contact_keep(struct replica_manager *manager, int32_t id);
+/* Returns true if the controller is about to decide on a successor, which would lack new acks=1
+ * records. This is brief even if the controller is unreachable. */
+bool peer_contact_is_moving_leader(const struct replica *replica);
+void peer_contacts_stop(struct replica_manager *manager);
+
+#endif

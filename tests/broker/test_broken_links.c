@@ -1,0 +1,111 @@
+/* Tests the cases in which a broken link between brokers keeps Kafka's timeouts. The simulator's
+ * --link-faults covers the others. */
+#include "broker/replica/replica_internal.h"
+#include "broker/server/server_internal.h"
+#include "tests/broker/three_broker_fixture.h"
+
+enum { BROKER_PORT = 9092 };
+
+struct fixture {
+    struct three_brokers *cluster;
+    struct one_broker *leader;
+    struct one_broker *follower;
+    int32_t leader_id;
+    int32_t follower_id;
+};
+
+/* Leaves the follower stopped, with `setting` added unless it is NULL. */
+static struct fixture begin(const char *setting)
+{
+    struct fixture f = {.cluster = three_brokers_new(1, THREE_BROKERS)};
+    brokers_create_topic(f.cluster, "t");
+    brokers_produce(f.cluster, "t", 3);
+    f.leader_id = brokers_leader(f.cluster, "t");
+    f.follower_id = f.leader_id % THREE_BROKERS + 1;
+    f.leader = brokers_get(f.cluster, f.leader_id);
+    f.follower = brokers_get(f.cluster, f.follower_id);
+    brokers_run(f.cluster, 1000);
+    brokers_stop(f.cluster, f.follower_id);
+    if (setting != NULL) {
+        struct err_text text = {""};
+        assert_int_equal(broker_settings_set(f.follower->settings, setting, &text), ERR_NONE);
+    }
+    brokers_start_async(f.cluster, f.follower_id);
+    return f;
+}
+
+static void await_follower(struct fixture *f)
+{
+    brokers_await_isr(f->cluster, f->leader_id, "t", THREE_BROKERS);
+    brokers_run(f->cluster, 1000);
+}
+
+/* Checks that a follower that cannot reach the leader stays in the ISR for about `expected_ms`. */
+static void check_removal(struct fixture *f, int64_t expected_ms, int64_t tolerance_ms)
+{
+    await_follower(f);
+    sim_net_timeouts(f->cluster->sim, 600000, 10000);
+    sim_block_port(f->follower->node, f->leader->node, BROKER_PORT);
+    int64_t start_us = sim_now_us(f->cluster->sim);
+    assert_int_equal(brokers_produce_acks(f->cluster, f->leader_id, "t", 1), 0);
+    brokers_await_isr(f->cluster, f->leader_id, "t", 2);
+    assert_in_range((sim_now_us(f->cluster->sim) - start_us) / 1000, expected_ms - 1000,
+                    expected_ms + tolerance_ms);
+    three_brokers_free(f->cluster);
+}
+
+static void test_default_timeout(void **state)
+{
+    (void)state;
+    struct fixture f = begin(NULL);
+    check_removal(&f, 3000, 1000);
+}
+
+static void test_configured_lag_time_is_honoured(void **state)
+{
+    (void)state;
+    struct fixture f = begin("replica.lag.time.max.ms=12000");
+    check_removal(&f, 12000, 1000);
+}
+
+static bool has_replica_manager(void *ctx)
+{
+    return ((const struct one_broker *)ctx)->broker->replicas != NULL;
+}
+
+/* The follower has sent probes before, and returns as a broker that sends none. */
+static void test_follower_without_probes_gets_lag_time(void **state)
+{
+    (void)state;
+    struct fixture f = begin(NULL);
+    assert_true(sim_run_until(f.cluster->sim, has_replica_manager, f.follower, 60000, 0));
+    f.follower->broker->replicas->config.replication.contact_timeout_ms = 0;
+    check_removal(&f, 30000, 16000);
+}
+
+static void test_configured_socket_timeout_is_honoured(void **state)
+{
+    (void)state;
+    struct fixture f = begin("replica.socket.timeout.ms=9000");
+    await_follower(&f);
+    sim_strand(f.follower->node, f.leader->node, BROKER_PORT, SIM_NEITHER_NOTICES);
+    assert_int_equal(brokers_produce_acks(f.cluster, f.leader_id, "t", 1), 0);
+    const struct replica *leader = brokers_replica(f.cluster, f.leader_id, "t");
+    brokers_run(f.cluster, 8000);
+    assert_int_equal(replica_high_watermark(leader), 3);
+    brokers_run(f.cluster, 2000);
+    assert_int_equal(replica_high_watermark(leader), 4);
+    assert_int_equal(replica_isr_count(leader), THREE_BROKERS);
+    three_brokers_free(f.cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_default_timeout),
+        cmocka_unit_test(test_configured_lag_time_is_honoured),
+        cmocka_unit_test(test_follower_without_probes_gets_lag_time),
+        cmocka_unit_test(test_configured_socket_timeout_is_honoured),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
