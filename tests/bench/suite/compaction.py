@@ -18,10 +18,10 @@ def set_topic_config(conn, topic, key, value):
 
 def compaction_cpu_s(system, produce):
     """Calls produce(topic), and returns the CPU time from enabling compaction until the old segments are deleted."""
-    def roll():
-        error, end = conn.produce(topic, {0: batch(1, 10)})[0]
+    def append():
+        error, offset = conn.produce(topic, {0: batch(1, 10)})[0]
         assert error == 0
-        return glob.glob('%s/%020d.log' % (directory, end)) and end
+        return offset
 
     def is_compacted():
         entries = [line.split() for path in glob.glob(directory + '/../cleaner-offset-checkpoint') for line in read(path).splitlines()]
@@ -31,12 +31,12 @@ def compaction_cpu_s(system, produce):
         directory, = system.directories(topic)
         produce(topic)
         set_topic_config(conn, topic, 'segment.ms', '1')
-        conn.produce(topic, {0: batch(1, 10)})
-        end = wait_for('a new segment', roll)
+        end = append()
+        wait_for('a new segment', lambda: os.path.exists('%s/%020d.log' % (directory, append())))
         os.sync()
         before = system.cpu_s()
         set_topic_config(conn, topic, 'cleanup.policy', 'compact')
-        wait_for('compaction', is_compacted, 600)
+        wait_for('compaction', is_compacted)
         time.sleep(0.2)  # Freeing the pages of a deleted segment can end after its name is gone.
         return system.cpu_s() - before
 
