@@ -116,7 +116,6 @@ static void compress_block(struct compressor *c, bool last)
 {
     switch (c->codec) {
     case BATCH_NONE:
-        bytes_append(c->out, c->block.data, c->block.size);
         break;
     case BATCH_GZIP:
         gzip_block(c, last);
@@ -158,6 +157,10 @@ struct compressor *compressor_new(enum batch_codec codec, int level, size_t size
 
 void compressor_write(struct compressor *c, const void *data, size_t size)
 {
+    if (c->codec == BATCH_NONE) {
+        bytes_append(c->out, data, size);
+        return;
+    }
     for (size_t at = 0; at < size;) {
         if (c->block.size == BLOCK_BYTES) {
             compress_block(c, false);

@@ -3,7 +3,8 @@
  * `in` covers the decompressed bytes that are in memory. For a compressed stream it is a window
  * that is refilled as parsing proceeds, so a field may span any number of windows. */
 #include "common/base/assert.h"
-#include "common/wire/batch.h"
+#include "common/wire/offset_set.h"
+#include "common/wire/short_record.h"
 
 /* The maximum encoded sizes of a varint and a varlong. The Java client rejects longer encodings, so
  * storing a record that has one would block Java consumers. */
@@ -178,6 +179,40 @@ enum err record_iterator_init(struct record_iterator *w, const void *data, size_
     return ERR_NONE;
 }
 
+static inline void apply_deltas(const struct batch *batch, int64_t offset_delta,
+                                int64_t timestamp_delta, struct record *out)
+{
+    out->offset = batch->base_offset + offset_delta;
+    out->timestamp = batch->attributes & BATCH_LOG_APPEND_TIME
+                         ? batch->max_timestamp
+                         : (int64_t)((uint64_t)batch->base_timestamp + (uint64_t)timestamp_delta);
+}
+
+static inline struct wire_bytes field_before(const uint8_t *end, int32_t size, bool with_data)
+{
+    return (struct wire_bytes){with_data && size >= 0 ? end - size : NULL, size};
+}
+
+/* Reads the next record up to the size of its value, if it is a short record. Otherwise returns
+ * false and consumes nothing. */
+__attribute__((always_inline)) static inline bool
+read_short_head(struct record_iterator *w, struct record *out, struct short_record *found)
+{
+    int32_t max_bytes = w->options.max_record_bytes > 0 ? w->options.max_record_bytes : INT32_MAX;
+    if (w->left == 0 || w->in.end - w->in.at < SHORT_RECORD_MARGIN_BYTES ||
+        !short_record_parse(w->in.at, w->in.end - SHORT_RECORD_MARGIN_BYTES, max_bytes, found) ||
+        found->offset_delta < 0 || found->offset_delta > w->batch.last_offset_delta) {
+        return false;
+    }
+    apply_deltas(&w->batch, found->offset_delta, found->timestamp_delta, out);
+    out->key = field_before(found->key_end, found->key_size, w->stream == NULL || w->options.keys);
+    out->value = field_before(found->value_end, found->value_size, w->stream == NULL);
+    w->left--;
+    w->record_end = w->decompressed_bytes - (uint64_t)(w->in.end - found->end);
+    w->in.at = found->value_end - (found->value_size > 0 ? found->value_size : 0);
+    return true;
+}
+
 /* Reads the fields that precede a record's key: length, attributes, timestamp and offset delta. */
 static inline bool read_prefix(struct record_iterator *w, struct record *out)
 {
@@ -201,10 +236,7 @@ static inline bool read_prefix(struct record_iterator *w, struct record *out)
          !w->options.any_offsets)) {
         fail(w, ERR_CORRUPT);
     }
-    out->offset = w->batch.base_offset + offset_delta;
-    out->timestamp = w->batch.attributes & BATCH_LOG_APPEND_TIME
-                         ? w->batch.max_timestamp
-                         : (int64_t)((uint64_t)w->batch.base_timestamp + (uint64_t)timestamp_delta);
+    apply_deltas(&w->batch, offset_delta, timestamp_delta, out);
     return w->in.error == ERR_NONE;
 }
 
@@ -219,7 +251,8 @@ static inline void read_key_and_value_size(struct record_iterator *w, struct rec
     out->value = read_field_start(w);
 }
 
-bool record_iterator_next(struct record_iterator *w, struct record *out)
+/* Reads a record of any size, in any number of windows. */
+__attribute__((noinline)) static bool read_record(struct record_iterator *w, struct record *out)
 {
     if (!read_prefix(w, out)) {
         return false;
@@ -243,18 +276,57 @@ bool record_iterator_next(struct record_iterator *w, struct record *out)
     return w->in.error == ERR_NONE;
 }
 
+bool record_iterator_next(struct record_iterator *w, struct record *out)
+{
+    struct short_record found;
+    if (!read_short_head(w, out, &found)) {
+        return read_record(w, out);
+    }
+    const uint8_t *headers = found.value_end;
+    out->header_count = (int32_t)read_short_varint(&headers);
+    out->headers =
+        (struct wire_in){.at = w->stream == NULL ? headers : found.end, .end = found.end};
+    w->in.at = found.end;
+    return true;
+}
+
 bool record_iterator_next_head(struct record_iterator *w, struct record *out, int32_t *tail_bytes)
 {
     *out = (struct record){0};
     skip(w, record_bytes_left(w));
-    if (!read_prefix(w, out)) {
-        return false;
-    }
-    if (w->options.keys) {
-        read_key_and_value_size(w, out);
+    struct short_record found;
+    if (!w->options.keys || !read_short_head(w, out, &found)) {
+        if (!read_prefix(w, out)) {
+            return false;
+        }
+        if (w->options.keys) {
+            read_key_and_value_size(w, out);
+        }
     }
     *tail_bytes = (int32_t)record_bytes_left(w);
     return w->in.error == ERR_NONE;
+}
+
+void record_iterator_skip_offsets(struct record_iterator *w, const struct offset_set *set)
+{
+    skip(w, record_bytes_left(w));
+    const uint8_t *next = w->in.at;
+    int32_t left = w->left;
+    for (; left > 0 && w->in.end - next >= SHORT_RECORD_MARGIN_BYTES; left--) {
+        const uint8_t *at = next;
+        int64_t size = read_short_varint(&at);
+        const uint8_t *body = at++;
+        int64_t delta = read_short_varint(&at) == NOT_SHORT ? -1 : read_short_varint(&at);
+        if (size < 0 || size > w->in.end - body || delta < 0 ||
+            delta > w->batch.last_offset_delta ||
+            !offset_set_contains(set, w->batch.base_offset + delta)) {
+            break;
+        }
+        next = body + size;
+    }
+    w->left = left;
+    w->in.at = next;
+    w->record_end = position(w);
 }
 
 struct wire_bytes record_iterator_read_tail(struct record_iterator *w)
