@@ -140,26 +140,31 @@ static enum err map_batch(struct compaction *c, struct env_fs *fs,
         batch_last_offset(&found->batch) < c->dirty_offset) {
         return ERR_NONE;
     }
-    enum err e = ERR_NONE;
-    if (!is_readable(found)) {
+    /* Keys are committed once the whole batch has been parsed. If they cannot all be staged, that
+     * takes a separate pass. */
+    if ((size_t)found->batch.records_count >= c->map.staged_max && !is_readable(found)) {
         return ERR_NONE;
     }
+    /* Without all keys of the first dirty batch, compaction would never make progress. */
+    bool must_fit = found->batch.base_offset <= c->dirty_offset;
+    bool fits = true;
     begin_records(&walk, found);
-    bool first = found->batch.base_offset <= c->dirty_offset;
-    while (e == ERR_NONE && record_iterator_next(&walk, &record)) {
-        if (first && c->map.used == c->map.max_entries) {
-            /* Grow the offset map past its limit. It must hold all keys of the first dirty
-             * batch, or compaction would never make progress. */
-            c->map.max_entries *= 2;
+    while (fits && record_iterator_next(&walk, &record)) {
+        if (record.key.size >= 0) {
+            offset_map_stage(&c->map, record.key.data, (size_t)record.key.size, record.offset);
         }
-        if (record.key.size >= 0 &&
-            !offset_map_put(&c->map, record.key.data, (size_t)record.key.size, record.offset)) {
-            c->map_end = found->batch.base_offset;
-            e = ERR_BUSY;
+        if (c->map.staged_count == c->map.staged_max) {
+            fits = offset_map_commit(&c->map, must_fit);
         }
     }
     record_iterator_free(&walk);
-    return e;
+    if (walk.in.error != ERR_NONE) {
+        offset_map_discard_staged(&c->map);
+    } else if (!fits || !offset_map_commit(&c->map, must_fit)) {
+        c->map_end = found->batch.base_offset;
+        return ERR_BUSY;
+    }
+    return ERR_NONE;
 }
 
 static void begin_copy(struct compaction *c)
@@ -208,7 +213,6 @@ struct batch_filter {
     const struct compaction *clean;
     const struct batch *batch;
     int32_t kept;
-    int32_t seen;
     bool aborted;
     bool unused_marker; /* The batch is a marker whose transaction has no batches left. */
     bool needs_horizon; /* A tombstone or an unused marker is kept. */
@@ -230,25 +234,34 @@ static bool keep_record(void *ctx, const struct record *record)
     } else if (filter->batch->attributes & BATCH_CONTROL) {
         keep = keep || !removed;
     } else if (!keep && record->key.size >= 0) {
-        keep = !removed && offset_map_get(&c->map, record->key.data, (size_t)record->key.size) <=
-                               record->offset;
+        keep = !removed && !offset_map_supersedes(&c->map, record->key.data,
+                                                  (size_t)record->key.size, record->offset);
     }
-    filter->seen++;
     filter->removes_expired = filter->removes_expired || removed;
     filter->kept += keep;
     filter->needs_horizon = filter->needs_horizon || (keep && expires);
     return keep;
 }
 
-/* Counts the records to keep. Returns false, with counts of zero, if the batch cannot be parsed. */
+/* Counts the records to keep. Returns false, with a count of zero, if the batch cannot be parsed.
+ */
 static bool count_retained(struct batch_filter *filter, const struct scanned_batch *found)
 {
     struct record_iterator walk;
     struct record record;
     struct batch_filter counted = *filter;
+    const struct batch *batch = &found->batch;
+    const struct offset_set *superseded = &filter->clean->map.superseded;
+    if (batch->records_count > 0 &&
+        batch->records_count ==
+            offset_set_count(superseded, batch->base_offset, batch_next_offset(batch))) {
+        return true; /* The MAP phase has parsed the batch, and none of its records remains. */
+    }
     begin_records(&walk, found);
+    record_iterator_skip_offsets(&walk, superseded);
     while (record_iterator_next(&walk, &record)) {
         (void)keep_record(&counted, &record);
+        record_iterator_skip_offsets(&walk, superseded);
     }
     record_iterator_free(&walk);
     if (walk.in.error != ERR_NONE) {
@@ -376,7 +389,7 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
     bool parsed = count_retained(&filter, found);
     c->skipped_batches += !parsed;
     c->kept_records += filter.kept;
-    c->dropped_records += filter.seen - filter.kept;
+    c->dropped_records += parsed ? batch->records_count - filter.kept : 0;
     c->removed_batches += filter.removes_expired;
     if (filter.expired && filter.needs_horizon) {
         c->held_batches++;
@@ -390,7 +403,7 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
             return ERR_NONE;
         }
         append_placeholder(c, batch);
-    } else if (!parsed || (filter.kept == filter.seen && same_horizon)) {
+    } else if (!parsed || (filter.kept == batch->records_count && same_horizon)) {
         bytes_append(&c->pending, found->bytes, found->batch.size);
     } else {
         struct batch_rewrite how = {.codec = batch_codec(&found->batch),
@@ -398,7 +411,8 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
                                     .delete_horizon_ms = horizon,
                                     .max_bytes = rewritten_bytes_max(&found->batch),
                                     .keep = keep_record,
-                                    .ctx = &filter};
+                                    .ctx = &filter,
+                                    .rejected = &c->map.superseded};
         if (!batch_rewrite(found->bytes, &found->batch, &how, &c->pending)) {
             bytes_append(&c->pending, found->bytes, found->batch.size);
             c->skipped_batches++;
@@ -638,7 +652,9 @@ enum err compaction_step(struct compaction *c, struct env_fs *fs, int64_t budget
     enum err e = ERR_NONE;
     c->step_bytes = 0;
     if (c->txns.aborts == NULL) {
+        /* The first step does this work, to keep it off the event loop. */
         txn_tracker_init(&c->txns, &c->aborted);
+        offset_map_track(&c->map, c->dirty_offset, c->sources[c->source_count - 1].end_offset);
     }
     switch (c->phase) {
     case COMPACTION_MAP:

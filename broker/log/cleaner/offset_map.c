@@ -6,7 +6,9 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
-enum { FIRST_SLOTS = 1024 };
+enum { FIRST_SLOTS = 1024, STAGED_MIN = 64, STAGED_MAX = 16384 };
+/* The number of keys by which prefetching runs ahead. */
+enum { PREFETCH_DISTANCE = 16 };
 
 void siphash128(const uint64_t secret[2], const void *data, size_t size, uint64_t out[2])
 {
@@ -19,31 +21,43 @@ static size_t max_load(size_t slot_count)
     return slot_count / 4 * 3;
 }
 
-static void allocate_slots(struct offset_map *map, size_t slot_count)
+static void extend_slots(struct offset_map *map, size_t slot_count)
 {
-    map->slots = mem_array(slot_count, sizeof *map->slots);
-    map->slot_count = slot_count;
-    for (size_t i = 0; i < slot_count; i++) {
-        map->slots[i].offset = -1;
+    map->slots = mem_realloc(map->slots, slot_count * sizeof *map->slots);
+    while (map->slot_count < slot_count) {
+        map->slots[map->slot_count++] = (struct offset_map_slot){.offset = -1};
     }
 }
 
 void offset_map_init(struct offset_map *map, size_t bytes, const uint64_t secret[2])
 {
-    *map = (struct offset_map){.secret = {secret[0], secret[1]}};
-    size_t slots = FIRST_SLOTS;
-    while (slots * 2 * sizeof *map->slots <= bytes) {
-        slots *= 2;
+    *map = (struct offset_map){.secret = {secret[0], secret[1]}, .last_offset = -1};
+    size_t table_bytes = FIRST_SLOTS * sizeof *map->slots;
+    while (table_bytes * 2 <= bytes) {
+        table_bytes *= 2;
     }
-    map->max_entries = max_load(slots);
-    allocate_slots(map, FIRST_SLOTS);
-    ASSERT(map->max_entries >= max_load(FIRST_SLOTS));
+    map->max_entries = max_load(table_bytes / sizeof *map->slots);
+    extend_slots(map, FIRST_SLOTS);
+    /* The staged keys and the superseded offsets share what the largest table leaves. */
+    size_t share_bytes = bytes > table_bytes ? (bytes - table_bytes) / 2 : 0;
+    size_t staged = share_bytes / sizeof *map->staged;
+    map->staged_max = staged < STAGED_MIN ? STAGED_MIN : staged < STAGED_MAX ? staged : STAGED_MAX;
+    map->staged = mem_alloc(map->staged_max * sizeof *map->staged);
+    map->superseded_bytes_max = share_bytes;
 }
 
 void offset_map_free(struct offset_map *map)
 {
     mem_free(map->slots);
+    mem_free(map->staged);
+    offset_set_free(&map->superseded);
     *map = (struct offset_map){0};
+}
+
+void offset_map_track(struct offset_map *map, int64_t start, int64_t end)
+{
+    ASSERT(map->used == 0 && map->superseded.words == NULL);
+    offset_set_init(&map->superseded, start, end, map->superseded_bytes_max);
 }
 
 /* Returns the key's slot, or the empty slot where it belongs. */
@@ -59,44 +73,86 @@ static struct offset_map_slot *find_slot(const struct offset_map *map, const uin
     }
 }
 
+/* Doubles the table in place, so that two tables never exist at once. A key that had wrapped around
+ * may land behind keys that move later, so the slots that follow the old end are visited too. */
 static void grow(struct offset_map *map)
 {
-    struct offset_map_slot *old = map->slots;
-    size_t count = map->slot_count;
-    allocate_slots(map, count * 2);
-    for (size_t i = 0; i < count; i++) {
-        if (old[i].offset >= 0) {
-            *find_slot(map, old[i].hash) = old[i];
+    size_t old_count = map->slot_count;
+    extend_slots(map, old_count * 2);
+    for (size_t i = 0; i < old_count || map->slots[i].offset >= 0; i++) {
+        struct offset_map_slot entry = map->slots[i];
+        if (entry.offset >= 0) {
+            map->slots[i].offset = -1;
+            *find_slot(map, entry.hash) = entry;
         }
     }
-    mem_free(old);
 }
 
-bool offset_map_put(struct offset_map *map, const void *key, size_t size, int64_t offset)
+void offset_map_stage(struct offset_map *map, const void *key, size_t size, int64_t offset)
 {
-    uint64_t hash[2];
-    ASSERT(offset >= 0);
-    siphash128(map->secret, key, size, hash);
-    struct offset_map_slot *slot = find_slot(map, hash);
+    ASSERT(offset >= 0 && map->staged_count < map->staged_max);
+    struct offset_map_slot *entry = &map->staged[map->staged_count++];
+    siphash128(map->secret, key, size, entry->hash);
+    entry->offset = offset;
+}
+
+static bool put(struct offset_map *map, const struct offset_map_slot *entry, bool must_fit)
+{
+    if (entry->offset <= map->last_offset && entry->offset < map->superseded.end) {
+        /* In a batch that was stored without validation, an offset may not identify one record. */
+        map->superseded.end = entry->offset;
+    }
+    map->last_offset = entry->offset;
+    struct offset_map_slot *slot = find_slot(map, entry->hash);
     if (slot->offset < 0) {
         if (map->used == map->max_entries) {
-            return false;
+            if (!must_fit) {
+                return false;
+            }
+            map->max_entries *= 2;
         }
         if (map->used == max_load(map->slot_count)) {
             grow(map);
-            slot = find_slot(map, hash);
+            slot = find_slot(map, entry->hash);
         }
         map->used++;
-        slot->hash[0] = hash[0];
-        slot->hash[1] = hash[1];
+    } else {
+        offset_set_add(&map->superseded, slot->offset);
     }
-    slot->offset = offset;
+    *slot = *entry;
     return true;
 }
 
-int64_t offset_map_get(const struct offset_map *map, const void *key, size_t size)
+bool offset_map_commit(struct offset_map *map, bool must_fit)
 {
+    bool fits = true;
+    size_t prefetched = 0;
+    for (size_t i = 0; fits && i < map->staged_count; i++) {
+        for (; prefetched < map->staged_count && prefetched <= i + PREFETCH_DISTANCE;
+             prefetched++) {
+            /* The second cache line covers a probe that continues for a slot or two. */
+            size_t first = (size_t)map->staged[prefetched].hash[0];
+            __builtin_prefetch(&map->slots[first & (map->slot_count - 1)]);
+            __builtin_prefetch(&map->slots[(first + 2) & (map->slot_count - 1)].offset);
+        }
+        fits = put(map, &map->staged[i], must_fit);
+    }
+    offset_map_discard_staged(map);
+    return fits;
+}
+
+void offset_map_discard_staged(struct offset_map *map)
+{
+    map->staged_count = 0;
+}
+
+bool offset_map_supersedes(const struct offset_map *map, const void *key, size_t size,
+                           int64_t offset)
+{
+    if (offset_set_covers(&map->superseded, offset)) {
+        return offset_set_contains(&map->superseded, offset);
+    }
     uint64_t hash[2];
     siphash128(map->secret, key, size, hash);
-    return find_slot(map, hash)->offset;
+    return find_slot(map, hash)->offset > offset;
 }

@@ -65,6 +65,14 @@ static bool write_record(struct rewriter *r, const struct record *record, int32_
     return false;
 }
 
+static bool next_record(struct rewriter *r, struct record *record, int32_t *tail_bytes)
+{
+    if (r->how->rejected != NULL) {
+        record_iterator_skip_offsets(&r->walk, r->how->rejected);
+    }
+    return record_iterator_next_head(&r->walk, record, tail_bytes);
+}
+
 bool batch_rewrite(const uint8_t *data, const struct batch *batch, const struct batch_rewrite *how,
                    struct bytes *out)
 {
@@ -84,7 +92,7 @@ bool batch_rewrite(const uint8_t *data, const struct batch *batch, const struct 
     struct record record;
     int32_t tail_bytes = 0;
     bool fits = true;
-    while (fits && record_iterator_next_head(&r.walk, &record, &tail_bytes)) {
+    while (fits && next_record(&r, &record, &tail_bytes)) {
         if (how->keep == NULL || how->keep(how->ctx, &record)) {
             fits = write_record(&r, &record, tail_bytes);
         }

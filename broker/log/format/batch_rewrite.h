@@ -2,7 +2,7 @@
 #ifndef BROKER_LOG_FORMAT_BATCH_REWRITE_H
 #define BROKER_LOG_FORMAT_BATCH_REWRITE_H
 
-#include "common/wire/batch.h"
+#include "common/wire/offset_set.h"
 
 struct batch_rewrite {
     enum batch_codec codec;
@@ -15,6 +15,8 @@ struct batch_rewrite {
      * is NULL, all records are kept. */
     bool (*keep)(void *ctx, const struct record *record);
     void *ctx;
+    /* Offsets that `keep` is known to reject, so that it need not be asked. May be NULL. */
+    const struct offset_set *rejected;
 };
 
 /* Appends the new batch to `out`. `data` holds the whole batch, whose records the caller has

@@ -8,6 +8,7 @@ unit_test(test_log_crash_points SOURCES test_log_crash_points.c fixture.c file_f
   USES log simenv env wire base)
 unit_test(test_log_compact SOURCES test_log_compact.c fixture.c file_format_checker.c compaction_checker.c
   USES log simenv env wire base)
+unit_test(test_offset_map SOURCES test_offset_map.c USES log test_rng wire base)
 unit_test(test_log_cleaner_schedule SOURCES test_log_cleaner_schedule.c keyed_log_fixture.c fixture.c
   USES log simenv env wire base)
 unit_test(test_log_compaction_rules SOURCES test_log_compaction_rules.c keyed_log_fixture.c fixture.c USES log simenv env wire base)

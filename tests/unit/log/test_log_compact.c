@@ -12,41 +12,6 @@
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/fixture.h"
 
-static void test_siphash(void **state)
-{
-    (void)state;
-    /* The SipHash reference test vector for the key 00 01 .. 0f and empty input. */
-    static const uint8_t key[16] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15};
-    static const uint8_t empty[16] = {0xa3, 0x81, 0x7f, 0x04, 0xba, 0x25, 0xa8, 0xe6,
-                                      0x6d, 0xf6, 0x72, 0x14, 0xc7, 0x55, 0x02, 0x93};
-    uint64_t secret[2];
-    uint64_t out[2];
-    memcpy(secret, key, sizeof secret);
-    siphash128(secret, "", 0, out);
-    assert_memory_equal(out, empty, sizeof out);
-}
-
-static void test_offset_map(void **state)
-{
-    (void)state;
-    struct offset_map map;
-    const uint64_t secret[2] = {1, 2};
-    offset_map_init(&map, 4096 * sizeof(struct offset_map_slot), secret);
-    int32_t i = 0;
-    while (offset_map_put(&map, &i, sizeof i, i)) {
-        i++;
-    }
-    assert_int_equal(i, 3072);
-    for (int32_t k = 0; k < i; k += 3) {
-        assert_true(offset_map_put(&map, &k, sizeof k, 10000 + k));
-    }
-    for (int32_t k = 0; k < i; k++) {
-        assert_int_equal(offset_map_get(&map, &k, sizeof k), k % 3 == 0 ? 10000 + k : k);
-    }
-    assert_int_equal(offset_map_get(&map, &i, sizeof i), -1);
-    offset_map_free(&map);
-}
-
 static struct log_fixture *open_compacted_log(uint64_t seed)
 {
     struct log_fixture *fx = fixture_new(seed);
@@ -511,8 +476,6 @@ static void test_no_swap_after_close_or_delete(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_siphash),
-        cmocka_unit_test(test_offset_map),
         cmocka_unit_test(test_latest_record_is_retained),
         cmocka_unit_test(test_more_keys_than_memory),
         cmocka_unit_test(test_bounds),

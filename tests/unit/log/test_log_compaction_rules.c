@@ -196,6 +196,37 @@ static void test_unreadable_records(void **state)
     }
 }
 
+/* The keys that precede a malformed record supersede nothing, whether or not the offset map can
+ * stage the whole batch. The smallest map stages 64 keys. */
+static void test_partly_readable_batch_supersedes_nothing(void **state)
+{
+    (void)state;
+    for (int large = 0; large < 2; large++) {
+        struct log_fixture *fx = open_keyed_log(true);
+        struct log_cleaner_config cleaner = log_cleaner_config_default();
+        struct log_append_result result;
+        struct batch batch;
+        char keys[101] = "";
+        cleaner.dedupe_buffer_bytes = 1;
+        log_dir_configure_cleaner(fx->dir, &cleaner);
+        memset(keys, 'a', large ? 100 : 10);
+        struct buf *buf = build_batch(
+            fx,
+            &(struct batch_spec){.key = keys, .producer = -1, .timestamp = env_wall_ms(fx->env)});
+        assert_int_equal(batch_parse(buf->data, buf->size, &batch, NULL), ERR_NONE);
+        buf->data[buf->size - 1] = 1; /* The last record has -1 headers. */
+        batch_write_header(buf->data, &batch);
+        assert_int_equal(put(fx, "ab"), 0);
+        log_append_as_leader(fx->log, buf, 0, buf->size, 0, &result);
+        assert_int_equal(result.error, 0);
+        assert_int_equal(put(fx, "b"), 0);
+        roll_and_compact(fx);
+        assert_memory_equal(describe_log(fx), "a0 a2 a3 ", 9);
+        buf_unref(buf);
+        fixture_free(fx);
+    }
+}
+
 /* Compaction cannot see the keys of a batch that it cannot parse. Removing a later tombstone could
  * therefore bring a deleted record back. */
 static void test_unreadable_batch_keeps_tombstones(void **state)
@@ -499,6 +530,7 @@ int main(void)
         cmocka_unit_test(test_future_records_are_compacted),
         cmocka_unit_test(test_checkpoint_above_end),
         cmocka_unit_test(test_unreadable_records),
+        cmocka_unit_test(test_partly_readable_batch_supersedes_nothing),
         cmocka_unit_test(test_unreadable_batch_keeps_tombstones),
         cmocka_unit_test(test_truncation_resets_dirty_offset),
         cmocka_unit_test(test_open_transaction_stops_compaction),
