@@ -116,6 +116,7 @@ struct api_context {
     void (*throttle_connection)(void *ctx, struct request *request, const char *quota);
     /* Handles SaslHandshake and SaslAuthenticate, which change the state of the connection. */
     void (*authenticate)(void *ctx, struct request *request);
+    void (*ping)(void *ctx, struct request *request); /* Handles the private Ping API. */
     void *ctx;
     /* The record batch validation jobs that are running on worker threads. The server initializes
      * the list. */

@@ -152,6 +152,7 @@ static const struct api_row rows[] = {
     {WIRE_SKIP_DAMAGE, API_BROKER, API_SERIAL, api_skip_damage,
      {WHOLE(DELETE, TOPIC, "topic", .audit = true)}},
     {WIRE_DESCRIBE_STATISTICS, API_BROKER, API_SERIAL, api_describe_statistics, {IN_HANDLER}},
+    {WIRE_PING, API_CONTROLLER, API_INDEPENDENT, api_ping, {CLUSTER(CLUSTER_ACTION)}},
 };
 /* clang-format on */
 

@@ -3,8 +3,7 @@
  * A request of an unknown version gets a version 0 response with UNSUPPORTED_VERSION and the
  * supported range, so that a newer client can retry with a lower version. Features with a minimum
  * level of 0 are omitted before version 4, because older clients reject them (KAFKA-17011).
- * Private APIs are listed only for the console's client library, so that other tools see Kafka's.
- */
+ * Private APIs are listed only for our own client library, so that other tools see Kafka's. */
 #include <ctype.h>
 
 #include "broker/api/handlers.h"

@@ -93,6 +93,11 @@ void api_quorum_call(struct request *request)
     quorum_submit(request->api->quorum, call);
 }
 
+void api_ping(struct request *request)
+{
+    request->api->ping(request->api->ctx, request);
+}
+
 /* AddRaftVoter and RemoveRaftVoter (KIP-853). A broker forwards them to the quorum leader. */
 void api_voter_call(struct request *request)
 {

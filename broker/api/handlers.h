@@ -119,6 +119,7 @@ void api_group_deletion_call(struct request *request);
 void api_group_call_with_topics(struct request *request);
 void api_list_groups(struct request *request);
 void api_authenticate(struct request *request);
+void api_ping(struct request *request);
 void api_describe_user_scram_credentials(struct request *request);
 void api_describe_acls(struct request *request);
 void api_find_coordinator(struct request *request);

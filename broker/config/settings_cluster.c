@@ -24,6 +24,12 @@ const struct setting_def table_cluster[] = {
     NUMBER("broker.session.timeout.ms", INT, "9000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long the active controller waits for a heartbeat from a broker before it "
            "fences that broker."),
+    NUMBER("broker.unresponsive.timeout.ms", INT, "2000", 1000, INT32_MAX, "ms", IMPLEMENTED,
+           OURS | UNLISTED,
+           "Specifies how long the active controller waits for a ping from a barnabasd broker "
+           "before it moves that broker's partitions to other in-sync replicas. The longer of the "
+           "two nodes' values applies. The default is not used on a node that sets "
+           "broker.session.timeout.ms, and a value that is not below that setting has no effect."),
     TEXT("cluster.id", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
          "The cluster id that is written when an empty log directory is formatted. If this is not "
          "set, the node gets the id from the quorum voters, or generates a random id in a "

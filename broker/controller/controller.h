@@ -63,6 +63,9 @@ struct controller_writer {
                              struct err_text *text);
     /* Returns the node id of voter `index`, or -1 past the last voter. May be NULL. */
     int32_t (*voter_at)(void *ctx, int32_t index);
+    /* Returns the monotonic time of the node's last Fetch of the metadata log, or -1. Only
+     * controller_check_pings() needs it, together with voter_at. */
+    int64_t (*last_fetch_ms)(void *ctx, int32_t node_id);
 };
 
 /* The value of a config for topics that do not override it. The strings are valid only during the
@@ -102,6 +105,7 @@ struct controller_config {
     int32_t default_replication_factor; /* default.replication.factor */
     int32_t min_insync_replicas;        /* min.insync.replicas */
     int32_t session_timeout_ms;         /* broker.session.timeout.ms */
+    int32_t unresponsive_timeout_ms;    /* broker.unresponsive.timeout.ms; 0 disables it */
     /* the maximum number of partitions that one request may create; 0 selects Kafka's limit of
      * 10000 */
     int32_t max_partitions_per_request;
@@ -174,6 +178,24 @@ void controller_broker_unresponsive(struct controller *controller, int32_t broke
  * since. */
 bool controller_broker_died(struct controller *controller, int32_t broker_id, int64_t broker_epoch,
                             int64_t since_ms, const char *reason);
+
+/* The interval of pings and of controller_check_pings(). See unresponsive_brokers.c. */
+enum { CONTROLLER_PING_INTERVAL_MS = 250 };
+
+/* Reports a ping from a broker that accepts being replaced after `timeout_ms` of silence. Returns
+ * the timeout that applies to it, or 0 if only its session does or it is fenced. */
+int32_t controller_broker_pinged(struct controller *controller, int32_t broker_id,
+                                 int64_t broker_epoch, int32_t timeout_ms);
+/* On a newly active controller, does the same for the broker on the previous leader's node, which
+ * last answered a ping `silent_ms` ago. */
+void controller_watch_predecessor(struct controller *controller, int32_t broker_id,
+                                  int64_t broker_epoch, int32_t timeout_ms, int64_t silent_ms);
+/* Moves partitions away from brokers whose pings have stopped. Does nothing if inactive. */
+void controller_check_pings(struct controller *controller);
+/* Reports that this node did not run for `stall_ms`, which no broker's timeout then counts. */
+void controller_on_stall(struct controller *controller, int64_t stall_ms);
+/* Returns the longest time between two pings of a broker since this process started. */
+int64_t controller_longest_ping_gap_ms(const struct controller *controller);
 
 bool controller_active(const struct controller *controller);
 /* Returns the latest image, which includes uncommitted records while the controller is active. It

@@ -40,11 +40,21 @@ struct uncommitted_batch {
     struct audit_batch audit;
 };
 
+/* What a broker's pings have shown in one broker epoch. See unresponsive_brokers.c. */
+struct session_ping {
+    int32_t timeout_ms; /* the longer of the two nodes' settings; 0 before the first ping */
+    int64_t last_ms;    /* the last ping, moved forward by this node's stalls */
+    int64_t delay_ms; /* the longest recent delay of a ping, which counts until delay_expires_ms */
+    int64_t delay_expires_ms;
+    bool is_unresponsive; /* the timeout has expired since the last ping */
+};
+
 /* A broker's heartbeat session. Sessions exist only in the active controller's memory. */
 struct session {
     int32_t broker_id;
     int64_t broker_epoch;
     int64_t last_heartbeat_ms;
+    int64_t stalled_ms;      /* how long this node did not run since then */
     int64_t metadata_offset; /* the metadata log offset reported in the broker's latest heartbeat */
     int64_t controlled_shutdown_offset; /* the offset at which controlled shutdown began, or -1 */
     /* True if the broker has sent this controller a heartbeat on a connection that is still
@@ -60,6 +70,7 @@ struct session {
     /* The brokers that this one cannot fetch from, according to its latest heartbeat. */
     int32_t unreachable[CONTROLLER_UNREACHABLE_MAX];
     int32_t unreachable_count;
+    struct session_ping ping;
     UT_hash_handle hh;
 };
 
@@ -116,6 +127,8 @@ struct controller {
     struct partition_failures failures;
     struct audit_batch audit; /* the lines of the request that is being handled */
     struct session *sessions;
+    int64_t isolated_ms; /* when most voters or most brokers were last found silent */
+    int64_t longest_ping_gap_ms;
     struct broker_load *loads;
     struct env_timer session_timer;
     struct env_timer balance_timer;
@@ -193,6 +206,11 @@ void controller_audit(struct controller *controller, const struct api_call *call
  * levels of a new cluster. */
 void bootstrap_records(struct controller *controller, struct record_list *records);
 
+struct session *session_of(struct controller *controller, int32_t broker_id); /* NULL if none */
+/* Returns true if the response to a heartbeat that added no records depends on committed metadata
+ * only, so that it need not wait for other changes to commit. */
+bool broker_heartbeat_is_committed(const struct controller *controller,
+                                   const struct api_call *call);
 /* Returns true if the broker is unfenced and its session has not expired. */
 bool session_is_valid(struct controller *controller, const struct image_broker *broker);
 /* Returns true if broker `reporter` has a session, and says that it cannot reach broker `id`. */
@@ -228,6 +246,9 @@ struct partition_change {
      * it as fenced */
     int32_t returning;
     int32_t successor; /* the broker to which the current leader wants to hand over leadership */
+    /* Any change begins a new leader epoch. In the same epoch, a leader keeps waiting for a removed
+     * follower that was recently caught up, for up to replica.lag.time.max.ms. */
+    bool needs_new_epoch;
     /* The proposed new ISR. If it is empty and ELR is disabled, the partition keeps its current
      * ISR, but none of those replicas can win a clean election. */
     struct image_ids isr;
@@ -326,7 +347,7 @@ bool reachability_choose_leader(struct partition_change *change);
 void leader_rebalance_start(struct controller *controller);
 void leader_rebalance_stop(struct controller *controller);
 
-/* Adds records that remove the broker from every ISR and replace it as leader. Like the next three
+/* Adds records that remove the broker from every ISR and replace it as leader. Like the next four
  * functions, it returns the number of partitions changed. `event` follows "broker N" in the log. */
 size_t failover_remove_broker(struct controller *controller, int32_t broker_id,
                               struct record_list *records, const char *event);
@@ -334,6 +355,10 @@ size_t failover_remove_broker(struct controller *controller, int32_t broker_id,
  * ELR. */
 size_t failover_remove_unclean_broker(struct controller *controller, int32_t broker_id,
                                       struct record_list *records, const char *event);
+/* Like failover_remove_broker, but only where min.insync.replicas active brokers stay in the ISR.
+ */
+size_t failover_remove_unresponsive(struct controller *controller, int32_t broker_id,
+                                    struct record_list *records, const char *event);
 /* Like failover_remove_broker, but only for replicas in the given log directories. */
 size_t failover_remove_directories(struct controller *controller, int32_t broker_id,
                                    const struct uuid *directories, int32_t count,

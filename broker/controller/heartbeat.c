@@ -14,19 +14,23 @@ enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
  * several, some time apart, to prove that the broker is still running. */
 enum { PROOF_HEARTBEATS = 2, PROOF_SPACING_MS = 500, CONTENDER_SILENCE_MS = 2000 };
 
-static struct session *session_of(struct controller *controller, int32_t broker_id)
+struct session *session_of(struct controller *controller, int32_t broker_id)
 {
     struct session *session = NULL;
     HASH_FIND(hh, controller->sessions, &broker_id, sizeof broker_id, session);
     return session;
 }
 
+static int64_t session_end_ms(const struct controller *controller, const struct session *session)
+{
+    return session->last_heartbeat_ms + session->stalled_ms + controller->config.session_timeout_ms;
+}
+
 bool session_is_valid(struct controller *controller, const struct image_broker *broker)
 {
     const struct session *session = session_of(controller, broker->id);
     return session != NULL && session->broker_epoch == broker->epoch && !broker->fenced &&
-           env_now_ms(controller->env) - session->last_heartbeat_ms <
-               controller->config.session_timeout_ms;
+           env_now_ms(controller->env) < session_end_ms(controller, session);
 }
 
 bool session_is_connected(struct controller *controller, const struct image_broker *broker)
@@ -112,7 +116,7 @@ static void schedule_expiry(struct controller *controller)
     struct session *next = NULL;
     HASH_ITER(hh, controller->sessions, session, next)
     {
-        int64_t end_ms = session->last_heartbeat_ms + controller->config.session_timeout_ms;
+        int64_t end_ms = session_end_ms(controller, session);
         const struct image_broker *broker = image_broker(controller->image, session->broker_id);
         bool already_handled = end_ms <= now_ms && (broker == NULL || broker->fenced);
         if (!already_handled && end_ms < due_ms) {
@@ -157,8 +161,7 @@ static bool must_be_fenced(const struct controller *controller, const struct ses
 {
     const struct image_broker *broker = image_broker(controller->image, session->broker_id);
     return broker != NULL && !broker->fenced &&
-           env_now_ms(controller->env) - session->last_heartbeat_ms >=
-               controller->config.session_timeout_ms;
+           env_now_ms(controller->env) >= session_end_ms(controller, session);
 }
 
 static void expire_sessions(struct env_timer *timer)
@@ -230,6 +233,8 @@ static struct session *session_start(struct controller *controller, int32_t brok
     ASSERT(broker_epoch >= 0 && controller->epoch != -1);
     session->broker_epoch = broker_epoch;
     session->last_heartbeat_ms = env_now_ms(controller->env);
+    session->stalled_ms = 0;
+    session->ping = (struct session_ping){0};
     session->metadata_offset = -1;
     session->controlled_shutdown_offset = -1;
     session->connected = true;
@@ -427,6 +432,16 @@ static void count_heartbeat_for_contender(struct session *session,
     }
 }
 
+bool broker_heartbeat_is_committed(const struct controller *controller, const struct api_call *call)
+{
+    const struct broker_heartbeat_request *request = call->request;
+    const struct broker_heartbeat_response *response = call->response;
+    const struct image_broker *committed = image_broker(controller->committed, request->broker_id);
+    return response->error_code == KAFKA_NONE && !response->is_fenced && !request->want_shut_down &&
+           request->offline_log_dirs.count <= 0 && committed != NULL && !committed->fenced &&
+           committed->epoch == request->broker_epoch;
+}
+
 void broker_heartbeat_handle(struct controller *controller, struct api_call *call,
                              struct record_list *records)
 {
@@ -465,6 +480,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
         next = FENCED;
     }
     session->last_heartbeat_ms = env_now_ms(controller->env);
+    session->stalled_ms = 0;
     session->connected = true;
     session->metadata_offset = request->current_metadata_offset;
     count_heartbeat_for_contender(session, request);

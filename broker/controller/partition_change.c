@@ -448,7 +448,7 @@ bool partition_change_add(struct partition_change *change, struct record_list *r
     }
     bool dropped = !ids_contain_all(after->replicas, before->replicas);
     after->partition_epoch++;
-    after->leader_epoch += dropped || after->leader != before->leader;
+    after->leader_epoch += dropped || change->needs_new_epoch || after->leader != before->leader;
     put_record(change, after, records);
     ASSERT(enabled || after->isr.count > 0 || before->isr.count == 0);
     ASSERT(after->replicas.count > 0 && (after->leader == NO_BROKER || after->isr.count > 0));

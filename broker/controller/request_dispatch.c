@@ -2,7 +2,7 @@
  *
  * A request is handled against the controller's latest image, but its response is delayed until its
  * records are committed. A request that writes no records also waits, because it may have read
- * uncommitted state.
+ * uncommitted state. An ordinary heartbeat does not, so that a slow commit cannot end a session.
  *
  * A client's large request is handled, and its records are applied, in slices that use the client's
  * share of the event loop. It is still appended as one batch, and other requests wait until then.
@@ -259,6 +259,8 @@ static void finish_task(struct controller_task *task)
     struct api_call *call = task->call;
     controller->task = NULL;
     bool ok = append_records(task);
+    bool is_committed = call->api_key == WIRE_BROKER_HEARTBEAT && task->records.count == 0 &&
+                        broker_heartbeat_is_committed(controller, call);
     finish_audit(controller, ok, task->records.count > 0);
     release_controller(controller);
     task_free(task);
@@ -271,7 +273,7 @@ static void finish_task(struct controller_task *task)
         failover_elect_leaderless(controller);
     }
     call->wait_offset = controller->appended_offset;
-    if (list_empty(&controller->uncommitted)) {
+    if (is_committed || list_empty(&controller->uncommitted)) {
         complete_call(controller, call);
     } else {
         list_push(&controller->waiting, &call->node);

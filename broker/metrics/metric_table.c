@@ -264,6 +264,11 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_ACTIVE_CONTROLLER] = {"kafka_controller_kafkacontroller_activecontrollercount", "gauge",
                                   "", "1 on the active controller, and 0 on the others.",
                                   "Each controller, active or not"},
+    [METRIC_LONGEST_PING_GAP] =
+        {"barnabas_controller_longest_ping_gap_seconds", "gauge", "",
+         "The longest time between two pings of a broker while this controller was active. "
+         "Compare it with broker.unresponsive.timeout.ms.",
+         NULL},
     [METRIC_ACTIVE_BROKERS] = {"kafka_controller_kafkacontroller_activebrokercount", "gauge", "",
                                "Registered brokers that are not fenced.", NULL},
     [METRIC_FENCED_BROKERS] = {"kafka_controller_kafkacontroller_fencedbrokercount", "gauge", "",

@@ -114,7 +114,9 @@ void quorum_count_votes(struct quorum *quorum)
     FOR_EACH_VOTER(quorum, i) {
         granted += quorum->peers[i].ballot == BALLOT_GRANTED;
         denied += quorum->peers[i].ballot == BALLOT_REJECTED;
-        offline += quorum->peers[i].ballot == BALLOT_PENDING && quorum->peers[i].connection_refused;
+        offline += quorum->peers[i].ballot == BALLOT_PENDING &&
+                   (quorum->peers[i].connection_refused ||
+                    quorum_suspects_id(quorum, quorum->peers[i].voter.id));
     }
     if (quorum->candidate.state != CANDIDATE_UNDECIDED) {
         return;
@@ -174,6 +176,11 @@ void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, co
                         kafka_error_name(error));
         }
         peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.request_timeout_ms;
+        return;
+    }
+    if (quorum->role == QUORUM_PROSPECTIVE && !granted && quorum_suspects_id(quorum, leader_id)) {
+        /* The voter will grant the pre-vote once its own fetch timeout has expired. */
+        peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.election_timeout_ms / 10;
         return;
     }
     bool campaigning = quorum->role == QUORUM_PROSPECTIVE || quorum->role == QUORUM_CANDIDATE;

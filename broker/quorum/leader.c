@@ -219,8 +219,9 @@ bool quorum_disk_is_full(const struct quorum *quorum)
 
 /* Extends the leader's check-quorum deadline once a majority has fetched since the last
  * extension. */
-static void update_check_quorum(struct quorum *quorum)
+void quorum_count_follower(struct quorum *quorum, struct quorum_peer *peer)
 {
+    peer->fetched = true;
     int32_t fetched = quorum_self_is_voter(quorum) ? 1 : 0; /* the leader counts itself */
     if (quorum_disk_is_full(quorum)) {
         /* The disk is full, so do not extend the check-quorum deadline. When it expires, this
@@ -242,10 +243,9 @@ static void update_check_quorum(struct quorum *quorum)
 void quorum_mark_voter_alive(struct quorum *quorum, struct quorum_peer *peer)
 {
     ASSERT(quorum->role == QUORUM_LEADER && peer->voter.id != quorum->config.node_id);
-    peer->fetched = true;
     peer->last_contact_ms = env_now_ms(quorum->env);
     peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms / 2;
-    update_check_quorum(quorum);
+    quorum_count_follower(quorum, peer);
 }
 
 void quorum_on_voter_fetch(struct quorum *quorum, struct quorum_peer *peer, int64_t offset,

@@ -50,6 +50,9 @@ bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32
         }
         return true;
     }
+    if (quorum_suspects_id(quorum, leader_id)) {
+        leader_id = -1; /* the peer's own fetch timeout has not expired yet */
+    }
     enum quorum_role role = quorum->role;
     if (!quorum_maybe_transition(quorum, epoch, leader_id, at)) {
         logger_error(env_logger(quorum->env),
@@ -96,6 +99,9 @@ void quorum_on_response(struct quorum *quorum, uint64_t token, enum err error, c
     peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.retry_backoff_ms;
     if (error == ERR_NONE) {
         peer->last_response_ms = env_now_ms(quorum->env);
+        if (quorum_suspects(quorum, peer)) {
+            quorum->follower.suspect_until_ms = 0;
+        }
     }
     if (error != ERR_NONE) {
         on_request_failed(quorum, peer, error);

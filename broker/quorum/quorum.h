@@ -133,6 +133,7 @@ struct quorum_config {
     struct quorum_transport peers;
     int32_t election_timeout_ms; /* controller.quorum.election.timeout.ms */
     int32_t fetch_timeout_ms;    /* controller.quorum.fetch.timeout.ms */
+    bool is_fetch_timeout_set;   /* the operator has set it, so pings never extend it */
     int32_t election_backoff_max_ms;
     int32_t restart_wait_ms; /* see "Restored disks" above; 0 disables the wait */
     /* controller.quorum.request.timeout.ms; 0 selects the default of 2000 */
@@ -319,6 +320,20 @@ struct log *quorum_log(const struct quorum *quorum);
 /* Returns the monotonic time of the last response from voter `id`, or -1 if it has never responded
  * or is not a voter. */
 int64_t quorum_last_response_ms(const struct quorum *quorum, int32_t id);
+/* On the leader, returns the monotonic time of node `id`'s last Fetch in this epoch, or -1. */
+int64_t quorum_last_fetch_ms(const struct quorum *quorum, int32_t id);
+
+/* A follower sends no Fetch while it syncs, so a slow disk would look like a lost connection to
+ * both nodes. Returns true if this node is such a follower, and its pings should stand in for
+ * fetches. */
+bool quorum_is_waiting_for_disk(const struct quorum *quorum);
+/* Reports a ping from another node. Returns a Kafka error code unless this node leads `epoch`. */
+int16_t quorum_on_ping(struct quorum *quorum, int32_t node_id, int32_t epoch,
+                       bool is_waiting_for_disk);
+/* Reports that the leader of `epoch` has answered a ping. */
+void quorum_on_ping_response(struct quorum *quorum, int32_t epoch);
+/* Reports that this node did not run for `stall_ms`, which its timeouts then do not count. */
+void quorum_on_stall(struct quorum *quorum, int64_t stall_ms);
 
 /* Gets the leader's endpoint for a controller listener; NULL means the listener that this node
  * connects to. Returns false if the leader or that endpoint is unknown. Listeners can differ in

@@ -54,6 +54,7 @@ struct quorum {
     int64_t high_watermark; /* -1 if unknown */
     int64_t deadline_ms;    /* when the current role times out; INT64_MAX for never */
     struct env_timer timer;
+    int64_t timer_due_ms;
     struct quorum_candidate candidate;
     struct quorum_leader leader;
     struct quorum_follower follower;
@@ -254,6 +255,16 @@ int64_t quorum_majority_timeout_ms(const struct quorum *quorum);
 /* Records that the leader has received a request from this voter. The leader resigns unless a
  * majority of voters contact it within the check-quorum timeout. */
 void quorum_mark_voter_alive(struct quorum *quorum, struct quorum_peer *peer);
+/* Counts the voter towards check-quorum only. */
+void quorum_count_follower(struct quorum *quorum, struct quorum_peer *peer);
+
+/* Notes that the leader has let the fetch timeout expire. For one election timeout, or until it
+ * responds, this node neither waits for its vote nor believes others that still name it as leader.
+ */
+void quorum_suspect_leader(struct quorum *quorum);
+bool quorum_suspects_id(const struct quorum *quorum, int32_t id);
+/* Also recognizes the suspect in a bootstrap server with the same address. */
+bool quorum_suspects(const struct quorum *quorum, const struct quorum_peer *peer);
 
 extern const struct quorum_progress quorum_unknown_progress;
 void quorum_update_progress(const struct quorum *quorum, struct quorum_progress *progress,

@@ -10,6 +10,9 @@ static void follower_timed_out(struct quorum *quorum)
         env_logger(quorum->env), "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
         quorum->config.node_id, quorum->election.leader_id,
         quorum->follower.leader_resigned ? "the leader resigned" : "the fetch timeout expired");
+    if (!quorum->follower.leader_resigned) {
+        quorum_suspect_leader(quorum);
+    }
     /* Start a pre-vote. If this node is an observer, the call makes it unattached instead. */
     quorum_become_prospective(quorum);
 }
@@ -75,6 +78,7 @@ static void discover_leader(struct quorum *quorum)
 {
     int32_t indexes[QUORUM_PEERS_MAX];
     int32_t count = 0;
+    int32_t suspect = -1;
     int64_t now_ms = env_now_ms(quorum->env);
     FOR_EACH_PEER(quorum, i) {
         const struct quorum_peer *peer = &quorum->peers[i];
@@ -84,7 +88,14 @@ static void discover_leader(struct quorum *quorum)
         if (peer->token != 0 || peer->retry_at_ms > now_ms) {
             return; /* only one discovery request at a time */
         }
-        indexes[count++] = i;
+        if (quorum_suspects(quorum, peer)) {
+            suspect = i; /* a request to it would probably hold up discovery until it times out */
+        } else if (peer->voter.id != quorum->config.node_id) {
+            indexes[count++] = i;
+        }
+    }
+    if (count == 0 && suspect >= 0) {
+        indexes[count++] = suspect;
     }
     if (count == 0) {
         return; /* no peers are known; wait for BeginQuorumEpoch */
@@ -205,7 +216,9 @@ static void timer_fired(struct env_timer *timer)
         quorum_wake_listener(quorum);
     }
     quorum_poll_delayed_fetches(quorum);
-    if (env_now_ms(quorum->env) >= quorum->deadline_ms) {
+    /* After a stall, timers fire in order. One that was due earlier may still call
+     * quorum_on_stall(), so the deadline has to wait for its own turn. */
+    if (quorum->timer_due_ms >= quorum->deadline_ms) {
         deadline_passed(quorum);
     }
     quorum_poll(quorum);
@@ -236,5 +249,6 @@ void quorum_poll(struct quorum *quorum)
         return;
     }
     quorum->timer.fire = timer_fired;
+    quorum->timer_due_ms = due_ms;
     env_timer_set(quorum->env, &quorum->timer, due_ms);
 }

@@ -262,6 +262,10 @@ struct quorum_follower {
     /* the next time to check whether this node must send UpdateRaftVoter or AddRaftVoter for
      * itself */
     int64_t voter_update_at_ms;
+    /* The leader whose fetch timeout last expired; see quorum_suspect_leader(). Unlike the other
+     * fields, these outlast the role. */
+    int32_t suspect_id;
+    int64_t suspect_until_ms;
 };
 
 enum state_file_io { STATE_FILE_IDLE, STATE_FILE_READING, STATE_FILE_WRITING, STATE_FILE_CHECKING };

@@ -373,8 +373,7 @@ static void on_heartbeat(struct api_call *call)
     if (fenced && self->metadata_stalled) {
         replicas_resign_all(broker->replicas);
     } else if (!fenced) {
-        replicas_renew_session(broker->replicas, self->heartbeat_ms,
-                               settings_int(broker->settings->values, "broker.session.timeout.ms"));
+        failure_detector_on_heartbeat(broker, self->heartbeat_ms);
     }
     if (self->shutting_down && should_shut_down && !is_controller_needed(broker)) {
         end_controlled_shutdown(broker, LOGGER_INFO,

@@ -223,6 +223,7 @@ static void update_registration(struct broker *broker, const struct image_delta 
 {
     if (broker->phase < BROKER_STOPPING) {
         endpoint_verifier_update(broker, delta);
+        failure_detector_update(broker);
         node_registration_image_changed(broker);
         node_register_controller(broker);
     }
@@ -342,6 +343,7 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
         node_register(broker);
     }
     node_register_controller(broker);
+    failure_detector_update(broker);
 }
 
 static void on_activated(void *ctx, int32_t epoch)
@@ -353,6 +355,7 @@ static void on_activated(void *ctx, int32_t epoch)
     }
     controller_activate(broker->controller, epoch);
     liveness_probe_start_all(broker);
+    failure_detector_on_activated(broker);
     if (broker->settings->roles & BROKER_ROLE_BROKER) {
         node_register(broker);
     }
@@ -364,6 +367,7 @@ static void on_deactivated(void *ctx, int32_t epoch)
     (void)epoch;
     liveness_probe_cancel_all(broker);
     controller_deactivate(broker->controller);
+    failure_detector_on_deactivated(broker);
 }
 
 static void on_failed(void *ctx, enum err error, const struct err_text *text)
@@ -427,6 +431,11 @@ static int32_t voter_at(void *ctx, int32_t index)
     return index < set->count ? set->voters[index].id : -1;
 }
 
+static int64_t last_fetch_ms(void *ctx, int32_t node_id)
+{
+    return quorum_last_fetch_ms(((struct broker *)ctx)->quorum, node_id);
+}
+
 struct controller_writer node_controller_writer(struct broker *broker)
 {
     return (struct controller_writer){
@@ -436,6 +445,7 @@ struct controller_writer node_controller_writer(struct broker *broker)
         .kraft_version = kraft_version,
         .upgrade_kraft = upgrade_kraft,
         .voter_at = voter_at,
+        .last_fetch_ms = last_fetch_ms,
         .ctx = broker,
     };
 }

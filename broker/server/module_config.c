@@ -341,6 +341,7 @@ struct controller_config node_controller_config(struct broker *broker)
     config.default_replication_factor = settings_int(values, "default.replication.factor");
     config.min_insync_replicas = settings_int(values, "min.insync.replicas");
     config.session_timeout_ms = settings_int(values, "broker.session.timeout.ms");
+    config.unresponsive_timeout_ms = failure_detector_timeout_ms(values);
     config.slice_items = settings_int(values, "metadata.slice.max.items");
     config.has_authorizer = broker_settings_has_authorizer(broker->settings);
     config.delete_topic_enable = settings_bool(values, "delete.topic.enable");

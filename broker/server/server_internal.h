@@ -11,6 +11,7 @@
 #include "broker/server/broker.h"
 #include "broker/server/client_backlog.h"
 #include "broker/server/connection_limits.h"
+#include "broker/server/failure_detector.h"
 #include "broker/server/listener_tls.h"
 #include "broker/server/request_memory.h"
 #include "broker/quorum/quorum.h"
@@ -282,6 +283,7 @@ struct broker {
     struct quorum *quorum;
     struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
+    struct failure_detector failure_detector;
     struct list probes; /* Liveness probes in progress. */
     /* The state of verifying each broker's advertised endpoints, in a hash table keyed by broker
      * id. */

@@ -458,6 +458,7 @@ static void init_api(struct broker *broker)
         .validate_ahead = node_validate_ahead,
         .drop_connection = node_drop_connection,
         .authenticate = authentication_handle,
+        .ping = failure_detector_handle_ping,
         .ctx = broker,
     };
     for (size_t i = 0; i < broker->feature_count; i++) {
@@ -543,6 +544,8 @@ static struct quorum_config quorum_config_of(struct broker *broker)
     config.election_timeout_ms =
         settings_int(settings->values, "controller.quorum.election.timeout.ms");
     config.fetch_timeout_ms = settings_int(settings->values, "controller.quorum.fetch.timeout.ms");
+    config.is_fetch_timeout_set =
+        settings_is_set(settings->values, "controller.quorum.fetch.timeout.ms");
     config.restart_wait_ms = settings_int(settings->values, "leader.recovery.timeout.ms") / 2;
     config.election_backoff_max_ms =
         settings_int(settings->values, "controller.quorum.election.backoff.max.ms");

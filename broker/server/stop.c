@@ -132,6 +132,7 @@ void node_cancel_tasks(struct broker *broker)
     cluster_id_cancel(broker);
     duplicate_leader_cancel(broker);
     liveness_probe_cancel_all(broker);
+    failure_detector_stop(broker);
     endpoint_verifier_stop(broker);
     node_registration_stop(broker);
     node_assignments_stop(broker);

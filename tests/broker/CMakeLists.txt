@@ -13,6 +13,7 @@ unit_test(test_controller_listener SOURCES test_controller_listener.c single_bro
 unit_test(test_controller_client SOURCES test_controller_client.c fake_voters.c single_broker_fixture.c USES server simenv)
 unit_test(test_registration SOURCES test_registration.c fake_voters.c single_broker_fixture.c USES server simenv)
 unit_test(test_duplicate_node_id SOURCES test_duplicate_node_id.c node_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_failure_detector SOURCES test_failure_detector.c node_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_internal_topics SOURCES test_internal_topics.c node_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_controlled_shutdown SOURCES test_controlled_shutdown.c single_broker_fixture.c USES server simenv)
 unit_test(test_bootstrap_checkpoint SOURCES test_bootstrap_checkpoint.c USES server simenv)

@@ -46,10 +46,17 @@ static void set_timeouts(struct server *server)
 {
     const struct cluster_config *config = &server->simulation->config;
     set_number(server, "controller.quorum.election.timeout.ms", config->election_ms);
-    set_number(server, "controller.quorum.fetch.timeout.ms", config->quorum_fetch_ms);
+    if (config->quorum_fetch_ms > 0) {
+        set_number(server, "controller.quorum.fetch.timeout.ms", config->quorum_fetch_ms);
+    }
     set_number(server, "controller.quorum.election.backoff.max.ms", config->election_ms);
     set_number(server, "broker.session.timeout.ms", config->session_ms);
     set_number(server, "broker.heartbeat.interval.ms", config->session_ms / 4);
+    server->allows_short_timeout =
+        config->unresponsive_ms > 0 && random_chance(server->simulation, 80);
+    if (server->allows_short_timeout) {
+        set_number(server, "broker.unresponsive.timeout.ms", config->unresponsive_ms);
+    }
     set_number(server, "replica.lag.time.max.ms", config->lag_ms);
     set_number(server, "replica.contact.timeout.ms", 2000 + 500 * (server->id % 2));
 }
@@ -80,6 +87,7 @@ static void set_quorum(struct server *server, const char *voters)
     } else {
         set(server, "listeners", text);
     }
+    server->allows_short_timeout = true;
     if (!server->simulation->link_faults) {
         set_timeouts(server);
     }

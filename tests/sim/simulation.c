@@ -131,8 +131,10 @@ static void choose_config(struct simulation *run)
 {
     struct cluster_config *config = &run->config;
     config->election_ms = 200 + random_below(run, 800);
-    config->quorum_fetch_ms = 2 * config->election_ms;
+    config->quorum_fetch_ms = random_chance(run, 25) ? 0 : 2 * config->election_ms;
     config->session_ms = 1000 + random_below(run, 4000);
+    bool has_pings = config->session_ms > 2000 && random_chance(run, 75);
+    config->unresponsive_ms = has_pings ? 1000 + random_below(run, 500) : 0;
     config->lag_ms = run->full_follower ? 30000 : 1000 + random_below(run, 5000);
     config->min_insync = random_chance(run, 75) ? 2 : 1;
     if (run->full_follower && run->seed % 4 == 0) {

@@ -37,6 +37,18 @@ struct disk_faults {
     int64_t repair_us;        /* When the simulated operator repairs the disk, or 0. */
 };
 
+/* What checkers/fencing.c saw of an active controller after the previous simulator event. */
+struct fencing_state {
+    int64_t unfenced_epochs[SERVERS_MAX]; /* Each broker's epoch, or -1 if it was fenced. */
+    bool is_unresponsive[SERVERS_MAX];
+    bool was_busy;
+    int64_t appended_offset;
+    int64_t short_isr_count; /* Partitions below min.insync.replicas at that offset. */
+    int64_t now_ms;
+    int64_t stall_start_ms; /* The server's last stall, by its own clock. */
+    int64_t stall_end_ms;
+};
+
 struct server {
     struct simulation *simulation;
     struct sim_node *node;
@@ -56,9 +68,8 @@ struct server {
     /* The fault kind under which a scheduled crash is counted in the statistics. */
     enum fault at_op;
     struct disk_faults disk;
-    /* If this server is the active controller: each broker's epoch after the previous simulator
-     * event, or -1 if the broker was fenced. Used to detect newly fenced brokers. */
-    int64_t unfenced_epochs[SERVERS_MAX];
+    bool allows_short_timeout; /* broker.unresponsive.timeout.ms is in effect. */
+    struct fencing_state fencing;
 };
 
 void server_init(struct server *server, struct simulation *run, int32_t id, bool is_broker,
@@ -145,8 +156,9 @@ struct group_view {
 /* Randomized timeouts and min.insync.replicas, shared by all servers. */
 struct cluster_config {
     int64_t election_ms;
-    int64_t quorum_fetch_ms;
+    int64_t quorum_fetch_ms; /* 0 for the default, which pings can extend. */
     int64_t session_ms;
+    int64_t unresponsive_ms; /* broker.unresponsive.timeout.ms on most servers; 0 on none. */
     int64_t lag_ms;
     int64_t min_insync;
     int64_t compaction_timeout_ms; /* log.cleaner.replica.timeout.ms; -1 for the default. */
@@ -276,8 +288,8 @@ const struct topic_plan *simulation_topic_of(const struct simulation *run, int p
 int64_t random_below(struct simulation *run, int64_t bound);
 bool random_chance(struct simulation *run, int percent);
 
-/* Fails the run if a controller has just fenced a running broker before its session expired. Call
- * after every simulator event. */
+/* Fails the run if a controller has just fenced or replaced a broker too early. Call after every
+ * simulator event. */
 void fencing_checker_step(struct simulation *run);
 
 /* Adds an injected fault to the coverage statistics, under each state that the cluster is currently

@@ -206,6 +206,8 @@ bool scrape_node(struct scrape *scrape)
     if (broker->settings->roles & BROKER_ROLE_CONTROLLER) {
         samples_add(out, METRIC_ACTIVE_CONTROLLER, NULL,
                     is_open && controller_active(broker->controller));
+        int64_t gap_ms = is_open ? controller_longest_ping_gap_ms(broker->controller) : 0;
+        samples_add_real(out, METRIC_LONGEST_PING_GAP, NULL, (double)gap_ms / 1000);
         samples_add(out, METRIC_UNCLEAN_ELECTIONS, NULL,
                     broker->env->counters->totals[COUNTER_UNCLEAN_ELECTIONS]);
     }

@@ -251,11 +251,16 @@ static struct member *next_leader(void)
     return cluster_leader(&cluster);
 }
 
+/* Any voter may be the next leader. */
 static bool is_trimmed(struct cluster *all)
 {
-    const struct member *leader = cluster_leader(all);
-    return leader != NULL && log_start(quorum_log(leader->quorum)) > 0 &&
-           quorum_snapshot_oldest(leader->quorum)->id.epoch > 1;
+    for (int i = 0; i < all->count; i++) {
+        const struct quorum *quorum = all->members[i].quorum;
+        if (log_start(quorum_log(quorum)) == 0 || quorum_snapshot_oldest(quorum)->id.epoch <= 1) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* A replica whose fetch offset or epoch precedes the end of the leader's oldest snapshot must be

@@ -46,6 +46,8 @@ public class SettingsTable {
         intend("extra", "leader.recovery.timeout.ms");
         // Kafka's leaders do not tell a silent follower from a slow one.
         intend("extra", "replica.contact.timeout.ms");
+        // Kafka's controllers wait for a whole session.
+        intend("extra", "broker.unresponsive.timeout.ms");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");

@@ -1,0 +1,92 @@
+/* Evidence, other than Fetch requests and responses, of whether the leader and the voters are
+ * alive.
+ *
+ * The timeouts themselves are Kafka's. These rules keep them from expiring for a cause on this node
+ * or on a follower's disk, and keep an unresponsive leader from delaying its own replacement. */
+#include <string.h>
+
+#include "broker/quorum/quorum_internal.h"
+
+bool quorum_is_waiting_for_disk(const struct quorum *quorum)
+{
+    return quorum->role == QUORUM_FOLLOWER && !quorum->config.is_fetch_timeout_set &&
+           !quorum_disk_is_full(quorum) &&
+           (!quorum_state_is_durable(quorum) ||
+            log_durable_end(quorum->log) != log_assigned_end(quorum->log));
+}
+
+int16_t quorum_on_ping(struct quorum *quorum, int32_t node_id, int32_t epoch,
+                       bool is_waiting_for_disk)
+{
+    int16_t error = quorum_validate_leader_epoch(quorum, epoch);
+    struct quorum_peer *voter = quorum_find_voter(quorum, node_id);
+    if (error == KAFKA_NONE && is_waiting_for_disk && !quorum->config.is_fetch_timeout_set &&
+        voter != NULL && node_id != quorum->config.node_id) {
+        quorum_count_follower(quorum, voter);
+        quorum_poll(quorum);
+    }
+    return error;
+}
+
+void quorum_on_ping_response(struct quorum *quorum, int32_t epoch)
+{
+    if (epoch == quorum->election.epoch && quorum_is_waiting_for_disk(quorum) &&
+        !quorum->follower.leader_resigned) {
+        quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
+        quorum_poll(quorum);
+    }
+}
+
+void quorum_on_stall(struct quorum *quorum, int64_t stall_ms)
+{
+    bool leads = quorum->role == QUORUM_LEADER && quorum->deadline_ms != INT64_MAX;
+    if (leads || (quorum->role == QUORUM_FOLLOWER && !quorum->follower.leader_resigned)) {
+        int64_t latest_ms = env_now_ms(quorum->env) + (leads ? quorum_majority_timeout_ms(quorum)
+                                                             : quorum->config.fetch_timeout_ms);
+        int64_t deadline_ms = quorum->deadline_ms + stall_ms;
+        quorum->deadline_ms = deadline_ms < latest_ms ? deadline_ms : latest_ms;
+        quorum_poll(quorum);
+    }
+}
+
+int64_t quorum_last_fetch_ms(const struct quorum *quorum, int32_t id)
+{
+    int64_t last_ms = -1;
+    FOR_EACH_VOTER(quorum, i) {
+        if (quorum->peers[i].voter.id == id) {
+            last_ms = quorum->peers[i].last_contact_ms;
+        }
+    }
+    for (int32_t i = 0; i < quorum->leader.observer_count; i++) {
+        const struct quorum_observer *observer = &quorum->leader.observers[i];
+        if (observer->id == id && observer->fetched_at_ms > last_ms) {
+            last_ms = observer->fetched_at_ms;
+        }
+    }
+    return last_ms;
+}
+
+void quorum_suspect_leader(struct quorum *quorum)
+{
+    quorum->follower.suspect_id = quorum->election.leader_id;
+    quorum->follower.suspect_until_ms =
+        env_now_ms(quorum->env) + quorum->config.election_timeout_ms;
+}
+
+bool quorum_suspects_id(const struct quorum *quorum, int32_t id)
+{
+    return id == quorum->follower.suspect_id &&
+           env_now_ms(quorum->env) < quorum->follower.suspect_until_ms;
+}
+
+bool quorum_suspects(const struct quorum *quorum, const struct quorum_peer *peer)
+{
+    FOR_EACH_PEER(quorum, i) {
+        const struct quorum_voter *known = &quorum->peers[i].voter;
+        if (quorum_suspects_id(quorum, known->id)) {
+            return known == &peer->voter || (peer->bootstrap && known->port == peer->voter.port &&
+                                             strcmp(known->host, peer->voter.host) == 0);
+        }
+    }
+    return false;
+}

@@ -1,0 +1,14 @@
+# A private API: a node and the quorum leader show each other that their event loops run.
+# The response never waits for a disk or a commit. See broker/server/failure_detector.c.
+request ping_request versions 0 flexible 0- key 20002
+  cluster_id string 0-
+  node_id int32 0-
+  leader_epoch int32 0-
+  broker_epoch int64 0- default -1
+  timeout_ms int32 0-  # The silence after which the sender's broker may be replaced; 0 for a whole session.
+  is_waiting_for_disk bool 0-  # The sender cannot fetch metadata until its own write is synced.
+response ping_response versions 0 flexible 0- key 20002
+  error_code int16 0-
+  session_timeout_ms int32 0-  # The silence that the controller now allows the sender's broker; 0 for a whole session.
+  broker_epoch int64 0- default -1  # This and the next field describe the leader's own broker, for its successor.
+  timeout_ms int32 0-
