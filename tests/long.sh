@@ -15,6 +15,7 @@
 #   upgrade      a rolling upgrade from an older commit, under traffic
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   full         full disks
+#   overload     20 CPU hogs and busy disks, which must cause no failover
 #   soak         mixed load with random faults, checking for resource leaks
 #
 # Environment variables, with their defaults:
@@ -22,6 +23,8 @@
 #   SIM_SEEDS      number of simulator seeds (20000)
 #   SIM_FIRST      first seed (the current Unix time)
 #   SOAK_SECONDS   run time of the soak test (7200)
+#   LOAD_MINUTES   run time of the overload test (30)
+#   LOAD_CPUS      the CPUs that the overload test uses, such as 0,1 (all)
 #   UPGRADE_FROM   the commit or barnabasd program to upgrade from (e036bfd)
 #   ROUNDS         rounds of the namespaces suite, about six minutes each (5)
 #
@@ -136,6 +139,15 @@ run_soak() {
     record_result $? "soak, seed $SIM_FIRST"
 }
 
+run_overload() {
+    build release
+    echo "Overloading the CPUs and the disk of three nodes for ${LOAD_MINUTES:-30} minutes"
+    # /tmp is often in memory, where a disk cannot be busy.
+    TMPDIR=${TMPDIR:-/var/tmp} BARNABASD=build/release/broker/barnabasd \
+        python3 -B tests/integration/overload.py --minutes "${LOAD_MINUTES:-30}" ${LOAD_CPUS:+--cpus "$LOAD_CPUS"}
+    record_result $? "overload"
+}
+
 run_exhaustive() {
     build asan
     ctest --test-dir build/asan --output-on-failure --no-tests=error -j "$(nproc)" -R "$EXHAUSTIVE_PATTERN"
@@ -182,13 +194,14 @@ run_full() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
-[ $# -gt 0 ] || set -- fuzz sim exhaustive power damage namespaces kills restarts maintenance upgrade interop full soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive power damage namespaces kills restarts maintenance upgrade interop full overload soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
     sim) run_sim ;;
     exhaustive) run_exhaustive ;;
     power) run_power ;;
+    overload) run_overload ;;
     soak) run_soak ;;
     damage) run_damage ;;
     kills) run_kills ;;
@@ -199,7 +212,7 @@ for suite in "$@"; do
     full) run_full ;;
     namespaces) run_namespaces ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, damage, namespaces, kills, restarts, maintenance, upgrade, interop, full, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, damage, namespaces, kills, restarts, maintenance, upgrade, interop, full, overload, soak" >&2
         exit 2
         ;;
     esac
