@@ -7,6 +7,7 @@
 #   sim          many simulator seeds
 #   exhaustive   the tests in tests/exhaustive_tests.sh, under sanitizers
 #   power        200 simulated power failures of a whole cluster
+#   power-cuts   100 rounds of power cuts of a real broker, and 30 of three, on ext4 and on XFS images (needs root)
 #   damage       truncated files and flipped bits
 #   namespaces   network and process faults, with brokers in network namespaces
 #   kills        50 SIGKILLs of one broker under load
@@ -161,6 +162,12 @@ run_power() {
     record_result $? "200 cluster-wide power failures, seed $SIM_FIRST"
 }
 
+run_power_cuts() {
+    build release
+    echo "Cutting the power of real brokers on ext4 and XFS, seed $SIM_FIRST"
+    integration test_power_cuts CUTS=100 CLUSTER_CUTS=30 SEED="$SIM_FIRST"
+}
+
 run_damage() {
     build release
     echo "Truncating each log file at every byte, and flipping 20000 bits"
@@ -194,13 +201,14 @@ run_full() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
-[ $# -gt 0 ] || set -- fuzz sim exhaustive power damage namespaces kills restarts maintenance upgrade interop full overload soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive power power-cuts damage namespaces kills restarts maintenance upgrade interop full overload soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
     sim) run_sim ;;
     exhaustive) run_exhaustive ;;
     power) run_power ;;
+    power-cuts) run_power_cuts ;;
     overload) run_overload ;;
     soak) run_soak ;;
     damage) run_damage ;;
@@ -212,7 +220,7 @@ for suite in "$@"; do
     full) run_full ;;
     namespaces) run_namespaces ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, damage, namespaces, kills, restarts, maintenance, upgrade, interop, full, overload, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, power-cuts, damage, namespaces, kills, restarts, maintenance, upgrade, interop, full, overload, soak" >&2
         exit 2
         ;;
     esac

@@ -32,7 +32,8 @@ def varint(value):
     return bytes(out) + bytes([value])
 
 
-def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None, timestamp_ms=None, headers=None, is_gzip=False):
+def batch_of(values, transactional_producer=None, idempotent_producer=None, keys=None, timestamp_ms=None, headers=None, is_gzip=False,
+             base_sequence=0, checksum=crc32c):
     """Returns a batch with one record for each byte string in `values`. A producer is (id, epoch)."""
     records = bytearray()
     pairs = (headers or {}).items()
@@ -44,11 +45,11 @@ def batch_of(values, transactional_producer=None, idempotent_producer=None, keys
     now = timestamp_ms or int(time.time() * 1000)
     count = len(values)
     producer = transactional_producer or idempotent_producer
-    attributes, producer = 0x10 if transactional_producer else 0, (*producer, 0) if producer else (-1, -1, -1)
+    attributes, producer = 0x10 if transactional_producer else 0, (*producer, base_sequence) if producer else (-1, -1, -1)
     if is_gzip:
         attributes, records = attributes | 1, gzip.compress(records)
     body = struct.pack('>hiqqqhii', attributes, count - 1, now, now, *producer, count) + records
-    return struct.pack('>qiibI', 0, 9 + len(body), -1, 2, crc32c(body)) + body
+    return struct.pack('>qiibI', 0, 9 + len(body), -1, 2, checksum(body)) + body
 
 
 def batch(count, size):

@@ -40,6 +40,8 @@ try() {
     if "$@" >"$WORK/$name.out" 2>&1; then
         PASSED=$((PASSED + 1))
         printf 'ok      %-28s %3d s\n' "$name" "$((SECONDS - start))"
+    elif [ $? -eq 77 ] && grep -q '^SKIPPED: ' "$WORK/$name.out"; then
+        skip "$name" "$(sed -n 's/^SKIPPED: //p' "$WORK/$name.out")"
     else
         FAILED=$((FAILED + 1))
         printf 'FAILED  %-28s %3d s\n' "$name" "$((SECONDS - start))"
@@ -143,7 +145,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log barnabasd-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka migration console-vs-tools console-security console-incidents data-dir-swap; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log barnabasd-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka migration console-vs-tools console-security console-incidents data-dir-swap journal-and-kafka; do skip $name 'Java is needed'; done
         return
     fi
     download_kafka_jars || { FAILED=$((FAILED + 1)); return; }
@@ -225,6 +227,7 @@ long_tests() {
     try console-admin python3 -B tests/console/test_admin_commands.py
     TIME_LIMIT=600 try console-admin-kafka env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_admin_commands.py
     try data-dir-swap python3 -B $HERE/data_dir_compatibility.py
+    try journal-and-kafka python3 -B $HERE/journal_and_kafka.py
 }
 
 # Runs Kafka's command-line tools against the single broker and checks their output.

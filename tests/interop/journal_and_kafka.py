@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""Apache Kafka opens a log directory after a power cut, before barnabasd has replayed its journal.
+
+Kafka must start as after any unclean shutdown, without the records that only the journal has. After Kafka has written
+other records, barnabasd must serve exactly what Kafka served, and log that it did not replay the journal.
+
+Needs root and loop devices, and the same environment variables as three_broker_compatibility.py.
+"""
+import os
+import re
+import subprocess
+import sys
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+
+from data_dir_compatibility import Kafka, cluster_fixture, create  # noqa: E402
+import disk_image_fixture  # noqa: E402
+from kafka_client import Conn  # noqa: E402
+from record_batch_builder import batch_of  # noqa: E402
+
+JOURNAL = '.barnabas-journal'
+NOT_REPLAYED = 'did not replay the write-ahead journal'
+NO_CHECKPOINTS = 'replica.high.watermark.checkpoint.interval.ms=3600000'
+SYNCED, JOURNALED = 5, 20
+# The number of records that Kafka writes to each partition: none, and fewer, as many and more than the journal has.
+KAFKA_WRITES = (0, 3, JOURNALED, 2 * JOURNALED)
+PARTITIONS = range(len(KAFKA_WRITES))
+
+
+def write(broker, writer, counts):
+    """Writes one record per request, and returns the values by partition. All batches have the same size."""
+    values = [['%-9s%d-%03d' % (writer, partition, number) for number in range(count)] for partition, count in enumerate(counts)]
+    with Conn(broker.address) as conn:
+        for partition in PARTITIONS:
+            cluster_fixture.wait_for('the leader', lambda: conn.leaders('t').get(('t', partition)) == broker.node_id)
+            for value in values[partition]:
+                cluster_fixture.wait_for('an acknowledgement', lambda: conn.produce('t', {partition: batch_of([value.encode()])})[partition][0] == 0)
+    return values
+
+
+def read(broker):
+    return [broker.kcat('-C', '-t', 't', '-p', str(partition), '-e', '-q', '-X', 'check.crcs=true').decode().splitlines() for partition in PARTITIONS]
+
+
+def joined(first, second):
+    return [values + more for values, more in zip(first, second)]
+
+
+def cut_power(image, broker):
+    image.cut_power()
+    broker.kill9()
+    image.unmount()
+    image.mount()
+    assert JOURNAL in os.listdir(broker.data)
+
+
+def run(image, broker, kafka_is_killed):
+    broker.start()
+    assert create(broker, 't', partitions=len(PARTITIONS)) == 0
+    synced = write(broker, 'synced', [SYNCED] * len(PARTITIONS))
+    cluster_fixture.wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
+    subprocess.run(['sync', '--file-system', image.path], check=True)
+    acknowledged = joined(synced, write(broker, 'journaled', [JOURNALED] * len(PARTITIONS)))
+    cut_power(image, broker)
+
+    kafka = Kafka(broker)
+    kafka.start()
+    assert re.search(r'Recovering \d+ logs .* no clean shutdown file was found', kafka.log()), kafka.log()[-5000:]
+    survived = read(broker)
+    assert all(SYNCED <= len(values) and values == wanted[:len(values)] for values, wanted in zip(survived, acknowledged)), survived
+    assert survived != acknowledged, 'the segments had every record, so replaying the journal could do no harm'
+    expected = joined(survived, write(broker, 'kafka', KAFKA_WRITES))
+    assert read(broker) == expected
+    if kafka_is_killed:
+        kafka.kill9()
+    else:
+        assert kafka.stop() in (0, 143)
+
+    broker.start()
+    assert read(broker) == expected, (read(broker), expected, broker.log())
+    assert NOT_REPLAYED in broker.log(), broker.log()
+    # The new journal must work, and the old entries must not return with it.
+    expected = joined(expected, write(broker, 'later', [JOURNALED] * len(PARTITIONS)))
+    cut_power(image, broker)
+    broker.start()
+    assert read(broker) == expected, (read(broker), expected, broker.log())
+    assert NOT_REPLAYED not in broker.log(), broker.log()
+    write(broker, 'last', [SYNCED] * len(PARTITIONS))
+    cluster_fixture.wait_for('the journal', lambda: JOURNAL in os.listdir(broker.data))
+    assert broker.stop() == 0, broker.log()
+    left = [name for _, _, names in os.walk(broker.data) for name in names if name.startswith(JOURNAL)]
+    assert not left, 'these files of the journal remain after a clean stop: %s' % left
+
+
+def main():
+    for file_system, kafka_is_killed in ('ext4', False), ('xfs', True):
+        if reason := disk_image_fixture.why_unavailable(file_system):
+            print('SKIPPED: ' + reason)
+            sys.exit(77)
+        with disk_image_fixture.DiskImage(file_system) as image:
+            cluster = cluster_fixture.Cluster(1, NO_CHECKPOINTS)
+            cluster.brokers[0].data = image.path + '/data'
+            try:
+                run(image, cluster.brokers[0], kafka_is_killed)
+            finally:
+                cluster_fixture.close_all()
+                cluster.close()
+
+
+if __name__ == '__main__':
+    main()
