@@ -376,12 +376,16 @@ void env_close(struct env *env, env_conn conn, bool flush_first);
 
 /* The rest of this header is for implementations of the interface. */
 
+struct running_job; /* See disk_stall.h. */
+
 struct env_ops {
     uint64_t (*random)(struct env *env);
     struct env_queue *(*queue_open)(struct env *env, enum env_worker worker, const char *dir_path);
     void (*set_bulk_threads)(struct env *env, const char *dir_path, int threads); /* may be NULL */
     void (*queue_close)(struct env *env, struct env_queue *queue);
     void (*job_submit)(struct env *env, struct env_queue *queue, struct env_job *job);
+    void (*each_running_job)(struct env *env, void (*each)(void *ctx, struct running_job *job),
+                             void *ctx);
     enum err (*listen)(struct env *env, struct env_listener *listener, const char *host,
                        uint16_t port, struct err_text *text);
     void (*unlisten)(struct env *env, struct env_listener *listener);
@@ -428,6 +432,8 @@ void env_run_due(struct env *env);
 void env_fini(struct env *env);
 
 struct env_fs_ops {
+    /* Returns the job that calls this, or NULL outside a job. May be NULL. */
+    struct running_job *(*running_job)(struct env_fs *fs);
     enum err (*open)(struct env_fs *fs, const char *path, int flags, struct env_file **out,
                      struct err_text *text);
     enum err (*read)(struct env_fs *fs, struct env_file *file, void *to, size_t size, int64_t at,

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/env/env.h"
+#include "broker/env/disk_stall.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -12,6 +12,7 @@ enum err env_fs_open(struct env_fs *fs, const char *path, int flags, struct env_
 {
     ASSERT(!(flags & (ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE)) || (flags & ENV_OPEN_WRITE));
     ASSERT(!(flags & ENV_OPEN_DIRECT) || !(flags & ENV_OPEN_WRITE));
+    disk_stall_note_operation(fs, DISK_OPEN);
     return fs->ops->open(fs, path, flags, out, text);
 }
 
@@ -19,6 +20,7 @@ enum err env_fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t 
                      size_t *got, struct err_text *text)
 {
     ASSERT(at >= 0);
+    disk_stall_note_operation(fs, DISK_READ);
     return fs->ops->read(fs, file, to, size, at, got, text);
 }
 
@@ -26,6 +28,7 @@ enum err env_fs_write(struct env_fs *fs, struct env_file *file, const struct env
                       int iov_count, int64_t at, struct err_text *text)
 {
     ASSERT(at >= 0 && iov_count >= 0);
+    disk_stall_note_operation(fs, DISK_WRITE);
     return fs->ops->write(fs, file, iov, iov_count, at, text);
 }
 
@@ -33,6 +36,7 @@ void env_fs_will_write(struct env_fs *fs, struct env_file *file, int64_t at, int
 {
     ASSERT(at >= 0 && size > 0);
     if (fs->ops->will_write != NULL) {
+        disk_stall_note_operation(fs, DISK_WRITE);
         fs->ops->will_write(file, at, size);
     }
 }
@@ -44,6 +48,7 @@ void env_fs_evict(struct env_fs *fs, struct env_file *file)
 
 enum err env_fs_sync_data(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_SYNC);
     return fs->ops->sync_data(fs, file, text);
 }
 
@@ -51,47 +56,56 @@ enum err env_fs_truncate(struct env_fs *fs, struct env_file *file, int64_t size,
                          struct err_text *text)
 {
     ASSERT(size >= 0);
+    disk_stall_note_operation(fs, DISK_TRUNCATE);
     return fs->ops->truncate(fs, file, size, text);
 }
 
 enum err env_fs_size(struct env_fs *fs, struct env_file *file, int64_t *size, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_STAT);
     return fs->ops->size(fs, file, size, text);
 }
 
 enum err env_fs_modified(struct env_fs *fs, struct env_file *file, int64_t *wall_ms,
                          struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_STAT);
     return fs->ops->modified(fs, file, wall_ms, text);
 }
 
 enum err env_fs_rename(struct env_fs *fs, const char *from, const char *to, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_RENAME);
     return fs->ops->rename(fs, from, to, text);
 }
 
 enum err env_fs_unlink(struct env_fs *fs, const char *path, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_DELETE);
     return fs->ops->unlink(fs, path, text);
 }
 
 enum err env_fs_mkdir(struct env_fs *fs, const char *path, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_CREATE);
     return fs->ops->mkdir(fs, path, text);
 }
 
 enum err env_fs_rmdir(struct env_fs *fs, const char *path, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_DELETE);
     return fs->ops->rmdir(fs, path, text);
 }
 
 enum err env_fs_sync_dir(struct env_fs *fs, const char *path, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_SYNC);
     return fs->ops->sync_dir(fs, path, text);
 }
 
 enum err env_fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_SYNC);
     return fs->ops->sync_all(fs, file, text);
 }
 
@@ -99,17 +113,20 @@ enum err env_fs_list(struct env_fs *fs, const char *path,
                      void (*each)(void *ctx, const char *name, bool is_dir), void *ctx,
                      struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_READ);
     return fs->ops->list(fs, path, each, ctx, text);
 }
 
 enum err env_fs_lock(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_OPEN);
     return fs->ops->lock(fs, file, text);
 }
 
 enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text)
 {
+    disk_stall_note_operation(fs, DISK_STAT);
     return fs->ops->space(fs, path, free_bytes, total_bytes, text);
 }
 

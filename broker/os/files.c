@@ -6,8 +6,9 @@
  * Locks are open file description (OFD) locks, which conflict with the POSIX lock that Apache Kafka
  * takes on the same file.
  *
- * The event loop often releases the last reference to a file. Closing a deleted file frees its
- * blocks, which is slow for a segment, so a worker thread does that. */
+ * The event loop often releases the last reference to a file. A worker thread closes a deleted
+ * file, because freeing a segment's blocks is slow. It also closes a file that was written, because
+ * XFS and NFS may then write to a disk that hangs. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -34,7 +35,7 @@ struct os_file {
     /* Must be the first member, so that an env_file pointer can be cast to os_file. */
     struct env_file file;
     struct os *os;
-    struct env_job close; /* Closes a deleted file on a worker thread. */
+    struct env_job close; /* Closes the file on a worker thread. */
     int fd;
     bool syncs_writes; /* ENV_OPEN_SYNC_WRITES */
     struct os_page_loads *loads;
@@ -117,7 +118,7 @@ static void file_close(struct env_file *file)
     struct os_file *f = os_file(file);
     struct os *os = f->os;
     f->close = (struct env_job){.run = close_run, .done = close_done};
-    if (os_on_event_loop(os) && !os->drained && is_deleted(f)) {
+    if (os_on_event_loop(os) && !os->drained && (f->written_us != 0 || is_deleted(f))) {
         os_file_job_submit(os, file, &f->close);
         return;
     }
@@ -517,6 +518,7 @@ static enum err fs_space(struct env_fs *fs, const char *path, int64_t *free_byte
 }
 
 const struct env_fs_ops os_fs_ops = {
+    .running_job = os_running_job,
     .open = fs_open,
     .read = fs_read,
     .write = fs_write,

@@ -80,6 +80,7 @@ static const struct env_ops os_ops = {
     .set_bulk_threads = os_set_bulk_threads,
     .queue_close = os_queue_close,
     .job_submit = os_job_submit,
+    .each_running_job = os_each_running_job,
     .listen = os_listen,
     .unlisten = os_unlisten,
     .connect = os_connect,

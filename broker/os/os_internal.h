@@ -32,6 +32,8 @@ enum {
 struct os_thread_pool {
     struct os *os;
     char name[16];
+    const char *dir_path; /* NULL unless the pool serves one log directory. */
+    enum env_worker worker;
     int niceness;
     int64_t inline_max_us; /* Short jobs run inline while their queue's mean time is below this. */
     pthread_t *threads;    /* Only the event loop uses this array. */
@@ -150,6 +152,8 @@ struct os {
     bool inline_jobs;           /* Short jobs may run on the main thread. */
     struct env_job *inline_job; /* The job to run after this loop iteration, or NULL. */
     struct os_standby standby;
+    pthread_mutex_t running_lock;
+    struct list running; /* The jobs that threads are running; guarded by running_lock. */
     pthread_mutex_t done_lock;
     struct list done;   /* Completed jobs; guarded by done_lock. */
     size_t outstanding; /* The number of submitted jobs whose `done` has not run yet. */
@@ -178,6 +182,9 @@ void os_workers_end(struct os *os); /* Joins the threads. No job may be outstand
 void os_workers_deliver(struct os *os);
 void os_wake_loop(const struct os *os); /* Thread-safe. */
 void os_job_run(struct os *os, struct env_job *job);
+struct running_job *os_running_job(struct env_fs *fs);
+void os_each_running_job(struct env *env, void (*each)(void *ctx, struct running_job *job),
+                         void *ctx);
 void os_job_complete(struct os *os, struct env_job *job); /* Calls `done`. Event loop only. */
 /* Submits a job to the read threads of the log directory that contains `file`. Such jobs run in
  * parallel. */

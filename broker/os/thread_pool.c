@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/env/disk_stall.h"
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -42,6 +43,13 @@ struct env_queue {
     bool has_short_job;
     int64_t mean_run_us; /* Updated by the thread that runs a short job. */
 };
+
+struct job_run {
+    struct list node; /* Entry in os->running. */
+    struct running_job job;
+};
+
+static _Thread_local struct job_run *current_run;
 
 static const struct {
     const char *name;
@@ -81,10 +89,43 @@ void os_wake_loop(const struct os *os)
     ASSERT(size == sizeof one);
 }
 
+struct running_job *os_running_job(struct env_fs *fs)
+{
+    (void)fs;
+    return current_run != NULL ? &current_run->job : NULL;
+}
+
+void os_each_running_job(struct env *env, void (*each)(void *ctx, struct running_job *job),
+                         void *ctx)
+{
+    struct os *os = (struct os *)env;
+    pthread_mutex_lock(&os->running_lock);
+    LIST_FOREACH(node, &os->running) {
+        each(ctx, &CONTAINER_OF(node, struct job_run, node)->job);
+    }
+    pthread_mutex_unlock(&os->running_lock);
+}
+
+static void run_tracked(struct os *os, struct env_job *job)
+{
+    const struct os_thread_pool *pool = job->queue->pool;
+    struct job_run run = {.job = {.dir_path = pool->dir_path, .worker = pool->worker}};
+    list_init(&run.node);
+    pthread_mutex_lock(&os->running_lock);
+    list_push(&os->running, &run.node);
+    pthread_mutex_unlock(&os->running_lock);
+    current_run = &run;
+    job->run(job, &os->fs);
+    current_run = NULL;
+    pthread_mutex_lock(&os->running_lock);
+    list_remove(&run.node);
+    pthread_mutex_unlock(&os->running_lock);
+}
+
 void os_job_run(struct os *os, struct env_job *job)
 {
     int64_t start_us = job->is_short ? os_monotonic_us() : 0;
-    job->run(job, &os->fs);
+    run_tracked(os, job);
     if (job->is_short) {
         int64_t run_us = os_monotonic_us() - start_us;
         int64_t max_us = SAMPLE_MAX_FACTOR * job->queue->pool->inline_max_us;
@@ -268,11 +309,14 @@ static unsigned default_pool_size(void)
     return processors < 2 ? 2 : processors > OS_THREADS_MAX ? OS_THREADS_MAX : processors;
 }
 
-static void pools_init(struct os *os, struct os_thread_pool *pools, int count, const char *suffix)
+static void pools_init(struct os *os, struct os_thread_pool *pools, int count, const char *dir_path,
+                       const char *suffix)
 {
     for (int i = 0; i < count; i++) {
         struct os_thread_pool *pool = &pools[i];
         pool->os = os;
+        pool->dir_path = dir_path;
+        pool->worker = (enum env_worker)i;
         snprintf(pool->name, sizeof pool->name, "bnb-%.6s%.5s", pool_specs[i].name, suffix);
         pool->size = pool_specs[i].size > 0 ? pool_specs[i].size : default_pool_size();
         pool->inline_max_us = pool_specs[i].inline_max_us;
@@ -316,7 +360,7 @@ static struct os_disk *find_or_add_disk(struct os *os, const char *dir_path)
     snprintf(suffix, sizeof suffix, "-%d", number);
     struct os_disk *disk = mem_zalloc(sizeof *disk);
     disk->path = mem_strdup(dir_path);
-    pools_init(os, disk->pools, ENV_WORKERS, suffix);
+    pools_init(os, disk->pools, ENV_WORKERS, disk->path, suffix);
     list_push(&os->disks, &disk->node);
     return disk;
 }
@@ -359,8 +403,10 @@ void os_workers_init(struct os *os)
 {
     pthread_mutex_init(&os->done_lock, NULL);
     list_init(&os->done);
+    pthread_mutex_init(&os->running_lock, NULL);
+    list_init(&os->running);
     list_init(&os->disks);
-    pools_init(os, os->pools, OS_POOLS, "");
+    pools_init(os, os->pools, OS_POOLS, NULL, "");
 }
 
 void os_workers_end(struct os *os)
@@ -374,4 +420,5 @@ void os_workers_end(struct os *os)
         mem_free(disk);
     }
     pthread_mutex_destroy(&os->done_lock);
+    pthread_mutex_destroy(&os->running_lock);
 }

@@ -378,6 +378,7 @@ static const struct env_ops ops = {
     .queue_open = sim_queue_open,
     .queue_close = sim_queue_close,
     .job_submit = sim_job_submit,
+    .each_running_job = sim_each_running_job,
     .listen = sim_listen,
     .unlisten = sim_unlisten,
     .connect = sim_connect,

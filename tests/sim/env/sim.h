@@ -145,6 +145,9 @@ int64_t sim_disk_used(const struct sim_node *node);
 uint64_t sim_disk_enospc_count(const struct sim_node *node);
 /* Delays new file operations until for_us from now. */
 void sim_disk_stall(struct sim_node *node, int64_t for_us);
+/* Does the same only for the operations that match, as in sim_disk_fail. It replaces the previous
+ * such rule, and ends with a crash. */
+void sim_disk_hang(struct sim_node *node, unsigned op_mask, const char *path_part, int64_t for_us);
 /* The simulated latency of one kind of file operation: normally between min_us and max_us, but
  * slow_us with probability 1/slow_one_in (never if that is 0). */
 struct sim_latency {

@@ -329,6 +329,7 @@ void sim_disk_crash(struct sim_disk *disk, bool power)
     sync_tracker_clear(&disk->syncs);
     disk->open_files = 0;
     disk->stalled_until_us = 0;
+    disk->hang.until_us = 0;
     LIST_FOREACH(all, &disk->inodes) {
         struct sim_inode *inode = CONTAINER_OF(all, struct sim_inode, all);
         inode->locked_by = NULL;
@@ -429,6 +430,13 @@ int64_t sim_disk_used(const struct sim_node *node)
 uint64_t sim_disk_enospc_count(const struct sim_node *node)
 {
     return node->disk.refused_ops;
+}
+
+void sim_disk_hang(struct sim_node *node, unsigned op_mask, const char *path_part, int64_t for_us)
+{
+    node->disk.hang.op_mask = op_mask;
+    node->disk.hang.path_part = path_part;
+    node->disk.hang.until_us = node->sim->now_us + for_us;
 }
 
 void sim_disk_stall(struct sim_node *node, int64_t for_us)

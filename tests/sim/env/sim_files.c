@@ -65,6 +65,14 @@ int64_t sim_op_latency_us(struct sim_disk *disk, enum sim_op op)
     return us + (stalled_us > 0 ? stalled_us : 0);
 }
 
+static int64_t remaining_hang_us(const struct sim_disk *disk, enum sim_op op, const char *path)
+{
+    int64_t left_us = disk->hang.until_us - disk->sim->now_us;
+    bool matches = left_us > 0 && (disk->hang.op_mask & 1U << op) != 0 &&
+                   (disk->hang.path_part == NULL || strstr(path, disk->hang.path_part) != NULL);
+    return matches ? left_us : 0;
+}
+
 static enum err injected(struct sim_disk *disk, enum sim_op op, const char *path)
 {
     enum err found = ERR_NONE;
@@ -89,7 +97,8 @@ static enum err begin(struct env_fs *fs, enum sim_op op, const char *path, int64
     struct sim_task *task = task_of(fs);
     struct sim_disk *disk = disk_of(fs);
     struct sim_node *node = task->node;
-    if (!sim_task_wait(task, task->cancelled ? 0 : sim_op_latency_us(disk, op))) {
+    int64_t latency_us = task->cancelled ? 0 : sim_op_latency_us(disk, op);
+    if (!sim_task_wait(task, latency_us + remaining_hang_us(disk, op, path))) {
         err_set(text, "%s %s: the node crashed", op_verbs[op], path);
         return ERR_CANCELLED;
     }
@@ -534,7 +543,13 @@ static enum err fs_space(struct env_fs *fs, const char *path, int64_t *free_byte
     return ERR_NONE;
 }
 
+static struct running_job *running_job(struct env_fs *fs)
+{
+    return &task_of(fs)->progress;
+}
+
 const struct env_fs_ops sim_fs_ops = {
+    .running_job = running_job,
     .open = fs_open,
     .read = fs_read,
     .write = fs_write,

@@ -2,6 +2,7 @@
 #ifndef TESTS_SIM_ENV_SIM_INTERNAL_H
 #define TESTS_SIM_ENV_SIM_INTERNAL_H
 
+#include "broker/env/disk_stall.h"
 #include "broker/env/fsync_error_tracker.h"
 #include "common/wire/frame.h"
 #include "tests/sim/env/sim.h"
@@ -137,6 +138,11 @@ struct sim_disk {
     int64_t used_bytes;
     int64_t total_bytes;
     int64_t stalled_until_us;
+    struct {
+        unsigned op_mask;
+        const char *path_part;
+        int64_t until_us;
+    } hang;
     struct sim_fault faults[SIM_FAULTS_MAX];
     int fault_count;
     struct sim_latency latency[SIM_OPS];
@@ -233,16 +239,20 @@ extern const struct env_fs_ops sim_fs_ops;
 
 struct env_queue {
     struct list all;   /* Entry in node->queues. */
-    struct list ready; /* Entry in worker->ready while the queue waits for a thread. */
+    struct list ready; /* Entry in pool->ready while the queue waits for a thread. */
     struct list jobs;
-    enum env_worker worker;
+    struct sim_pool *pool;
     bool running;
     bool closed;
     int unfinished;       /* Started jobs whose `done` callback has not run yet. */
     int64_t last_done_us; /* When the latest job completes; used to keep completions in order. */
 };
 
-struct sim_worker {
+/* The threads for one kind of work. As in broker/os, each log directory has its own. */
+struct sim_pool {
+    struct list all; /* Entry in node->pools. */
+    enum env_worker worker;
+    char *dir_path;    /* NULL for a shared pool. */
     struct list ready; /* Job queues waiting for a thread, in FIFO order. */
     int running;
     struct sim_event start;
@@ -252,6 +262,7 @@ struct sim_worker {
 struct sim_task {
     struct env_fs fs; /* The file system interface passed to the job. */
     struct list all;  /* Entry in node->tasks. */
+    struct running_job progress;
     struct sim_node *node;
     struct env_queue *queue;
     struct env_job *job;
@@ -272,6 +283,8 @@ struct env_queue *sim_queue_open(struct env *env, enum env_worker worker, const 
 void sim_queue_close(struct env *env, struct env_queue *queue);
 void sim_job_submit(struct env *env, struct env_queue *queue, struct env_job *job);
 void sim_jobs_init(struct sim_node *node);
+void sim_each_running_job(struct env *env, void (*each)(void *ctx, struct running_job *job),
+                          void *ctx);
 void sim_jobs_crash(struct sim_node *node); /* Unwinds running jobs and drops queued ones. */
 void sim_jobs_free_queues(struct sim_node *node);
 /* Suspends the calling job for delay_us. Returns false if the node crashed meanwhile. */
@@ -323,7 +336,7 @@ struct sim_node {
     struct sim_event wake;
     struct list queues;
     struct list tasks;
-    struct sim_worker workers[ENV_WORKERS];
+    struct list pools;
     int worker_threads;
     struct sim_disk disk;
     struct list listeners;

@@ -2,6 +2,8 @@
  *
  * A job starts when its queue is idle and its pool has a free thread. It then runs on a fiber as a
  * sim_task, whose single event is reused for the start, each file operation and the completion. */
+#include <string.h>
+
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/env/sim_internal.h"
@@ -12,19 +14,35 @@ void sim_jobs_init(struct sim_node *node)
 {
     list_init(&node->queues);
     list_init(&node->tasks);
+    list_init(&node->pools);
     node->worker_threads = 2;
-    for (int i = 0; i < ENV_WORKERS; i++) {
-        list_init(&node->workers[i].ready);
-        node->workers[i].start = (struct sim_event){.node = node, .fire = start_fire};
+}
+
+static struct sim_pool *find_or_add_pool(struct sim_node *node, enum env_worker worker,
+                                         const char *dir_path)
+{
+    LIST_FOREACH(all, &node->pools) {
+        struct sim_pool *pool = CONTAINER_OF(all, struct sim_pool, all);
+        if (pool->worker == worker &&
+            (pool->dir_path == NULL || dir_path == NULL ? pool->dir_path == dir_path
+                                                        : strcmp(pool->dir_path, dir_path) == 0)) {
+            return pool;
+        }
     }
+    struct sim_pool *pool = mem_zalloc(sizeof *pool);
+    pool->worker = worker;
+    pool->dir_path = dir_path != NULL ? mem_strdup(dir_path) : NULL;
+    pool->start = (struct sim_event){.node = node, .fire = start_fire};
+    list_init(&pool->ready);
+    list_push(&node->pools, &pool->all);
+    return pool;
 }
 
 struct env_queue *sim_queue_open(struct env *env, enum env_worker worker, const char *dir_path)
 {
-    (void)dir_path; /* The log directories of a simulated node share their threads. */
     struct sim_node *node = sim_node_of(env);
     struct env_queue *queue = mem_zalloc(sizeof *queue);
-    queue->worker = worker;
+    queue->pool = find_or_add_pool(node, worker, dir_path);
     list_init(&queue->ready);
     list_init(&queue->jobs);
     list_push(&node->queues, &queue->all);
@@ -51,20 +69,19 @@ void sim_queue_close(struct env *env, struct env_queue *queue)
     }
 }
 
-static void look_for_work(struct sim_node *node, enum env_worker which)
+static void look_for_work(struct sim_node *node, struct sim_pool *pool)
 {
-    struct sim_worker *worker = &node->workers[which];
-    if (!list_empty(&worker->ready) && worker->running < node->worker_threads &&
-        !heap_node_linked(&worker->start.heap)) {
-        sim_schedule(node->sim, &worker->start, node->sim->now_us + sim_between(node->sim, 1, 60));
+    if (!list_empty(&pool->ready) && pool->running < node->worker_threads &&
+        !heap_node_linked(&pool->start.heap)) {
+        sim_schedule(node->sim, &pool->start, node->sim->now_us + sim_between(node->sim, 1, 60));
     }
 }
 
 static void queue_ready(struct sim_node *node, struct env_queue *queue)
 {
     if (!queue->running && !list_empty(&queue->jobs) && list_empty(&queue->ready)) {
-        list_push(&node->workers[queue->worker].ready, &queue->ready);
-        look_for_work(node, queue->worker);
+        list_push(&queue->pool->ready, &queue->ready);
+        look_for_work(node, queue->pool);
     }
 }
 
@@ -96,7 +113,7 @@ static void done_fire(struct sim_event *event)
     struct sim_node *node = task->node;
     struct env_queue *queue = task->queue;
     struct env_job *job = task->job;
-    sim_record(node->sim, node, "done", NULL, (int64_t)queue->worker, 0);
+    sim_record(node->sim, node, "done", NULL, (int64_t)queue->pool->worker, 0);
     task_free(task);
     job->done(job);
     queue->unfinished--;
@@ -115,8 +132,8 @@ static void run_ended(struct sim_task *task)
     sim_schedule(node->sim, &task->event, queue->last_done_us);
     queue->running = false;
     queue_ready(node, queue);
-    node->workers[queue->worker].running--;
-    look_for_work(node, queue->worker);
+    queue->pool->running--;
+    look_for_work(node, queue->pool);
 }
 
 static void op_fire(struct sim_event *event)
@@ -149,11 +166,10 @@ static struct sim_fiber *take_fiber(struct sim *sim)
 
 static void start_fire(struct sim_event *event)
 {
-    struct sim_worker *worker = CONTAINER_OF(event, struct sim_worker, start);
+    struct sim_pool *pool = CONTAINER_OF(event, struct sim_pool, start);
     struct sim_node *node = event->node;
-    enum env_worker which = (enum env_worker)(worker - node->workers);
-    struct list *first = list_pop(&worker->ready);
-    if (first == NULL || worker->running >= node->worker_threads) {
+    struct list *first = list_pop(&pool->ready);
+    if (first == NULL || pool->running >= node->worker_threads) {
         return;
     }
     struct env_queue *queue = CONTAINER_OF(first, struct env_queue, ready);
@@ -161,10 +177,11 @@ static void start_fire(struct sim_event *event)
     ASSERT(job != NULL && !queue->running);
     queue->running = true;
     queue->unfinished++;
-    worker->running++;
+    pool->running++;
     struct sim_task *task = mem_zalloc(sizeof *task);
     *task = (struct sim_task){
         .fs = {.ops = &sim_fs_ops},
+        .progress = {.dir_path = pool->dir_path, .worker = pool->worker},
         .node = node,
         .queue = queue,
         .job = CONTAINER_OF(job, struct env_job, node),
@@ -172,9 +189,17 @@ static void start_fire(struct sim_event *event)
         .event = {.node = node, .fire = begin_fire},
     };
     list_push(&node->tasks, &task->all);
-    sim_record(node->sim, node, "job", NULL, (int64_t)which, 0);
+    sim_record(node->sim, node, "job", NULL, (int64_t)pool->worker, 0);
     sim_schedule(node->sim, &task->event, node->sim->now_us);
-    look_for_work(node, which);
+    look_for_work(node, pool);
+}
+
+void sim_each_running_job(struct env *env, void (*each)(void *ctx, struct running_job *job),
+                          void *ctx)
+{
+    LIST_FOREACH(all, &sim_node_of(env)->tasks) {
+        each(ctx, &CONTAINER_OF(all, struct sim_task, all)->progress);
+    }
 }
 
 bool sim_task_wait(struct sim_task *task, int64_t delay_us)
@@ -231,11 +256,11 @@ void sim_jobs_crash(struct sim_node *node)
         list_init(&task->job->node);
         task_free(task);
     }
-    for (int i = 0; i < ENV_WORKERS; i++) {
-        struct sim_worker *worker = &node->workers[i];
-        worker->running = 0;
-        sim_unschedule(node->sim, &worker->start);
-        while (list_pop(&worker->ready) != NULL) {
+    LIST_FOREACH(all, &node->pools) {
+        struct sim_pool *pool = CONTAINER_OF(all, struct sim_pool, all);
+        pool->running = 0;
+        sim_unschedule(node->sim, &pool->start);
+        while (list_pop(&pool->ready) != NULL) {
         }
     }
     LIST_FOREACH(all, &node->queues) {
@@ -250,6 +275,12 @@ void sim_jobs_free_queues(struct sim_node *node)
     ASSERT(list_empty(&node->tasks));
     LIST_FOREACH(all, &node->queues) {
         queue_free(CONTAINER_OF(all, struct env_queue, all));
+    }
+    LIST_FOREACH(all, &node->pools) {
+        struct sim_pool *pool = CONTAINER_OF(all, struct sim_pool, all);
+        list_remove(all);
+        mem_free(pool->dir_path);
+        mem_free(pool);
     }
 }
 
