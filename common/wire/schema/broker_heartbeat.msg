@@ -7,9 +7,15 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
   offline_log_dirs []uuid 1- tag 0 1-
   cordoned_log_dirs []uuid 2- null 2- tag 1 2- default null
   unreachable_brokers []int32 0- tag 10020 0- ignorable  # the sender cannot fetch from these
+  hung_log_dirs []uuid 0- tag 10100 0- ignorable  # directories whose disk does not complete writes
+  is_metadata_hung bool 0- tag 10101 0- ignorable  # the broker cannot store, and so cannot apply, new metadata
 response broker_heartbeat_response versions 0-2 flexible 0- key 63
   throttle_time_ms int32 0-
   error_code int16 0-
   is_caught_up bool 0-
   is_fenced bool 0- default true
   should_shut_down bool 0-
+  hang_handled_offset int64 0- tag 10100 0- default -1 ignorable  # the controller's metadata offset, if a hang was reported
+  led_partitions []led_partition 0- tag 10101 0- ignorable  # if is_metadata_hung: the partitions that the broker still leads
+    topic_id uuid 0-
+    partition int32 0-

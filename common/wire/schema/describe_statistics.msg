@@ -68,6 +68,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       sync_latency histogram 0-
       pending_io_ms int64 0-  # The age of the oldest unfinished write or sync, or 0.
       damage_events int64 0-  # Damaged ranges found, repaired or skipped. See DescribeLogDirs.
+      is_hung bool 0- tag 0 0-  # Writes have not completed for log.dir.hang.timeout.ms.
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.
