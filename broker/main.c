@@ -3,6 +3,7 @@
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/env/audit.h"
@@ -90,6 +91,10 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
                broker_data_dir(broker));
     }
     service_notify_stopped(program->service, why);
+    if (broker_has_abandoned_jobs(broker)) {
+        log_output_close();
+        _Exit((int)code);
+    }
     os_stop(program->os, (int)code);
 }
 

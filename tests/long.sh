@@ -15,7 +15,7 @@
 #   maintenance  the console's rolling restart under traffic, and its what-if against killed nodes
 #   upgrade      a rolling upgrade from an older commit, under traffic
 #   interop      all tests with other clients and Apache Kafka, including migrations
-#   full         full disks
+#   full         full and hung disks
 #   overload     20 CPU hogs and busy disks, which must cause no failover
 #   soak         mixed load with random faults, checking for resource leaks
 #
@@ -83,6 +83,8 @@ run_sim() {
         build/release/tests/sim/sim --link-faults --servers "$servers" --seed "$SIM_FIRST" --count $((SIM_SEEDS / 100 + 11))
         record_result $? "sim --link-faults --servers $servers --seed $SIM_FIRST"
     done
+    build/release/tests/sim/sim --hung-disk --seed "$SIM_FIRST" --count $((SIM_SEEDS / 10))
+    record_result $? "sim --hung-disk --seed $SIM_FIRST --count $((SIM_SEEDS / 10))"
 }
 
 run_namespaces() {
@@ -198,6 +200,8 @@ run_full() {
     record_result $? "a full disk"
     echo "Running random disk-full scenarios, ten minutes each, seed $SIM_FIRST"
     integration disk_full_stress RUN_SECONDS=600 SEED="$SIM_FIRST"
+    echo "Freezing a node's disk"
+    integration hung_disk
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2

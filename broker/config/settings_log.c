@@ -78,6 +78,10 @@ const struct setting_def table_log[] = {
     NUMBER("log.dir.failure.timeout.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
            "Specifies how long an Apache Kafka broker tries to report a failed log directory to "
            "the controller before it shuts down. Barnabas retries indefinitely."),
+    NUMBER("log.dir.hang.timeout.ms", INT, "5000", 0, INT32_MAX, "ms", IMPLEMENTED, OURS | UNLISTED,
+           "Specifies how long one disk operation may take, while records wait to be stored, "
+           "before its log directory counts as hung. Other in-sync replicas then take over until "
+           "the disk responds. 0 disables the detection."),
     TEXT("log.dirs", LIST, NULL, IMPLEMENTED, 0,
          "A comma-separated list of the directories in which the broker stores partition logs."),
     NUMBER("log.flush.interval.messages", LONG, "1", 1, INT64_MAX, "", IMPLEMENTED, CLUSTER,

@@ -60,6 +60,11 @@ struct session {
     /* True if the broker has sent this controller a heartbeat on a connection that is still
      * open. */
     bool connected;
+    struct hang_report {
+        struct uuid *dirs;
+        int32_t dir_count;
+        bool is_metadata_hung;
+    } hang; /* the hung disks in the broker's latest heartbeat */
     /* Another process that is trying to register with this broker's id; see session_outlives(). */
     struct {
         struct uuid incarnation_id;
@@ -346,6 +351,16 @@ bool reachability_choose_leader(struct partition_change *change);
 
 void leader_rebalance_start(struct controller *controller);
 void leader_rebalance_stop(struct controller *controller);
+
+struct broker_heartbeat_request;
+/* Returns true if a broker whose metadata log hangs is to become, or remain, fenced. */
+bool hung_disks_require_fencing(const struct controller *controller,
+                                const struct image_broker *broker,
+                                const struct broker_heartbeat_request *request);
+/* Stores a heartbeat's report of hung disks, adds the resulting records, and fills in the
+ * response's private fields. */
+void hung_disks_on_heartbeat(struct controller *controller, struct session *session,
+                             struct api_call *call, struct record_list *records);
 
 /* Adds records that remove the broker from every ISR and replace it as leader. Like the next four
  * functions, it returns the number of partitions changed. `event` follows "broker N" in the log. */

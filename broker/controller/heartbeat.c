@@ -239,6 +239,8 @@ static struct session *session_start(struct controller *controller, int32_t brok
     session->controlled_shutdown_offset = -1;
     session->connected = true;
     session->contender.incarnation_id = (struct uuid){0};
+    session->hang.dir_count = 0;
+    session->hang.is_metadata_hung = false;
     ensure_expiry_scheduled(controller);
     return session;
 }
@@ -269,6 +271,7 @@ void sessions_end(struct controller *controller)
     HASH_ITER(hh, controller->sessions, session, next)
     {
         HASH_DEL(controller->sessions, session);
+        mem_free(session->hang.dirs);
         mem_free(session);
     }
 }
@@ -302,12 +305,14 @@ static enum state next_state(struct controller *controller, const struct image_b
                              const struct session *session,
                              const struct broker_heartbeat_request *request)
 {
+    bool want_fence =
+        request->want_fence || hung_disks_require_fencing(controller, broker, request);
     if (broker->fenced) {
         if (request->want_shut_down) {
             return SHUTDOWN_NOW;
         }
         bool caught_up = request->current_metadata_offset >= broker->epoch;
-        return !request->want_fence && caught_up ? UNFENCED : FENCED;
+        return !want_fence && caught_up ? UNFENCED : FENCED;
     }
     if (broker->in_controlled_shutdown) {
         bool can_shut_down =
@@ -319,7 +324,7 @@ static enum state next_state(struct controller *controller, const struct image_b
         bool immediate = request->want_fence || !image_leads_any(controller->image, broker->id);
         return immediate ? SHUTDOWN_NOW : CONTROLLED_SHUTDOWN;
     }
-    return request->want_fence ? FENCED : UNFENCED;
+    return want_fence ? FENCED : UNFENCED;
 }
 
 static void enter_state(struct controller *controller, const struct image_broker *broker,
@@ -438,8 +443,8 @@ bool broker_heartbeat_is_committed(const struct controller *controller, const st
     const struct broker_heartbeat_response *response = call->response;
     const struct image_broker *committed = image_broker(controller->committed, request->broker_id);
     return response->error_code == KAFKA_NONE && !response->is_fenced && !request->want_shut_down &&
-           request->offline_log_dirs.count <= 0 && committed != NULL && !committed->fenced &&
-           committed->epoch == request->broker_epoch;
+           request->offline_log_dirs.count <= 0 && !request->is_metadata_hung &&
+           committed != NULL && !committed->fenced && committed->epoch == request->broker_epoch;
 }
 
 void broker_heartbeat_handle(struct controller *controller, struct api_call *call,
@@ -458,6 +463,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
         return;
     }
     if (request->offline_log_dirs.count > CONTROLLER_LOG_DIRS_MAX ||
+        request->hung_log_dirs.count > CONTROLLER_LOG_DIRS_MAX ||
         request->cordoned_log_dirs.count > CONTROLLER_LOG_DIRS_MAX) {
         response->error_code = KAFKA_INVALID_REQUEST;
         return;
@@ -498,6 +504,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     if (offline > 0) {
         remove_offline_directories(controller, broker, directories, offline, records);
     }
+    hung_disks_on_heartbeat(controller, session, call, records);
     update_cordoned(controller, broker, request, records);
     response->is_caught_up = request->current_metadata_offset >= broker->epoch;
     response->is_fenced = next == FENCED || next == SHUTDOWN_NOW;

@@ -28,3 +28,8 @@ int64_t log_dir_pending_io_ms(const struct log_dir *dir)
     }
     return now_ms - start_ms;
 }
+
+int64_t log_dir_unwritten_bytes(const struct log_dir *dir)
+{
+    return dir->appends.unwritten_bytes;
+}

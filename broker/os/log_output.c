@@ -1,9 +1,9 @@
-/* Happy path: a record passes the limit on repeats and is formatted. It is written at once if
- * standard error is a regular file. A pipe, a terminal or the journal can stop reading, so their
- * messages are queued for a writer thread. That thread also writes the summaries of repeats.
+/* Happy path: a record passes the limit on repeats and is formatted. A reader can stop and a disk
+ * can hang, so the message is queued for a writer thread. That thread also writes the summaries of
+ * repeats. If standard error is a regular file, log_output_flush() waits briefly for the thread.
  *
- * A batch of audit lines is one entry of the queue, which the thread formats line by line. A large
- * batch is queued even for a regular file. Audit lines have a limit of their own (env/audit.h).
+ * A batch of audit lines is one entry of the queue, which the thread formats line by line. Nothing
+ * waits for a large batch. Audit lines have a limit of their own (env/audit.h).
  *
  * Failure modes: when the queue is full, other messages are dropped until it has drained, and a
  * warning then reports their number. So does one for audit lines whose write failed, as on a full
@@ -26,13 +26,14 @@
 #include "broker/env/audit.h"
 #include "broker/os/log_format.h"
 #include "broker/os/log_repeats.h"
-#include "broker/os/os.h"
+#include "broker/os/os_internal.h"
 #include "common/base/mem.h"
 
 enum {
     QUEUE_MAX_BYTES = 1 << 20,
     AUDIT_BACKLOG_MAX_BYTES = 16 << 20,
-    AUDIT_DIRECT_MAX_LINES = 16,
+    AUDIT_AWAITED_MAX_LINES = 16,
+    FLUSH_TIMEOUT_MS = 250,
     CLOSE_TIMEOUT_MS = 2000
 };
 
@@ -53,6 +54,9 @@ static struct {
     bool is_journal;
     bool has_journal_socket;
     bool use_queue;
+    bool is_file;
+    bool is_behind;           /* Nothing waits for the thread until the queue has drained. */
+    _Atomic bool needs_flush; /* may be read without the mutex */
     struct log_repeats repeats;
     struct message *first; /* stays in the queue while it is being written */
     struct message *last;
@@ -216,6 +220,7 @@ static void *run_writer(void *ctx)
         size_t size = message->text.size;
         write_entry(message, write_unlocked);
         output.first = message->next;
+        output.is_behind = output.is_behind && output.first != NULL;
         output.queued_bytes -= size;
         output.audit_bytes -= audit_size(message);
         free_message(message);
@@ -232,7 +237,7 @@ static void *run_writer(void *ctx)
 static bool wake_writer(void)
 {
     if (!output.has_thread) {
-        output.has_thread = pthread_create(&output.thread, NULL, run_writer, NULL) == 0;
+        output.has_thread = os_start_thread(&output.thread, "bnb-log", run_writer, NULL) == 0;
     }
     pthread_cond_broadcast(&output.changed);
     return output.has_thread;
@@ -241,10 +246,7 @@ static bool wake_writer(void)
 /* Writes or queues a message. The caller holds the mutex, here and in emit(). */
 static void submit(struct message *message)
 {
-    size_t audit_lines = message->audit.line_count;
-    bool is_queued = output.use_queue || audit_lines > AUDIT_DIRECT_MAX_LINES ||
-                     (audit_lines > 0 && output.first != NULL);
-    if (!is_queued || !wake_writer()) {
+    if (!output.use_queue || !wake_writer()) {
         write_entry(message, write_message);
         free_message(message);
         return;
@@ -253,6 +255,29 @@ static void submit(struct message *message)
     output.last = message;
     output.queued_bytes += message->text.size;
     output.audit_bytes += audit_size(message);
+    output.is_behind = output.is_behind || message->audit.line_count > AUDIT_AWAITED_MAX_LINES;
+    output.needs_flush = output.is_file;
+}
+
+/* The caller holds the mutex. */
+static void await_writer(void)
+{
+    int64_t deadline_ms = monotonic_ms() + FLUSH_TIMEOUT_MS;
+    while (output.is_file && output.first != NULL && !output.is_behind) {
+        if (!wait_for_change(deadline_ms)) {
+            output.is_behind = output.first != NULL;
+        }
+    }
+    output.needs_flush = false;
+}
+
+void log_output_flush(void)
+{
+    if (output.needs_flush) {
+        pthread_mutex_lock(&output.mutex);
+        await_writer();
+        pthread_mutex_unlock(&output.mutex);
+    }
 }
 
 static void submit_audit(struct audit_batch batch)
@@ -294,6 +319,9 @@ static void emit(void *ctx, const struct logger_record *record)
 static void on_record(void *ctx, const struct logger_record *record)
 {
     pthread_mutex_lock(&output.mutex);
+    if (output.queued_bytes >= QUEUE_MAX_BYTES / 2) {
+        await_writer();
+    }
     int64_t now_ms = monotonic_ms();
     int64_t next_summary_ms = log_repeats_expire(&output.repeats, now_ms);
     if (!output.config.limit_repeats || log_repeats_admit(&output.repeats, record, now_ms)) {
@@ -332,7 +360,8 @@ void log_output_configure(struct log_output_config config)
     struct stat st;
     pthread_mutex_lock(&output.mutex);
     output.config = config;
-    output.use_queue = fstat(STDERR_FILENO, &st) == 0 && !S_ISREG(st.st_mode);
+    output.use_queue = fstat(STDERR_FILENO, &st) == 0;
+    output.is_file = output.use_queue && S_ISREG(st.st_mode);
     pthread_mutex_unlock(&output.mutex);
 }
 

@@ -21,6 +21,9 @@ struct log_output_config {
 /* Applies `config` to later messages. From the first call on, a slow reader no longer delays the
  * threads that log, and the process must call log_output_close() before it exits. */
 void log_output_configure(struct log_output_config config);
+/* If standard error is a regular file, waits until the queued messages are in it. After 250 ms it
+ * gives up, and does not wait again until the queue has drained. */
+void log_output_flush(void);
 /* Returns the output for audit_set_output(). Its use requires a call of log_output_close(). */
 const struct audit_output *log_output_for_audit(void);
 /* Returns true if the log is plain text, which may be mixed with other output for a person. */

@@ -12,6 +12,7 @@
 
 #include "broker/env/scheduler.h"
 #include "broker/os/buf_pool.h"
+#include "broker/os/log_output.h"
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -159,6 +160,7 @@ static void on_prepare(uv_prepare_t *prepare)
         return;
     }
     run_callbacks(os);
+    log_output_flush(); /* A response then follows the messages about its request. */
     os_network_flush(os);
     set_wake(os, os->stopping || os->inline_job != NULL ? 0 : env_wait_ms(&os->env));
 }

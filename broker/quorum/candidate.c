@@ -77,9 +77,8 @@ static void on_election_lost(struct quorum *quorum)
  * can replace its first leader if that dies immediately (see "Wiped disks" in quorum.h). */
 static void on_pre_vote_majority(struct quorum *quorum, int32_t known, int32_t denied)
 {
-    if (quorum->state_file.disk_full) {
-        /* With a full disk this node cannot persist a vote for itself, so it must not become a
-         * candidate. */
+    if (quorum->state_file.disk_full || quorum->is_disk_hung) {
+        /* This node cannot persist a vote for itself, so it must not become a candidate. */
         on_election_lost(quorum);
     } else if (known == quorum->voter_count ||
                env_now_ms(quorum->env) >= quorum->candidate.unanimous_until_ms) {

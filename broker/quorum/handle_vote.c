@@ -95,9 +95,8 @@ static bool voted_for(const struct quorum *quorum, const struct vote_request_par
 
 static bool may_grant(const struct quorum *quorum, const struct vote_request_partition *candidate)
 {
-    if (candidate->pre_vote && quorum->state_file.disk_full) {
-        /* Reject the pre-vote: with a full disk, this node could not persist its vote in the
-         * election that would follow. */
+    if (candidate->pre_vote && (quorum->state_file.disk_full || quorum->is_disk_hung)) {
+        /* This node could not persist its vote in the election that would follow. */
         return false;
     }
     int32_t last_epoch = 0;

@@ -217,6 +217,24 @@ bool quorum_disk_is_full(const struct quorum *quorum)
                                             log_end(quorum->log) < log_assigned_end(quorum->log));
 }
 
+int64_t quorum_pending_write(const struct quorum *quorum)
+{
+    if (quorum->role == QUORUM_OPENING || quorum->failed ||
+        (quorum_state_is_durable(quorum) &&
+         log_durable_end(quorum->log) >= log_assigned_end(quorum->log))) {
+        return -1;
+    }
+    return log_durable_end(quorum->log) + (int64_t)quorum->state_file.durable_sequence;
+}
+
+void quorum_set_disk_hung(struct quorum *quorum, bool is_hung)
+{
+    quorum->is_disk_hung = is_hung;
+    if (is_hung && quorum->role == QUORUM_LEADER && quorum->voter_count > 1) {
+        quorum_step_down(quorum, "this node's disk hangs, so it cannot write metadata");
+    }
+}
+
 /* Extends the leader's check-quorum deadline once a majority has fetched since the last
  * extension. */
 void quorum_count_follower(struct quorum *quorum, struct quorum_peer *peer)

@@ -314,6 +314,12 @@ int64_t quorum_delivered_offset(const struct quorum *quorum);
 bool quorum_caught_up(const struct quorum *quorum);
 /* Returns true if a full disk is blocking a write to the metadata log or quorum-state. */
 bool quorum_disk_is_full(const struct quorum *quorum);
+/* Returns -1 if the metadata log and quorum-state are durable. Otherwise returns a number that
+ * changes whenever one of their writes completes. */
+int64_t quorum_pending_write(const struct quorum *quorum);
+/* While its disk hangs, a node neither leads nor takes part in pre-votes, unless it is the only
+ * voter. */
+void quorum_set_disk_hung(struct quorum *quorum, bool is_hung);
 /* Returns the metadata log, or NULL until it has been opened. */
 struct log *quorum_log(const struct quorum *quorum);
 

@@ -36,8 +36,9 @@ struct quorum {
     struct log *log;
     bool log_opening;
     bool log_ready;
-    bool failed;      /* quorum_fail() was called */
-    bool closing;     /* quorum_close() was called */
+    bool failed;  /* quorum_fail() was called */
+    bool closing; /* quorum_close() was called */
+    bool is_disk_hung;
     bool close_begun; /* outstanding work has drained and the log is being closed */
     void (*closed)(void *ctx);
     void *closed_ctx;

@@ -6,6 +6,12 @@
 
 static void follower_timed_out(struct quorum *quorum)
 {
+    if (quorum_is_waiting_for_disk(quorum) && !quorum_self_is_voter(quorum)) {
+        /* An observer cannot look for another leader before its write completes. If it forgot this
+         * one, its broker could send no heartbeats. A Kafka leader answers no pings. */
+        quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
+        return;
+    }
     logger_info(
         env_logger(quorum->env), "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
         quorum->config.node_id, quorum->election.leader_id,

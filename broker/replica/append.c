@@ -71,6 +71,10 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     if (acks == -1 && replica->isr.count < replica_min_isr(replica)) {
         return reject_append(append, KAFKA_NOT_ENOUGH_REPLICAS, NULL);
     }
+    if (hung_disk_blocks_append(replica)) {
+        return reject_append(append, KAFKA_KAFKA_STORAGE_ERROR,
+                             "the leader's disk does not respond; retry later");
+    }
     struct log_append_result result = {0};
     log_set_has_followers(replica->log, replica->replica_count > 1);
     if (append->from_coordinator) {

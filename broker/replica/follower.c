@@ -462,6 +462,11 @@ void follower_advance(struct replica *replica)
     }
 }
 
+static bool is_kept_out_of_isr(const struct replica *replica)
+{
+    return handoff_blocks_fetch(replica) || hung_disk_blocks_fetch(replica);
+}
+
 void follower_maybe_pause(struct replica *replica, int64_t now_ms)
 {
     struct following *following = replica->following;
@@ -469,7 +474,7 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
                    log_assigned_end(replica->log) >= following->leader_high_watermark;
     bool throttled = replica->throttled_follower && !in_sync &&
                      throttle_exceeded(&replica->manager->follower_throttle, now_ms);
-    if (following->retry_at_ms <= now_ms && (throttled || handoff_blocks_fetch(replica))) {
+    if (following->retry_at_ms <= now_ms && (throttled || is_kept_out_of_isr(replica))) {
         following->retry_at_ms = now_ms + PAUSE_MS;
     }
 }
@@ -479,7 +484,7 @@ bool follower_ready(const struct replica *replica, int64_t now_ms)
     const struct following *following = replica->following;
     return following->probe == NULL && writes_finished(replica) &&
            following->retry_at_ms <= now_ms && !log_failed(replica->log) &&
-           !handoff_blocks_fetch(replica);
+           !is_kept_out_of_isr(replica);
 }
 
 void follower_start(struct replica *replica, int32_t source)

@@ -191,6 +191,8 @@ struct replica_manager {
     struct replica_throttle leader_throttle;
     struct replica_throttle follower_throttle;
     struct isolation isolation;
+    uint64_t hung_dirs; /* See replicas_set_hung_dirs(). */
+    uint64_t unreliable_dirs;
     int opening;
     /* Replicas that wait for a deleted partition to free their directory name, keyed by that
      * name. */
@@ -317,6 +319,12 @@ bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms);
 void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_partitions *out);
 bool throttle_list_has(const struct throttled_partitions *list, int32_t partition);
 void throttle_load_rates(struct replica_manager *manager);
+
+/* Returns true if the replica's disk hangs and has too many bytes queued. */
+bool hung_disk_blocks_append(const struct replica *replica);
+/* Returns true if the follower must stay out of the ISR because its disk hangs or hung recently. A
+ * follower that the ISR needs for min.insync.replicas is not held back. */
+bool hung_disk_blocks_fetch(const struct replica *replica);
 
 void isolation_init(struct replica_manager *manager);
 /* Returns true if this leader has lost contact with the controller and all in-sync followers, so it

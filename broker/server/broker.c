@@ -6,6 +6,7 @@
 #include "broker/security/jwks_cache.h"
 #include "broker/log/batch_cache.h"
 #include "broker/server/network_offload.h"
+#include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/quorum_client.h"
 #include "broker/server/replica_client.h"
@@ -103,6 +104,7 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     env->counters = counters_new(broker->image,
                                  settings_string(settings->values, "metrics.listener")[0] != '\0');
     broker->api.statistics.started_ms = env_now_ms(env);
+    hung_disks_start(broker);
     node_schedule_step(broker, node_start_dirs);
     return broker;
 }
@@ -135,6 +137,7 @@ void broker_free(struct broker *broker)
     request_memory_free(broker->request_memory);
     client_backlog_free(broker);
     node_cancel_tasks(broker);
+    hung_disks_free(broker);
     node_publication_free(broker);
     if (broker->groups != NULL) {
         transactions_free(broker->transactions);
@@ -176,6 +179,11 @@ void broker_free(struct broker *broker)
     node_format_free(broker);
     memory_budget_close(broker->env);
     mem_free(broker);
+}
+
+bool broker_has_abandoned_jobs(const struct broker *broker)
+{
+    return broker->has_abandoned_jobs;
 }
 
 const char *broker_cluster_id(const struct broker *broker)

@@ -34,8 +34,8 @@ struct broker_callbacks {
     /* Called when the node starts serving clients. broker_host() and broker_port() are then
      * valid. */
     void (*ready)(void *ctx, struct broker *broker);
-    /* Called when all work has ended and broker_free() is safe. `why` is "" after a clean
-     * shutdown. */
+    /* Called when all work has ended and broker_free() is safe, unless broker_has_abandoned_jobs().
+     * `why` is "" after a clean shutdown. */
     void (*stopped)(void *ctx, struct broker *broker, enum broker_exit code, const char *why);
     void *ctx;
 };
@@ -75,6 +75,9 @@ void broker_reload_certificates(struct broker *broker);
 /* Checks the TLS settings and files without starting a node. Blocks while it reads the files. */
 enum err broker_check_certificates(struct env *env, const struct broker_settings *settings,
                                    struct err_text *text);
+/* Returns true if the node stopped while a hung disk was blocking jobs. These still use the node's
+ * memory, so the process must exit without freeing it. */
+bool broker_has_abandoned_jobs(const struct broker *broker);
 /* Frees memory without writing to disk. Call after `stopped`, or to simulate a crash. */
 void broker_free(struct broker *broker);
 

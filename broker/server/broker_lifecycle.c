@@ -18,6 +18,7 @@
  * leaderships and the other brokers have seen the change. If several nodes stop together, the
  * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
  * response, or after SHUTDOWN_MAX_MS in total. */
+#include "broker/server/hung_disks.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/status.h"
@@ -35,15 +36,13 @@ enum {
     SHUTDOWN_MAX_MS = 30000
 };
 
-static void send_heartbeat(struct broker *broker);
-
 static void on_timer(struct env_timer *timer)
 {
     struct broker *broker = CONTAINER_OF(timer, struct broker, registration.timer);
     if (broker->registration.phase == REGISTRATION_NONE) {
         node_register(broker);
     } else {
-        send_heartbeat(broker);
+        node_send_heartbeat(broker);
     }
 }
 
@@ -220,7 +219,7 @@ void node_register(struct broker *broker)
     /* If the broker is already registered, send a heartbeat now. The controller detects a broker
      * crash by the closing of its heartbeat connection, so a newly elected controller needs that
      * connection early. */
-    send_heartbeat(broker);
+    node_send_heartbeat(broker);
     if (self->phase != REGISTRATION_NONE || broker->phase >= BROKER_STOPPING) {
         return;
     }
@@ -346,6 +345,9 @@ static void on_heartbeat(struct api_call *call)
     int16_t error = response->error_code;
     bool should_shut_down = response->should_shut_down;
     bool fenced = response->is_fenced;
+    if (error == KAFKA_NONE) {
+        hung_disks_on_response(broker, call->request, response);
+    }
     arena_free(&self->arena);
     self->heartbeat_in_flight = false;
     bool replaced = error == KAFKA_STALE_BROKER_EPOCH || error == KAFKA_BROKER_ID_NOT_REGISTERED;
@@ -382,7 +384,7 @@ static void on_heartbeat(struct api_call *call)
         wait_for_controller(broker);
         arm_timer(broker, SHUTDOWN_RETRY_MS);
     } else if (self->heartbeat_outdated) {
-        send_heartbeat(broker);
+        node_send_heartbeat(broker);
     } else {
         arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
     }
@@ -459,7 +461,7 @@ static bool is_metadata_stalled(struct broker *broker)
     return now - self->stalled_since_ms >= session_ms;
 }
 
-static void send_heartbeat(struct broker *broker)
+void node_send_heartbeat(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     /* Send no heartbeats once the node is stopping. This function can still be called while the
@@ -491,6 +493,7 @@ static void send_heartbeat(struct broker *broker)
     self->metadata_stalled = is_metadata_stalled(broker);
     request->want_fence = opening || self->metadata_stalled;
     request->want_shut_down = self->shutting_down;
+    hung_disks_fill_heartbeat(broker, request);
     node_controller_request(broker, &self->call, &self->arena, WIRE_BROKER_HEARTBEAT, request,
                             on_heartbeat);
 }
@@ -504,7 +507,7 @@ static void acknowledge_peer_shutdown(struct broker *broker)
     bool changed = others.shutting_down > 0 && others.shutdown_epochs != self->peer_shutdown_epochs;
     self->peer_shutdown_epochs = others.shutdown_epochs;
     if (changed && self->phase == REGISTRATION_LIVE) {
-        send_heartbeat(broker);
+        node_send_heartbeat(broker);
     }
 }
 
@@ -529,7 +532,7 @@ void node_registration_image_changed(struct broker *broker)
         node_write_durability_markers(broker);
         self->replicas_opened = replicas_logs_opened(broker->replicas);
         self->opening_since_ms = env_now_ms(broker->env);
-        send_heartbeat(broker);
+        node_send_heartbeat(broker);
         node_assign_directories(broker);
     }
     if (self->phase == REGISTRATION_FENCED && !registered->fenced) {
@@ -539,7 +542,7 @@ void node_registration_image_changed(struct broker *broker)
         logger_line(env_logger(broker->env),
                     node_warning_level(broker, &broker->fenced_warning, KAFKA_NONE),
                     "broker %d was fenced by the controller", broker->node_id);
-        send_heartbeat(broker);
+        node_send_heartbeat(broker);
     }
     acknowledge_peer_shutdown(broker);
     /* If this is the last unfenced broker, end controlled shutdown now. The quorum may have lost
@@ -556,7 +559,7 @@ void node_on_replicas_opened(struct broker *broker)
     if (!broker->registration.replicas_opened) {
         broker->registration.replicas_opened = true;
         node_log_load_summary(broker);
-        send_heartbeat(broker);
+        node_send_heartbeat(broker);
     }
 }
 
@@ -567,13 +570,13 @@ void node_report_failed_dirs(struct broker *broker)
         failed += log_dir_failed(broker->dirs[i]);
     }
     if (failed > broker->registration.reported_failed_dirs) {
-        send_heartbeat(broker);
+        node_send_heartbeat(broker);
     }
 }
 
 void node_report_unreachable_brokers(void *broker)
 {
-    send_heartbeat(broker);
+    node_send_heartbeat(broker);
 }
 
 void node_report_cordoned_dirs(struct broker *broker)
@@ -582,7 +585,7 @@ void node_report_cordoned_dirs(struct broker *broker)
     if (registered != NULL &&
         (registered->cordoned_log_dir_count > 0 ||
          settings_list(broker->settings->values, "cordoned.log.dirs").count > 0)) {
-        send_heartbeat(broker);
+        node_send_heartbeat(broker);
     }
 }
 
@@ -595,7 +598,7 @@ bool node_begin_controlled_shutdown(struct broker *broker)
     self->shutting_down = true;
     self->shutdown_deadline_ms = env_now_ms(broker->env) + SHUTDOWN_MAX_MS;
     wait_for_controller(broker);
-    send_heartbeat(broker);
+    node_send_heartbeat(broker);
     return true;
 }
 

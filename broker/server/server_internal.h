@@ -306,6 +306,7 @@ struct broker {
     struct replica_manager *replicas;
     struct groups *groups;
     struct transactions *transactions;
+    struct hung_disks *hung_disks;
     struct registration registration;
     struct controller_registration controller_registration;
     struct assignments assignments;
@@ -319,6 +320,7 @@ struct broker {
     struct env_post step; /* Runs `next_step`, the next stage of startup or shutdown. */
     void (*next_step)(struct broker *broker);
     enum broker_exit exit_code;
+    bool has_abandoned_jobs;
     char why[1024];
 };
 
@@ -363,6 +365,8 @@ const char *node_format_add_scram(struct env *env, const char *argument,
 
 /* Begins shutdown. The phase must already be BROKER_STOPPING. */
 void node_stop_begin(struct broker *broker);
+/* Ends a shutdown whose disk jobs do not return, by calling the `stopped` callback now. */
+void node_abandon_shutdown(struct broker *broker);
 /* Cancels the probes and the requests to other nodes. May be called more than once. */
 void node_cancel_tasks(struct broker *broker);
 /* Closes the log directories, after waiting for any that are being opened or formatted. */
@@ -429,6 +433,9 @@ void node_register(struct broker *broker);
 void node_start_registration_timeout(struct broker *broker);
 void node_registration_image_changed(struct broker *broker);
 void node_on_replicas_opened(struct broker *broker);
+/* Sends a heartbeat now, or after the one in flight. Does nothing unless the broker is registered.
+ */
+void node_send_heartbeat(struct broker *broker);
 /* Sends a heartbeat immediately if a log directory has failed since the last heartbeat. */
 void node_report_failed_dirs(struct broker *broker);
 /* Sends a heartbeat at once after a config change, if any log directory is or was cordoned. */

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "broker/log/load_progress.h"
+#include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 
 enum { MIB = 1 << 20 };
@@ -76,7 +77,7 @@ static const char *describe_outage(const struct broker *broker)
     if (registered == NULL || broker->registration.phase == REGISTRATION_LOST) {
         return "no longer registered with the controller; see the log";
     }
-    if (broker->registration.metadata_stalled) {
+    if (broker->registration.metadata_stalled || hung_disks_has_metadata(broker)) {
         return "unable to store new metadata; see the log";
     }
     return registered->fenced ? "fenced by the controller" : NULL;
@@ -90,6 +91,9 @@ static const char *describe_running(const struct broker *broker)
     for (int i = 0; i < broker->all_dir_count; i++) {
         if (log_dir_failed(broker->dirs[i])) {
             return "serving; a log directory is offline";
+        }
+        if (hung_disks_has_dir(broker, i)) {
+            return "serving; a log directory is hung";
         }
         if (log_dir_full(broker->dirs[i])) {
             return "serving; a log directory is full";

@@ -146,6 +146,13 @@ groups:
           summary: "The scrubber of {{ $labels.path }} on {{ $labels.instance }} makes no progress."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasscrubstalled
 
+      - alert: BarnabasDiskHung
+        expr: max_over_time(barnabas_log_dir_hung[5m]) > 0 or barnabas_log_dir_stall_seconds > 60
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.path }} on {{ $labels.instance }} has stopped responding."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskhung
+
       - alert: BarnabasDiskSpaceLow
         expr: barnabas_log_dir_free_bytes / barnabas_log_dir_size_bytes < 0.1
         for: 5m

@@ -54,6 +54,7 @@ struct broker_status {
     int64_t mean_us[LATENCY_KINDS];
     int64_t p99_us[LATENCY_KINDS]; /* The upper bound of a histogram bucket. */
     const char *full_dir;          /* A log directory that rejects writes, or NULL. */
+    const char *hung_dir;          /* A log directory whose disk does not respond, or NULL. */
     struct slowness slowness[SLOWNESS_KINDS];
     const char *slow_dir;   /* The log directory behind slowness[SLOW_DISK], or NULL. */
     const char *slow_topic; /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */

@@ -23,6 +23,7 @@ enum fault {
     DOWN,
     UNRESPONSIVE,
     DIR_FAILED,
+    DISK_HUNG,
     DISK_FULL,
     SLOW,
     DISK_SLOW,
@@ -48,6 +49,8 @@ static const struct {
                       "check the process, the network and advertised.listeners"},
     [DIR_FAILED] = {MODEL_REASON_DIR_FAILED, "has a failed log directory",
                     "have failed log directories", "repair the disk, then restart the broker"},
+    [DISK_HUNG] = {MODEL_REASON_SLOW_DISK, "has a hung disk", "have hung disks",
+                   "check the disk and the kernel log; the replicas return when it responds"},
     [DISK_FULL] = {MODEL_REASON_DISK_FULL, "has a full disk", "have full disks",
                    "free space, lower retention or move replicas"},
     [SLOW] = {MODEL_REASON_SLOW_BROKER, "answers in", "answer in up to",
@@ -97,6 +100,7 @@ static enum fault fault_of(const struct model_broker *b)
     }
     return b->unresponsive_since_ms != 0                  ? UNRESPONSIVE
            : find_dir(b, MODEL_REASON_DIR_FAILED) != NULL ? DIR_FAILED
+           : broker_status_of(b)->hung_dir != NULL        ? DISK_HUNG
            : broker_full_dir(b) != NULL                   ? DISK_FULL
            : broker_is_slow(b, SLOW_RESPONSES)            ? SLOW
            : broker_is_slow(b, SLOW_DISK)                 ? DISK_SLOW
@@ -224,6 +228,10 @@ static void add_disk_state(const struct model *m, const struct model_broker *b, 
     }
     if (fault == DIR_FAILED && failed != NULL) {
         text_add(c->symptoms, "%s%s is offline", separator(c->symptoms), failed->path);
+    }
+    if (broker_status_of(b)->hung_dir != NULL) {
+        text_add(c->symptoms, "%s%s %s", separator(c->symptoms), broker_status_of(b)->hung_dir,
+                 fault == DISK_HUNG ? "does not respond" : "was hung when last seen");
     }
     if (full != NULL) {
         text_add(c->symptoms, "%sno space in %s", separator(c->symptoms), full);

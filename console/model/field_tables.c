@@ -120,6 +120,7 @@ struct field_table broker_status_fields = TABLE(
     {14, AT(slow_dir), FIELD_TEXT, HASHED("dir")},
     {15, AT(slow_topic), FIELD_TEXT, TOPIC},
     {16, AT(slow_partition), FIELD_NUMBER},
+    {17, AT(hung_dir), FIELD_TEXT, HASHED("dir")},
     {0, AT(fastest_us), FIELD_NUMBER, INT64_MAX},
     {0, AT(behind_ms), FIELD_TIME},
     {0, AT(counters), FIELD_OPTIONAL, .of = &counter_fields},

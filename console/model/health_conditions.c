@@ -70,7 +70,7 @@ static bool is_slow(const struct model_broker *b)
 
 static bool has_slow_disk(const struct model_broker *b)
 {
-    return broker_is_slow(b, SLOW_DISK);
+    return broker_is_slow(b, SLOW_DISK) || (b->alive && broker_status_of(b)->hung_dir != NULL);
 }
 
 static bool is_slow_follower(const struct model_broker *b)

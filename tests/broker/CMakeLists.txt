@@ -24,6 +24,7 @@ unit_test(test_dir_assignments SOURCES test_dir_assignments.c fake_voters.c sing
 unit_test(test_replica_corruption SOURCES test_replica_corruption.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_offline_dirs SOURCES test_offline_dirs.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_full_disks SOURCES test_full_disks.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_hung_disks SOURCES test_hung_disks.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_metadata_disk_full SOURCES test_metadata_disk_full.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_corrupt_startup_files SOURCES test_corrupt_startup_files.c single_broker_fixture.c ../unit/log/dir_save_restore.c USES server simenv)
 unit_test(test_request_memory SOURCES test_request_memory.c single_broker_fixture.c USES server simenv)

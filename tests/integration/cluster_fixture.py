@@ -100,6 +100,7 @@ class Broker:
         self.root = tempfile.mkdtemp(prefix='barnabas-test.')
         self.data = data_dir or os.path.join(self.root, 'data')
         self.more_dirs = []  # Log directories in addition to `data`.
+        self.log_dir = self.root  # The directory for the log messages.
         self.port = free_ports(1)[0]
         self.address = '127.0.0.1:%d' % self.port
         self.settings = (['num.network.threads=' + NETWORK_THREADS, ALWAYS_OFFLOAD] if NETWORK_THREADS else []) + list(settings)
@@ -117,7 +118,7 @@ class Broker:
     def start(self, wait=True):
         self.starts += 1
         self.out_path = os.path.join(self.root, 'out.%d' % self.starts)
-        self.log_path = os.path.join(self.root, 'log.%d' % self.starts)
+        self.log_path = os.path.join(self.log_dir, 'log.%d' % self.starts)
         with open(self.out_path, 'w') as out, open(self.log_path, 'w') as log:
             self.process = subprocess.Popen(self.arguments(), stdout=out, stderr=log, stdin=subprocess.DEVNULL)
         if wait:

@@ -91,6 +91,14 @@ class DiskImage:
             run('umount', self.path)
             self.is_mounted = False
 
+    @contextlib.contextmanager
+    def frozen(self):
+        """Blocks all changes to the file system. A blocked process cannot be killed, so a helper thaws it even if this one dies."""
+        assert self.is_mounted and os.path.ismount(self.path), 'this would freeze the parent file system'
+        with subprocess.Popen(['sh', '-c', 'read _; fsfreeze --unfreeze "$0"', self.path], stdin=subprocess.PIPE, start_new_session=True):
+            run('fsfreeze', '--freeze', self.path)
+            yield
+
     def cut_power(self):
         """Stops all writes to the device, without flushing data or the file system's log. Later I/O fails with EIO.
 

@@ -182,6 +182,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try reassignment python3 -B $HERE/reassignment.py
     [ -z "$HAVE_JAVA" ] || try voter-changes python3 -B $HERE/voter_changes.py
     [ -z "$HAVE_JAVA" ] || try replication-throttle python3 -B $HERE/replication_throttle.py
+    [ -z "$HAVE_JAVA" ] || try hung-disk python3 -B $HERE/hung_disk_in_mixed_cluster.py
     [ -z "$HAVE_JAVA" ] || [ ! -x "$CACHE/python/bin/python" ] || try log-dir-moves "$CACHE/python/bin/python" -B $HERE/log_dir_moves.py
     [ ! -x "$CACHE/python/bin/python" ] || clients+=(python)
     [ ! -x "$CACHE/go/bin/failover_client" ] || clients+=(go)

@@ -12,6 +12,7 @@ program(sim
     workloads/preferred_election.c workloads/reassignment.c workloads/min_isr.c
     workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c
     workloads/group_member.c workloads/coordinator_lister.c workloads/log_dir_move.c checkers/full_follower.c
+    checkers/hung_disk.c
     faults/metadata_damage.c faults/epoch_jumps.c checkers/quorum_memory.c checkers/statistics.c
   USES metadata_inspect server config client simenv wire env base)
 
@@ -22,6 +23,7 @@ add_test(NAME sim_seeds COMMAND sim --seed 16 --count 35)
 add_test(NAME sim_quorum COMMAND sim --quorum --seed 51 --count 200)
 add_test(NAME sim_full_follower COMMAND sim --full-follower --servers 3 --seed 1 --count 3)
 add_test(NAME sim_link_faults COMMAND sim --link-faults --servers 3 --seed 0 --count 2)
+add_test(NAME sim_hung_disk COMMAND sim --hung-disk --servers 3 --seed 1 --count 2)
 add_test(NAME sim_restores COMMAND sim --restores --servers 4 --seed 7 --count 5)
-set_tests_properties(sim_short sim_restores sim_link_faults sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
+set_tests_properties(sim_short sim_restores sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)
 set_tests_properties(sim_seeds sim_quorum PROPERTIES TIMEOUT 900 LABELS slow COST 100)

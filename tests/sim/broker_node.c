@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/workloads/transactions.h"
@@ -166,8 +167,12 @@ void server_configure(struct server *server, const char *voters)
     server->settings = broker_settings_new();
     set_number(server, "node.id", server->id);
     set(server, "log.dirs",
-        run->dir_moves || random_chance(run, 25) ? SERVER_METADATA_DIR ",/data/b"
-                                                 : SERVER_METADATA_DIR);
+        run->dir_moves || run->hung_disk || random_chance(run, 25) ? SERVER_METADATA_DIR ",/data/b"
+                                                                   : SERVER_METADATA_DIR);
+    if (!run->hung_disk && run->seed % 4 != 0) {
+        /* Ordinary disk stalls then count as hangs, and overlap with other faults. */
+        set_number(server, "log.dir.hang.timeout.ms", 400 * (int64_t)(run->seed % 4));
+    }
     if (run->dir_moves && random_chance(run, 60)) {
         /* Slow moves overlap with more truncations and faults. */
         set_number(server, "replica.alter.log.dirs.io.max.bytes.per.second",
@@ -335,6 +340,15 @@ void server_start(struct server *server)
         return;
     }
     server->broker = broker_start(sim_node_env(server->node), server->settings, &callbacks);
+}
+
+struct replica *server_find_replica(const struct server *server, const char *topic, int32_t index)
+{
+    const struct image_topic *known =
+        server->ready ? image_topic_by_name(server->broker->image, topic) : NULL;
+    struct replica *replica =
+        known != NULL ? replicas_find(server->broker->replicas, &known->id, index) : NULL;
+    return replica != NULL && replica_log(replica) != NULL ? replica : NULL;
 }
 
 void server_wipe(struct server *server)

@@ -23,6 +23,7 @@ struct arguments {
     bool dir_moves;
     bool full_follower;
     bool link_faults;
+    bool hung_disk;
     bool restores;
     bool epoch_jumps;
     bool stop;
@@ -80,6 +81,7 @@ static int usage(void)
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
+          "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
           "  --stop         stop at the first failing seed\n",
@@ -122,6 +124,10 @@ static bool parse(int argc, char **argv, struct arguments *a)
         }
         if (strcmp(argv[i], "--full-follower") == 0) {
             a->full_follower = true;
+            continue;
+        }
+        if (strcmp(argv[i], "--hung-disk") == 0) {
+            a->hung_disk = true;
             continue;
         }
         if (strcmp(argv[i], "--transactions") == 0) {
@@ -205,6 +211,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.dir_moves = a->dir_moves;
     options.full_follower = a->full_follower;
     options.link_faults = a->link_faults;
+    options.hung_disk = a->hung_disk;
     snprintf(abort_message, sizeof abort_message, "seed %llu FAILED: the simulator aborted\n",
              (unsigned long long)seed);
     simulation_run(&options, stats, &result);

@@ -131,11 +131,12 @@ static void choose_config(struct simulation *run)
 {
     struct cluster_config *config = &run->config;
     config->election_ms = 200 + random_below(run, 800);
-    config->quorum_fetch_ms = random_chance(run, 25) ? 0 : 2 * config->election_ms;
-    config->session_ms = 1000 + random_below(run, 4000);
+    config->quorum_fetch_ms =
+        run->hung_disk || random_chance(run, 25) ? 0 : 2 * config->election_ms;
+    config->session_ms = run->hung_disk ? 9000 : 1000 + random_below(run, 4000);
     bool has_pings = config->session_ms > 2000 && random_chance(run, 75);
     config->unresponsive_ms = has_pings ? 1000 + random_below(run, 500) : 0;
-    config->lag_ms = run->full_follower ? 30000 : 1000 + random_below(run, 5000);
+    config->lag_ms = run->full_follower || run->hung_disk ? 30000 : 1000 + random_below(run, 5000);
     config->min_insync = random_chance(run, 75) ? 2 : 1;
     if (run->full_follower && run->seed % 4 == 0) {
         /* The high watermark then stops at the full follower, so it appears to be caught up. */
@@ -165,7 +166,7 @@ static void make_servers(struct simulation *run, const struct simulation_options
     bool dedicated = run->broker_count < run->server_count;
     int voters_count = run->server_count == 5 && random_chance(run, 50) ? 3 : run->server_count;
     run->restoring = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
-                     !options->link_faults &&
+                     !options->link_faults && !options->hung_disk &&
                      (options->restores || options->seed % RESTORES_EVERY_SEEDS == 0);
     choose_config(run);
     run->config.min_insync = run->replicas == 1 ? 1 : run->config.min_insync;
@@ -234,14 +235,16 @@ static void make_actors(struct simulation *run)
     if (run->server_count > 1) {
         add(run, preferred_election_new(run));
     }
-    if (run->broker_count > 1 && random_chance(run, 60)) {
+    /* These workloads change ISRs, which the checker of hung disks could not tell apart. */
+    bool changes_isrs = run->broker_count > 1 && !run->hung_disk;
+    if (changes_isrs && random_chance(run, 60)) {
         run->reassigns = true;
         add(run, reassignment_workload_new(run));
     }
-    if (run->broker_count > 1 && random_chance(run, 40)) {
+    if (changes_isrs && random_chance(run, 40)) {
         add(run, min_isr_workload_new(run));
     }
-    if (run->broker_count > 1 && random_chance(run, 50)) {
+    if (changes_isrs && random_chance(run, 50)) {
         add(run, unclean_election_new(run));
     }
     if (run->dir_moves) {
@@ -269,8 +272,9 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->blackouts = options->blackouts;
     run->full_follower = options->full_follower;
     run->link_faults = options->link_faults;
-    run->dir_moves =
-        !options->quorum && (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
+    run->hung_disk = options->hung_disk;
+    run->dir_moves = !options->quorum && !options->hung_disk &&
+                     (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->epoch_jumps =
         options->epoch_jumps || (options->quorum && options->seed % EPOCH_JUMPS_EVERY_SEEDS == 0);
     run->sim = sim_new(&sim);
@@ -409,6 +413,8 @@ static void run_phases(struct simulation *run)
         full_follower_run(run, check_invariants);
     } else if (run->link_faults) {
         link_faults_run(run, check_invariants);
+    } else if (run->hung_disk) {
+        hung_disk_run(run, check_invariants);
     } else {
         faults_begin(run);
         if (run->restoring) {

@@ -87,6 +87,8 @@ void server_stop(struct server *server);
 void server_wipe(struct server *server);
 void server_free(struct server *server);
 struct replica;
+/* Returns the server's replica of the partition, or NULL unless it is online. */
+struct replica *server_find_replica(const struct server *server, const char *topic, int32_t index);
 /* Returns the log directory that has the replica's files. At the end of a move, the files are
  * renamed shortly before the broker updates replica_dir(). */
 const char *server_replica_dir(const struct server *server, const struct replica *replica);
@@ -214,6 +216,7 @@ struct simulation {
     bool dir_moves;     /* Every broker has two log directories, and replicas move between them. */
     bool full_follower; /* The only fault is one full disk. */
     bool link_faults;   /* The only fault is one of checkers/link_faults.c. */
+    bool hung_disk;     /* The only fault is a hung or slow disk. */
     bool restoring;     /* Brokers are restored from old copies of their disks. */
     bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
     struct restores *restores;
@@ -271,6 +274,7 @@ struct simulation_options {
     bool transactions;                         /* Run transactions with every seed. */
     bool dir_moves;                            /* Move replicas with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
+    bool hung_disk;                            /* The only fault is a hung or slow disk. */
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */
@@ -301,6 +305,8 @@ bool phase_report(const struct run_stats *t);
 
 /* Runs the fault phase of --full-follower, and calls `check_invariants` after every event. */
 void full_follower_run(struct simulation *run, bool (*check_invariants)(void *run));
+/* Does the same for --hung-disk. */
+void hung_disk_run(struct simulation *run, bool (*check_invariants)(void *run));
 
 void faults_begin(struct simulation *run);
 /* With some probability, schedules a power failure within the next few milliseconds. Workloads call
@@ -315,6 +321,8 @@ void faults_end(struct simulation *run);
 /* Fills the server's disk for a while or schedules an I/O error. An offline log directory stays
  * offline until the simulated operator restarts the server. */
 void faults_disk(struct simulation *run, struct server *server, enum fault fault);
+/* Returns an operation mask for sim_disk_hang: a frozen file system, or a device that hangs. */
+unsigned faults_choose_hung_operations(struct simulation *run);
 /* Call before restarting a server. Stops injecting I/O errors into its disk, except in a random
  * minority of restarts. */
 void faults_disk_on_start(struct server *server);

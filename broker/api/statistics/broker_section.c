@@ -6,6 +6,7 @@
 #include "broker/log/damage.h"
 #include "broker/log/dir_statistics.h"
 #include "broker/metrics/counters.h"
+#include "broker/replica/hung_disks.h"
 #include "common/base/version.h"
 
 enum { PROBE_INTERVAL_MS = 100, PROBE_LIFETIME_MS = 300000, STALL_MIN_MS = 100 };
@@ -109,6 +110,7 @@ static void fill_log_dir(struct request *request, const struct log_dir *dir,
     out->error_code = log_dir_failed(dir) ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE;
     log_dir_space(dir, &out->usable_bytes, &out->total_bytes);
     out->is_full = log_dir_full(dir);
+    out->is_hung = replicas_dir_is_hung(request->api->replicas, dir);
     out->is_cordoned = cordoned_dirs_contain(request->api->settings, log_dir_path(dir));
     out->sync_latency = copy_histogram(request, log_dir_sync_durations(dir));
     out->pending_io_ms = log_dir_pending_io_ms(dir);

@@ -2,6 +2,7 @@
 #include "broker/log/dir_statistics.h"
 #include "broker/log/batch_cache.h"
 #include "broker/memory/budget.h"
+#include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/server/status.h"
 #include "common/base/version.h"
@@ -146,9 +147,12 @@ static void add_log_dirs(const struct broker *broker, struct samples *out)
         }
         scrape_add_dir_integrity(out, broker->dirs[i]);
         add_journal(broker->dirs[i], out);
+        const struct labels *labels =
+            samples_label(out, NULL, "path", log_dir_path(broker->dirs[i]));
+        samples_add_real(out, METRIC_DIR_STALL, labels,
+                         (double)hung_disks_stall_ms(broker, i) / 1000);
+        samples_add(out, METRIC_DIR_HUNG, labels, hung_disks_has_dir(broker, i));
         if (total_bytes >= 0) {
-            const struct labels *labels =
-                samples_label(out, NULL, "path", log_dir_path(broker->dirs[i]));
             samples_add(out, METRIC_DIR_FREE, labels, free_bytes);
             samples_add(out, METRIC_DIR_SIZE, labels, total_bytes);
         }

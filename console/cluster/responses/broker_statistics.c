@@ -111,13 +111,17 @@ static void measure_syncs(struct model *draft, struct model_broker *b,
     }
 }
 
-static void find_full_dir(struct model *draft, struct model_broker *b,
-                          const struct describe_statistics_response_broker *from)
+static void find_blocked_dirs(struct model *draft, struct model_broker *b,
+                              const struct describe_statistics_response_broker *from)
 {
     struct broker_status *s = broker_status_set(draft, b);
     s->full_dir = NULL;
+    s->hung_dir = NULL;
     for (int32_t i = 0; i < MIN(from->log_dirs.count, BROKER_MAX_DIRS); i++) {
         const struct describe_statistics_response_log_dir *d = &from->log_dirs.items[i];
+        if (d->is_hung && s->hung_dir == NULL) {
+            s->hung_dir = wire_str_dup(&draft->arena, d->path);
+        }
         if (d->is_full && s->full_dir == NULL) {
             s->full_dir = wire_str_dup(&draft->arena, d->path);
         }
@@ -155,7 +159,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     }
     s->read_ms = now_ms;
     read_identity(draft, s, r->broker);
-    find_full_dir(draft, b, r->broker);
+    find_blocked_dirs(draft, b, r->broker);
     compare_samples(s, r->broker, &s->counters->oldest, &sample);
     measure_syncs(draft, b, r, now_ms);
 }

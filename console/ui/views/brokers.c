@@ -245,7 +245,8 @@ static bool has_problem(const struct row *row)
         }
     }
     return !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0 || b->idle ||
-           broker_full_dir(b) != NULL || broker_status_of(b)->restart_count > 0;
+           broker_full_dir(b) != NULL || broker_status_of(b)->hung_dir != NULL ||
+           broker_status_of(b)->restart_count > 0;
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)

@@ -7,6 +7,7 @@ client's topic. The fault lasts until all partitions have been served for SETTLE
 import argparse
 import collections
 import contextlib
+import functools
 import os
 import signal
 import statistics
@@ -17,6 +18,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'
 os.environ.setdefault('NETWORK', 'build/release/tests/integration/network_fault_injector')
 
 import cluster_fixture  # noqa: E402
+import disk_image_fixture  # noqa: E402
 import netns_cluster_fixture  # noqa: E402
 from kafka_client import Conn  # noqa: E402
 from light_traffic import Traffic  # noqa: E402
@@ -96,6 +98,22 @@ def half_open(noticed_by):
     return inject
 
 
+@contextlib.contextmanager
+def own_disks(cluster, holds_metadata):
+    """Gives each node an ext4 image for its partitions and its log messages, and optionally for its metadata log."""
+    with contextlib.ExitStack() as images:
+        for broker in cluster.brokers:
+            broker.disk = images.enter_context(disk_image_fixture.DiskImage('ext4'))
+            if not holds_metadata:
+                broker.settings.append('metadata.log.dir=' + broker.data)
+            broker.data, broker.log_dir = broker.disk.path + '/data', broker.disk.path
+        yield
+
+
+def hang_disk(cluster, victim):
+    return victim.disk.frozen()
+
+
 # inject(cluster, victim) is a context manager that holds the fault. It undoes only what would keep the nodes from being killed.
 # prepare(cluster) is a context manager that is entered before the nodes start, and left after they have been killed.
 Fault = collections.namedtuple('Fault', 'description target_s inject prepare', defaults=[contextlib.nullcontext])
@@ -110,6 +128,8 @@ FAULTS = {
     'half-open-leader': Fault('a fetch connection ends, and only the leader notices', 3, half_open('leader')),
     'half-open-follower': Fault('a fetch connection ends, and only the follower notices', 3, half_open('follower')),
     'half-open': Fault('a fetch connection ends, and neither side notices', 3, half_open(None)),
+    'disk-hung': Fault('its only disk hangs', 10, hang_disk, functools.partial(own_disks, holds_metadata=True)),
+    'data-disk-hung': Fault('its data disk hangs', 10, hang_disk, functools.partial(own_disks, holds_metadata=False)),
 }
 
 

@@ -21,24 +21,15 @@ struct full_follower_checker {
     struct follower_history parts[PARTS_MAX];
 };
 
-static struct replica *find_replica(const struct server *server, const char *name, int32_t index)
-{
-    const struct image_topic *topic =
-        server->ready ? image_topic_by_name(server->broker->image, name) : NULL;
-    struct replica *replica =
-        topic != NULL ? replicas_find(server->broker->replicas, &topic->id, index) : NULL;
-    return replica != NULL && replica_log(replica) != NULL ? replica : NULL;
-}
-
 static void check_partition(struct full_follower_checker *c, int part)
 {
     int32_t index = 0;
     const char *name = simulation_topic_of(c->run, part, &index)->name;
     struct follower_history *history = &c->parts[part];
-    const struct replica *follower = find_replica(c->full, name, index);
+    const struct replica *follower = server_find_replica(c->full, name, index);
     int32_t leader_id = follower != NULL ? replica_leader_id(follower) : -1;
     const struct replica *leader =
-        leader_id > 0 ? find_replica(&c->run->servers[leader_id - 1], name, index) : NULL;
+        leader_id > 0 ? server_find_replica(&c->run->servers[leader_id - 1], name, index) : NULL;
     if (leader == NULL || !log_dir_full(replica_dir(follower)) ||
         history->leader_epoch != replica_leader_epoch(follower)) {
         *history = (struct follower_history){

@@ -83,6 +83,15 @@ void faults_disk(struct simulation *run, struct server *server, enum fault fault
     }
 }
 
+unsigned faults_choose_hung_operations(struct simulation *run)
+{
+    static const unsigned choices[] = {SIM_ANY_OP,
+                                       1U << SIM_SYNC | 1U << SIM_SYNC_DIR | 1U << SIM_SYNC_ALL,
+                                       1U << SIM_WRITE | 1U << SIM_TRUNCATE | 1U << SIM_RENAME |
+                                           1U << SIM_UNLINK | 1U << SIM_MKDIR | 1U << SIM_RMDIR};
+    return choices[random_below(run, sizeof choices / sizeof choices[0])];
+}
+
 void faults_disk_on_start(struct server *server)
 {
     struct simulation *run = server->simulation;
@@ -100,6 +109,7 @@ bool faults_disk_explains_exit(const struct server *server)
 {
     const struct disk_faults *disk = &server->disk;
     return sim_disk_failed(server->node) > disk->failed_at_start ||
+           (server->stopping && broker_has_abandoned_jobs(server->broker)) ||
            (disk->was_full && (server->stopping || !server->ready));
 }
 

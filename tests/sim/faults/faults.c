@@ -6,7 +6,7 @@
 enum { OPS_NEAR = 60, OPS_FAR = 1500, STALL_MAX_MS = 1500, BLOCK_MAX_MS = 4000 };
 enum { AFTER_REQUEST_MAX_US = 15000, FETCHING_MAX_US = 10000 };
 enum { WALL_JUMP_MAX_MS = 59 * 60 * 1000, DRIFT_MAX_PPM = 500, DRIFT_WILD_PPM = 100000 };
-enum { ALL_BUT_ONE_PERCENT = 30 };
+enum { ALL_BUT_ONE_PERCENT = 30, HANG_PERCENT = 50, HANG_MAX_MS = 6000 };
 
 /* The fault kinds that take effect some time after they are scheduled. The statistics count them
  * only when they take effect. */
@@ -57,11 +57,15 @@ static void reset_some(struct simulation *run)
 
 static void stall(struct simulation *run, struct server *server, enum fault fault)
 {
-    int64_t for_us = random_below(run, STALL_MAX_MS * 1000);
+    bool hangs = fault == FAULT_DISK_STALL && random_chance(run, HANG_PERCENT);
+    int64_t for_us = random_below(run, (hangs ? HANG_MAX_MS : STALL_MAX_MS) * INT64_C(1000));
     int64_t until_us = sim_now_us(run->sim) + for_us;
     run->faults_until_us = until_us > run->faults_until_us ? until_us : run->faults_until_us;
     if (fault == FAULT_STALL) {
         sim_node_stall(server->node, for_us);
+    } else if (hangs) {
+        unsigned ops = faults_choose_hung_operations(run);
+        sim_disk_hang(server->node, ops, random_chance(run, 25) ? "/data/b" : NULL, for_us);
     } else {
         sim_disk_stall(server->node, for_us);
     }

@@ -140,7 +140,8 @@ static void report(struct model *m, int32_t broker, int64_t sync_ms, int64_t pen
     struct describe_statistics_response_log_dir dir = {
         .path = wire_str("/data"),
         .sync_latency = {.count = seconds, .sum_us = seconds * sync_ms * 1000},
-        .pending_io_ms = pending_ms};
+        .pending_io_ms = pending_ms,
+        .is_hung = pending_ms >= 60000};
     struct describe_statistics_response_broker section = {
         .version = wire_str("0.1.0+1d3f678c"),
         .restart_settings = {settings, 2},
@@ -250,6 +251,18 @@ static void test_slow_follower_in_the_isr(void **state)
     model_unref(m);
 }
 
+static void test_a_hung_disk_is_named_at_once(void **state)
+{
+    (void)state;
+    struct model *m = new_cluster();
+    report(m, 3, 1, 60000);
+    assert_string_equal(causes_of(m), "broker 3 has a hung disk: /data does not respond");
+    m->brokers[2].alive = false;
+    m->brokers[2].fenced = true;
+    assert_string_equal(causes_of(m), "broker 3 is down: /data was hung when last seen");
+    model_unref(m);
+}
+
 static void test_a_full_disk_outlasts_fencing(void **state)
 {
     (void)state;
@@ -312,6 +325,7 @@ int main(void)
         cmocka_unit_test(test_rates_and_latencies_need_two_reports),
         cmocka_unit_test(test_slow_disks),
         cmocka_unit_test(test_slow_follower_in_the_isr),
+        cmocka_unit_test(test_a_hung_disk_is_named_at_once),
         cmocka_unit_test(test_a_full_disk_outlasts_fencing),
         cmocka_unit_test(test_groups_appear_under_their_outage),
     };

@@ -318,29 +318,42 @@ static int open_descriptors(void)
     return count;
 }
 
-/* Closing a deleted file frees its blocks, which can be slow, so a worker thread does it and
- * shutdown waits for it. Other files are closed synchronously. */
-static void a_deleted_file_is_closed_by_a_worker(void **state)
+/* Closing a deleted or written file can wait for the disk, so a worker thread does it and shutdown
+ * waits for it. Other files are closed synchronously. */
+static void check_worker_closes(bool is_deleted)
 {
-    (void)state;
     struct err_text text;
     struct os *own = os_open(NULL, &text);
     int before = open_descriptors();
-    assert_int_equal(env_fs_replace(os_fs(own), path("kept"), "x", 1, &text), ERR_NONE);
-    assert_int_equal(open_descriptors(), before);
-    assert_int_equal(worker_threads(), 0);
+    int threads = worker_threads();
     struct env_file *file = NULL;
+    assert_int_equal(
+        env_fs_open(os_fs(own), path("kept"), ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &text),
+        ERR_NONE);
+    env_file_unref(file);
+    assert_int_equal(open_descriptors(), before);
+    assert_int_equal(worker_threads(), threads);
     assert_int_equal(
         env_fs_open(os_fs(own), path("gone"), ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &text),
         ERR_NONE);
     assert_int_equal(open_descriptors(), before + 1);
-    assert_int_equal(env_fs_unlink(os_fs(own), path("gone"), &text), ERR_NONE);
+    const struct env_iov byte = {(const uint8_t *)"x", 1};
+    assert_int_equal(is_deleted ? env_fs_unlink(os_fs(own), path("gone"), &text)
+                                : env_fs_write(os_fs(own), file, &byte, 1, 0, &text),
+                     ERR_NONE);
     env_file_unref(file);
-    assert_int_equal(worker_threads(), 1);
+    assert_int_equal(worker_threads(), threads + 1);
     os_stop(own, 3);
     assert_int_equal(os_run(own), 3);
     assert_int_equal(open_descriptors(), before);
     os_free(own);
+}
+
+static void a_deleted_or_written_file_is_closed_by_a_worker(void **state)
+{
+    (void)state;
+    check_worker_closes(true);
+    check_worker_closes(false);
 }
 
 int main(void)
@@ -357,7 +370,7 @@ int main(void)
         cmocka_unit_test(a_lock_is_exclusive_until_close),
         cmocka_unit_test(a_list_is_sorted_by_bytes),
         cmocka_unit_test(whole_files_are_replaced),
-        cmocka_unit_test(a_deleted_file_is_closed_by_a_worker),
+        cmocka_unit_test(a_deleted_or_written_file_is_closed_by_a_worker),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }

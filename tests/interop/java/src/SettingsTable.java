@@ -51,6 +51,8 @@ public class SettingsTable {
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");
+        // Kafka does not detect hung disks.
+        intend("extra", "log.dir.hang.timeout.ms");
         // Kafka has no scrubber.
         intend("extra", "log.scrubber.backoff.ms", "log.scrubber.io.max.bytes.per.second");
         // These settings are not dynamic in Barnabas, which binds its listeners only at startup.

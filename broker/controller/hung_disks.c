@@ -1,0 +1,147 @@
+/* Takes replicas whose disk hangs out of their ISRs. Apache Kafka has no equivalent.
+ *
+ * Happy path: every heartbeat of an affected broker lists its hung log directories, in private
+ * tags. For each partition in them, the controller removes all hung replicas from the ISR, and
+ * elects a new leader if necessary. The broker itself stays out until its disk has recovered. The
+ * controller decides, and not the partition's leader, because only it knows of all hung replicas,
+ * and because a broker whose metadata log hangs has no current partition epochs.
+ *
+ * All replicas of such a broker count as hung, since it cannot learn of leader changes. The
+ * response tells it which partitions it still leads, and it is fenced once it is in no ISR.
+ *
+ * Failure modes: a partition is left as it is if fewer than min.insync.replicas would remain.
+ * Reports are not stored in the metadata; a new controller gets them with the next heartbeats. */
+#include <inttypes.h>
+
+#include "broker/controller/controller_internal.h"
+#include "common/wire/messages.h"
+
+struct isr_scan {
+    struct controller *controller;
+    int32_t broker_id;
+    struct record_list *records;
+    bool may_change;
+    struct err_text reason;
+    size_t changed;
+    struct broker_heartbeat_response_led_partition *led;
+    size_t led_count;
+    size_t led_capacity;
+};
+
+static bool is_hung(struct controller *controller, const struct image_partition *partition,
+                    int32_t broker_id)
+{
+    const struct session *session = session_of(controller, broker_id);
+    const struct image_broker *broker = image_broker(controller->image, broker_id);
+    int32_t index = ids_index_of(partition->replicas, broker_id);
+    if (session == NULL || broker == NULL || session->broker_epoch != broker->epoch || index < 0) {
+        return false;
+    }
+    const struct hang_report *report = &session->hang;
+    /* If all directories hang, the replica's need not be known. */
+    return report->is_metadata_hung ||
+           (report->dir_count > 0 && report->dir_count >= broker->log_dir_count) ||
+           uuids_contain(report->dirs, report->dir_count, &partition->directories[index]);
+}
+
+/* Returns the partition's leader after the change, if any. */
+static int32_t remove_hung_replicas(struct isr_scan *scan, const struct image_topic *topic,
+                                    const struct image_partition *partition)
+{
+    struct arena arena = {0};
+    int32_t *healthy = arena_array(&arena, (size_t)partition->isr.count, sizeof *healthy);
+    int32_t count = 0;
+    for (int32_t i = 0; i < partition->isr.count; i++) {
+        int32_t id = partition->isr.ids[i];
+        const struct session *session = session_of(scan->controller, id);
+        if (broker_active(scan->controller->image, id) &&
+            (session == NULL || !session->ping.is_unresponsive) &&
+            !is_hung(scan->controller, partition, id)) {
+            healthy[count++] = id;
+        }
+    }
+    struct partition_change change =
+        partition_change_of(scan->controller, topic, partition, &arena, scan->reason.text);
+    struct image_partition after = *partition;
+    if (count > 0 && count >= change.min_isr) {
+        change.isr = (struct image_ids){healthy, count};
+        change.needs_new_epoch = true;
+        scan->changed += partition_change_add(&change, scan->records, &after);
+    }
+    arena_free(&arena);
+    return after.leader;
+}
+
+static bool scan_partition(void *ctx, const struct image_topic *topic,
+                           const struct image_partition *partition)
+{
+    struct isr_scan *scan = ctx;
+    int32_t leader = scan->may_change && is_hung(scan->controller, partition, scan->broker_id)
+                         ? remove_hung_replicas(scan, topic, partition)
+                         : partition->leader;
+    if (leader == scan->broker_id) {
+        *MEM_PUSH(scan->led, scan->led_count, scan->led_capacity) =
+            (struct broker_heartbeat_response_led_partition){.topic_id = topic->id,
+                                                             .partition = partition->partition};
+    }
+    return true;
+}
+
+static bool note_isr_partition(void *ctx, const struct image_topic *topic,
+                               const struct image_partition *partition)
+{
+    (void)topic;
+    (void)partition;
+    *(bool *)ctx = true;
+    return false;
+}
+
+bool hung_disks_require_fencing(const struct controller *controller,
+                                const struct image_broker *broker,
+                                const struct broker_heartbeat_request *request)
+{
+    bool is_in_an_isr = false;
+    if (request->is_metadata_hung && !broker->fenced) {
+        image_each_isr_partition(controller->image, broker->id, note_isr_partition, &is_in_an_isr);
+    }
+    return request->is_metadata_hung && !is_in_an_isr;
+}
+
+void hung_disks_on_heartbeat(struct controller *controller, struct session *session,
+                             struct api_call *call, struct record_list *records)
+{
+    const struct broker_heartbeat_request *request = call->request;
+    struct broker_heartbeat_response *response = call->response;
+    struct hang_report *report = &session->hang;
+    mem_free(report->dirs);
+    *report = (struct hang_report){.is_metadata_hung = request->is_metadata_hung};
+    if (request->hung_log_dirs.count > 0) {
+        report->dir_count = request->hung_log_dirs.count;
+        report->dirs = mem_array((size_t)report->dir_count, sizeof *report->dirs);
+        for (int32_t i = 0; i < report->dir_count; i++) {
+            report->dirs[i] = request->hung_log_dirs.items[i];
+        }
+    } else if (!report->is_metadata_hung) {
+        return;
+    }
+    /* The image lacks this heartbeat's earlier records, so a second change could contradict them.
+     */
+    struct isr_scan scan = {.controller = controller,
+                            .broker_id = session->broker_id,
+                            .records = records,
+                            .may_change = records->count == 0};
+    err_set(&scan.reason, "broker %" PRId32 " reported a hung disk", scan.broker_id);
+    image_each_isr_partition(controller->image, scan.broker_id, scan_partition, &scan);
+    if (scan.changed > 0) {
+        logger_warn(controller_logger(controller),
+                    "controller: %s; removed it from the ISR of %zu partition(s)", scan.reason.text,
+                    scan.changed);
+    }
+    response->hang_handled_offset = image_offset(controller->image);
+    if (report->is_metadata_hung && scan.led_count > 0) {
+        response->led_partitions.count = (int32_t)scan.led_count;
+        response->led_partitions.items =
+            arena_dup(call->arena, scan.led, scan.led_count * sizeof *scan.led);
+    }
+    mem_free(scan.led);
+}
