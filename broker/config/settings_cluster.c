@@ -165,8 +165,8 @@ const struct setting_def table_cluster[] = {
            OURS | UNLISTED,
            "Specifies how long a follower may send no request at all before the leader removes it "
            "from the ISR, or gives up leadership if the ISR would become too small. If this is not "
-           "set, a larger configured replica.lag.time.max.ms or broker.session.timeout.ms takes "
-           "its place."),
+           "set, the largest configured replica.lag.time.max.ms, broker.session.timeout.ms or "
+           "broker.unresponsive.timeout.ms applies if it exceeds the default."),
     NUMBER("replica.fetch.backoff.ms", INT, "1000", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The maximum delay before a follower fetches again after an error."),
     NUMBER(

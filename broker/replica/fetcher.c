@@ -401,16 +401,18 @@ static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
 
 struct fetch_activity fetchers_activity(const struct replica_manager *manager, int32_t source)
 {
-    struct fetch_activity activity = {.responded_ms = INT64_MIN};
+    struct fetch_activity activity = {.responded_ms = INT64_MIN, .progress_ms = INT64_MIN};
     LIST_FOREACH(node, &manager->fetchers) {
         const struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);
         if (fetcher->source != source) {
             continue;
         }
-        int64_t latest_ms = progress_ms(fetcher);
-        latest_ms = latest_ms > fetcher->responded_ms ? latest_ms : fetcher->responded_ms;
-        activity.responded_ms =
-            latest_ms > activity.responded_ms ? latest_ms : activity.responded_ms;
+        if (fetcher->responded_ms > activity.responded_ms) {
+            activity.responded_ms = fetcher->responded_ms;
+        }
+        if (progress_ms(fetcher) > activity.progress_ms) {
+            activity.progress_ms = progress_ms(fetcher);
+        }
         activity.is_overdue = activity.is_overdue || is_overdue(fetcher, env_now_ms(manager->env));
     }
     return activity;

@@ -3,7 +3,7 @@
  *
  * Happy path: Fetch requests and responses keep two brokers in contact. Whenever they pause, the
  * follower sends a probe: a Fetch without partitions, on a connection of its own. A follower that
- * is slow, throttled or syncing is therefore never silent.
+ * is slow, throttled, syncing or receiving a large response is therefore never silent.
  *
  * Failure modes:
  * - A probe is answered while a Fetch is overdue: the fetcher replaces its half-open connection.
@@ -49,7 +49,8 @@ struct outbound_link {
      * to be probed again. */
     int64_t peer_epoch;
     int64_t own_epoch;
-    int64_t responded_ms;
+    int64_t responded_ms; /* When a whole response last arrived. */
+    int64_t heard_ms;     /* The same, counting parts of a response. */
     int64_t silent_ms;
     bool is_probing;
     bool probe_succeeded;
@@ -130,13 +131,13 @@ static void set_outbound_lost(struct peer *peer, bool is_lost)
     }
 }
 
-static void note_response(struct peer *peer, int64_t responded_ms)
+static void note_heard(struct peer *peer, int64_t heard_ms)
 {
     if (peer->out.is_lost) {
         logger_info(env_logger(peer->manager->env), "broker %d is reachable again", peer->id);
         set_outbound_lost(peer, false);
     }
-    peer->out.responded_ms = responded_ms;
+    peer->out.heard_ms = heard_ms;
     peer->out.silent_ms = 0;
 }
 
@@ -152,7 +153,8 @@ static void on_probe_response(struct replica_call *call, const struct replica_ca
     if (!out->probe_succeeded || broker == NULL) {
         return;
     }
-    note_response(peer, env_now_ms(peer->manager->env));
+    out->responded_ms = env_now_ms(peer->manager->env);
+    note_heard(peer, out->responded_ms);
     out->accepts_probes = response->accepts_probes;
     out->peer_epoch = broker->epoch;
     out->own_epoch = out->probe.replica_state.replica_epoch;
@@ -203,8 +205,15 @@ static void check_outbound(struct peer *peer, const struct image_broker *broker)
 {
     struct outbound_link *out = &peer->out;
     struct fetch_activity activity = fetchers_activity(peer->manager, peer->id);
+    /* Part of a response shows that the link works, but does not replace a probe: the leader gets
+     * no request until the response is complete. */
     if (activity.responded_ms > out->responded_ms) {
-        note_response(peer, activity.responded_ms);
+        out->responded_ms = activity.responded_ms;
+    }
+    int64_t heard_ms =
+        activity.progress_ms > out->responded_ms ? activity.progress_ms : out->responded_ms;
+    if (heard_ms > out->heard_ms) {
+        note_heard(peer, heard_ms);
     }
     out->silent_ms = broker->fenced || !out->accepts_probes ? 0 : out->silent_ms + TICK_MS;
     if (!out->is_lost && out->silent_ms > contact_timeout_ms(peer->manager) - REPORT_LEAD_MS) {
@@ -212,7 +221,7 @@ static void check_outbound(struct peer *peer, const struct image_broker *broker)
         logger_warn(env_logger(peer->manager->env),
                     "broker %d has not responded for %lld ms, although it is not fenced; check the "
                     "network and the firewall rules from this broker to its inter-broker listener",
-                    peer->id, (long long)(env_now_ms(peer->manager->env) - out->responded_ms));
+                    peer->id, (long long)(env_now_ms(peer->manager->env) - out->heard_ms));
     }
     if (is_probe_due(peer, broker, activity.is_overdue)) {
         send_probe(peer);

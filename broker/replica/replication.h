@@ -272,7 +272,8 @@ int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failur
 
 /* The combined state of the fetchers for one broker. */
 struct fetch_activity {
-    int64_t responded_ms; /* When a response, or part of one, last arrived; INT64_MIN if never. */
+    int64_t responded_ms; /* When a whole response last arrived, or INT64_MIN. */
+    int64_t progress_ms;  /* When part of an incomplete response last arrived, or INT64_MIN. */
     bool is_overdue;      /* A response should have arrived by now. */
 };
 

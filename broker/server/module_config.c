@@ -152,7 +152,8 @@ static int32_t contact_timeout_ms(const struct settings *values)
 {
     static const char name[] = "replica.contact.timeout.ms";
     static const char lag[] = "replica.lag.time.max.ms";
-    static const char session[] = "broker.session.timeout.ms";
+    static const char *const silences[] = {"broker.session.timeout.ms",
+                                           "broker.unresponsive.timeout.ms"};
     int64_t timeout_ms = settings_int(values, name);
     if (settings_is_set(values, name)) {
         return (int32_t)timeout_ms;
@@ -160,8 +161,11 @@ static int32_t contact_timeout_ms(const struct settings *values)
     if (settings_is_set(values, lag) && settings_long(values, lag) > timeout_ms) {
         timeout_ms = settings_long(values, lag);
     }
-    if (settings_is_set(values, session) && settings_int(values, session) > timeout_ms) {
-        timeout_ms = settings_int(values, session);
+    for (size_t i = 0; i < sizeof silences / sizeof silences[0]; i++) {
+        if (settings_is_set(values, silences[i]) &&
+            settings_int(values, silences[i]) > timeout_ms) {
+            timeout_ms = settings_int(values, silences[i]);
+        }
     }
     return timeout_ms < INT32_MAX ? (int32_t)timeout_ms : INT32_MAX;
 }

@@ -99,10 +99,51 @@ static void test_configured_socket_timeout_is_honoured(void **state)
     three_brokers_free(f.cluster);
 }
 
+/* The follower has no other partition to fetch, so only its probes show that it is running. */
+static void test_syncing_follower_stays_in_sync(void **state)
+{
+    (void)state;
+    enum { SYNC_US = 4500000 };
+    struct fixture f = begin(NULL);
+    await_follower(&f);
+    const struct replica *leader = brokers_replica(f.cluster, f.leader_id, "t");
+    int32_t partition_epoch = leader->partition_epoch;
+    sim_disk_latency(f.follower->node, SIM_SYNC,
+                     (struct sim_latency){.min_us = SYNC_US, .max_us = SYNC_US});
+    assert_int_equal(brokers_produce_acks(f.cluster, f.leader_id, "t", 1), 0);
+    brokers_run(f.cluster, SYNC_US / 1000 - 200);
+    assert_int_equal(replica_high_watermark(leader), 3);
+    assert_int_equal(leader->partition_epoch, partition_epoch);
+    three_brokers_free(f.cluster);
+}
+
+/* The simulated TCP window limits the transfer to about 600 KB/s. */
+static void test_follower_with_large_response_stays_in_sync(void **state)
+{
+    (void)state;
+    struct fixture f = begin(NULL);
+    await_follower(&f);
+    brokers_set_topic_config(f.cluster, "t", "max.message.bytes", "5000000");
+    brokers_run(f.cluster, 1000);
+    const struct replica *leader = brokers_replica(f.cluster, f.leader_id, "t");
+    int32_t partition_epoch = leader->partition_epoch;
+    sim_path_set(f.leader->node, f.follower->node,
+                 (struct sim_path){.delay_min_us = 400000, .delay_max_us = 400000});
+    assert_int_equal(brokers_produce_bytes(f.cluster, f.leader_id, "t", 4000000), 0);
+    brokers_run(f.cluster, 5000);
+    assert_int_equal(replica_high_watermark(leader), 3);
+    brokers_run(f.cluster, 3000);
+    assert_int_equal(replica_high_watermark(leader), 4);
+    assert_int_equal(leader->partition_epoch, partition_epoch);
+    three_brokers_free(f.cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_default_timeout),
+        cmocka_unit_test(test_follower_with_large_response_stays_in_sync),
+        cmocka_unit_test(test_syncing_follower_stays_in_sync),
         cmocka_unit_test(test_configured_lag_time_is_honoured),
         cmocka_unit_test(test_follower_without_probes_gets_lag_time),
         cmocka_unit_test(test_configured_socket_timeout_is_honoured),

@@ -184,7 +184,8 @@ struct uuid brokers_create_topic(struct three_brokers *t, const char *name)
     return id;
 }
 
-void brokers_set_min_isr(struct three_brokers *t, const char *topic, const char *value)
+void brokers_set_topic_config(struct three_brokers *t, const char *topic, const char *name,
+                              const char *value)
 {
     struct arena arena = {0};
     struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
@@ -197,13 +198,18 @@ void brokers_set_min_isr(struct three_brokers *t, const char *topic, const char 
     resource->resource_name = wire_str(topic);
     resource->configs.count = 1;
     resource->configs.items = arena_array(&arena, 1, sizeof *resource->configs.items);
-    resource->configs.items[0].name = wire_str("min.insync.replicas");
+    resource->configs.items[0].name = wire_str(name);
     resource->configs.items[0].value = wire_str(value);
     const struct incremental_alter_configs_response *out =
         raw_conn_call(c, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, r, &arena);
     assert_int_equal(out->responses.items[0].error_code, 0);
     raw_conn_free(c);
     arena_free(&arena);
+}
+
+void brokers_set_min_isr(struct three_brokers *t, const char *topic, const char *value)
+{
+    brokers_set_topic_config(t, topic, "min.insync.replicas", value);
 }
 
 void brokers_delete_topic(struct three_brokers *t, const char *name)

@@ -269,14 +269,19 @@ void link_faults_run(struct simulation *run, bool (*check_invariants)(void *run)
         report_violation(&run->status, "--link-faults needs three brokers; add --servers 3");
         return;
     }
-    int64_t victim = random_below(run, run->broker_count);
+    if (sim_run_until(run->sim, check_invariants, run, SETTLE_MS, 0)) {
+        return;
+    }
+    struct uuid topic_id;
+    const struct image_partition *first = newest_metadata(run, run->topics[0].name, 0, &topic_id);
+    int64_t victim = first != NULL && first->leader > 0 ? first->leader - 1 : 0;
     int64_t other = (victim + 1 + random_below(run, run->broker_count - 1)) % run->broker_count;
     struct link_checker checker = {.run = run,
                                    .scenario = scenario_of(run),
                                    .check_invariants = check_invariants,
                                    .victim = &run->servers[victim],
                                    .other = &run->servers[other]};
-    bool failed = sim_run_until(run->sim, check_invariants, run, SETTLE_MS, 0);
+    bool failed = false;
     for (int64_t ms = 0; ms < FAULT_MS && !failed;) {
         int64_t down_ms = checker.scenario->repeats ? LINK_DOWN_MS : FAULT_MS;
         sim_note(run->sim, "%s: server %d", checker.scenario->name, checker.victim->id);
