@@ -303,7 +303,8 @@ static bool measure_is_busy(struct network_threads *all)
 static void recall_conns(struct network_threads *all)
 {
     for (size_t i = 0; i < all->conn_count && i < RECALLS_PER_CHECK; i++) {
-        struct list *node = list_pop(&all->conns);
+        struct list *node = all->conns.next;
+        list_remove(node);
         list_push(&all->conns, node);
         struct offloaded_conn *conn = CONTAINER_OF(node, struct offloaded_conn, on_loop.node);
         /* Held output would keep the thread from reporting that earlier output has drained. */
