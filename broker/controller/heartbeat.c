@@ -443,8 +443,8 @@ bool broker_heartbeat_is_committed(const struct controller *controller, const st
     const struct broker_heartbeat_response *response = call->response;
     const struct image_broker *committed = image_broker(controller->committed, request->broker_id);
     return response->error_code == KAFKA_NONE && !response->is_fenced && !request->want_shut_down &&
-           request->offline_log_dirs.count <= 0 && !request->is_metadata_hung &&
-           committed != NULL && !committed->fenced && committed->epoch == request->broker_epoch;
+           request->offline_log_dirs.count <= 0 && committed != NULL && !committed->fenced &&
+           committed->epoch == request->broker_epoch;
 }
 
 void broker_heartbeat_handle(struct controller *controller, struct api_call *call,

@@ -137,7 +137,15 @@ void hung_disks_on_heartbeat(struct controller *controller, struct session *sess
                     "controller: %s; removed it from the ISR of %zu partition(s)", scan.reason.text,
                     scan.changed);
     }
-    response->hang_handled_offset = image_offset(controller->image);
+    /* The broker's resignations are final, so they must follow from committed state. A heartbeat
+     * without records does not wait for a commit, which the hung disk may prevent. */
+    const struct image *image = records->count > 0 ? controller->image : controller->committed;
+    if (records->count == 0 && report->is_metadata_hung) {
+        scan.may_change = false;
+        scan.led_count = 0;
+        image_each_isr_partition(image, scan.broker_id, scan_partition, &scan);
+    }
+    response->hang_handled_offset = image_offset(image);
     if (report->is_metadata_hung && scan.led_count > 0) {
         response->led_partitions.count = (int32_t)scan.led_count;
         response->led_partitions.items =
