@@ -71,6 +71,7 @@ static void print_banner(const struct broker *broker)
 static void on_ready(void *ctx, struct broker *broker)
 {
     struct program *program = ctx;
+    log_output_flush();
     /* The banner is for people. Standard output often shares the log's pipe, which may be full. */
     if (log_output_is_plain() && !stdout_is_blocked()) {
         print_banner(broker);

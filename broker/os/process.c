@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/os/log_output.h"
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 
@@ -109,6 +110,7 @@ enum err os_read_line(const char *path, char *line, size_t capacity, struct err_
 
 void os_notify(struct os *os, const char *state)
 {
+    log_output_flush(); /* A status may refer to the log. */
     int rc = sd_notify(0, state);
     if (rc < 0) {
         logger_warn(os->env.logger, "cannot send \"%s\" to systemd: %s", state, strerror(-rc));
