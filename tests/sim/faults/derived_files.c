@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/format/journal_file.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/simulation.h"
 
@@ -133,10 +134,25 @@ void faults_damage_derived_files(struct server *server)
     }
 }
 
+static void damage_journal_header(struct server *server)
+{
+    static const char path[] = SERVER_METADATA_DIR "/" JOURNAL_FILE;
+    struct simulation *run = server->simulation;
+    const uint8_t *data = NULL;
+    size_t size = 0;
+    if (sim_disk_peek(server->node, path, &data, &size) &&
+        memcmp(data, data + ENV_BLOCK_BYTES, ENV_BLOCK_BYTES) == 0) {
+        int64_t at = random_below(run, JOURNAL_HEADER_COPIES) * ENV_BLOCK_BYTES;
+        (void)sim_disk_flip(server->node, path, at + random_below(run, 30), 1);
+        sim_note(run->sim, "server %d: damaged a header of %s", server->id, path);
+    }
+}
+
 void faults_derived_files_on_server_exit(struct server *server)
 {
     struct simulation *run = server->simulation;
     if ((run->fault_kinds & (1U << FAULT_DERIVED_FILE)) && random_chance(run, ON_EXIT_PERCENT)) {
         faults_damage_derived_files(server);
+        damage_journal_header(server);
     }
 }

@@ -4,6 +4,8 @@
  * may have the current broker epoch or an older one. It is restored while the other servers keep
  * running, or after all brokers or all servers have crashed.
  *
+ * The restored journal may be damaged, or may be the newest one instead of the copy.
+ *
  * As with a wiped disk, the restore waits until other replicas have all committed records, and
  * they are then protected from further faults. The ordinary checkers therefore apply unchanged: no
  * acknowledged record and no committed metadata may be lost. */
@@ -11,11 +13,12 @@
 
 #include <string.h>
 
+#include "broker/log/format/journal_file.h"
 #include "broker/quorum/quorum.h"
 #include "common/base/mem.h"
 
 enum { POLL_MS = 50, SAFE_ATTEMPTS = 200, COPY_GAP_MAX_MS = 2000, COPY_AGE_MAX_MS = 3000 };
-enum { CLEAN_STOP_PERCENT = 20 };
+enum { CLEAN_STOP_PERCENT = 20, NEWEST_JOURNAL_PERCENT = 30, DAMAGED_JOURNAL_PERCENT = 30 };
 
 struct copied_file {
     char *path;
@@ -86,6 +89,26 @@ static void await_catch_up(void *ctx)
     }
 }
 
+static void alter_journal(struct simulation *run, struct copied_file *file)
+{
+    const char *name = strrchr(file->path, '/') + 1;
+    struct bytes newest = {0};
+    if (strcmp(name, JOURNAL_FILE) != 0) {
+        return;
+    }
+    if (random_chance(run, NEWEST_JOURNAL_PERCENT) &&
+        sim_disk_get(run->restores->server->node, file->path, &newest)) {
+        bytes_free(&file->content);
+        file->content = newest;
+    }
+    if (random_chance(run, DAMAGED_JOURNAL_PERCENT)) {
+        /* About a quarter of the headers and commits. */
+        for (size_t at = 0; at < file->content.size; at += ENV_BLOCK_BYTES) {
+            file->content.data[at + (size_t)random_below(run, 100)] ^= random_chance(run, 25);
+        }
+    }
+}
+
 static void restore(struct simulation *run)
 {
     struct restores *self = run->restores;
@@ -103,6 +126,9 @@ static void restore(struct simulation *run)
         if (down == ALL_SERVERS || run->servers[i].is_broker) {
             server_crash(&run->servers[i], (enum sim_crash)random_below(run, 3));
         }
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        alter_journal(run, &self->files[i]);
     }
     server_wipe(self->server);
     for (size_t i = 0; i < self->count; i++) {

@@ -21,9 +21,8 @@ bool all_idle(void *ctx)
     return true;
 }
 
-void check_idle_state(struct scenario *s)
+static void apply_retention(struct scenario *s)
 {
-    assert_true(sim_run_until(s->fx->sim, all_idle, s, TIMEOUT_MS, 0));
     assert_true(fixture_run(s->fx, 10000));
     for (int i = 0; i < LOGS; i++) {
         struct partition *p = &s->logs[i];
@@ -35,6 +34,14 @@ void check_idle_state(struct scenario *s)
             log_apply_retention(p->log, durable);
         }
     }
+}
+
+void check_idle_state(struct scenario *s)
+{
+    assert_true(sim_run_until(s->fx->sim, all_idle, s, TIMEOUT_MS, 0));
+    /* A segment without a producer snapshot is deleted by the check after the one that takes it. */
+    apply_retention(s);
+    apply_retention(s);
     assert_true(fixture_run(s->fx, 150000));
     for (int i = 0; i < LOGS; i++) {
         const struct log *log = s->logs[i].log;
