@@ -9,6 +9,7 @@
 
 #include "broker/inspect/verify_internal.h"
 #include "broker/log/dir/segment_manifest.h"
+#include "broker/log/format/journal_file.h"
 #include "broker/quorum/quorum.h"
 
 /* The lock also keeps the node from starting during the check. A directory without the file has
@@ -110,7 +111,7 @@ static bool read_top_level_file(struct verify *v, const char *name, struct bytes
     struct verify_file file = {NULL, name};
     struct err_text text = {""};
     char *path = verify_path(v, file);
-    enum err e = env_fs_read_file(v->fs, path, CHECKPOINT_LIMIT_BYTES, content, &text);
+    enum err e = env_fs_read_file(v->fs, path, JOURNAL_MAX_BYTES, content, &text);
     mem_free(path);
     if (e != ERR_NONE && e != ERR_NOT_FOUND) {
         verify_report(v, INSPECT_FAILED, file, NULL, "%s", text.text);
@@ -159,6 +160,29 @@ static void read_shutdown_state(struct verify *v)
     }
     bytes_free(&marker);
     bytes_free(&manifest);
+}
+
+static void verify_journal(struct verify *v)
+{
+    struct verify_file file = {NULL, JOURNAL_FILE};
+    struct bytes bytes = {0};
+    struct journal_content content = {0};
+    if (read_top_level_file(v, JOURNAL_FILE, &bytes) &&
+        journal_parse(&bytes, &content) != ERR_NONE) {
+        verify_report(v, INSPECT_FAILED, file, NULL, "a later version of barnabasd wrote the file");
+    } else if (content.damaged) {
+        verify_report(v, INSPECT_DAMAGED, file,
+                      "start the node, which replays the rest and copies missing records from "
+                      "other replicas. Check the disk.",
+                      "some commits do not match their checksums");
+    } else if (content.count > 0) {
+        verify_report(v, INSPECT_INCOMPLETE_WRITE, file,
+                      "none is needed. The next start of barnabasd replays the journal; Apache "
+                      "Kafka would not.",
+                      "the segments may lack %zu append(s) that the journal holds", content.count);
+    }
+    mem_free(content.entries);
+    bytes_free(&bytes);
 }
 
 static int compare_names(const void *left, const void *right)
@@ -239,6 +263,7 @@ static enum inspect_status verify_dir(struct env *env, struct env_fs *fs, const 
     struct env_file *lock = NULL;
     if (lock_directory(&v, &lock) && verify_identity(&v)) {
         read_shutdown_state(&v);
+        verify_journal(&v);
         read_checkpoints(&v);
         verify_bootstrap_checkpoint(&v);
         verify_partitions(&v);

@@ -87,6 +87,10 @@ class Inspect(unittest.TestCase):
             conn.request(10, 0, text('g'))
             commit = text('g') + pack('>i', -1) + text('') + pack('>qi', -1, 1) + text(TOPIC) + pack('>iiq', 1, 0, 7) + text('')
             wait_for('a commit', lambda: conn.request(8, 2, commit).data.endswith(b'\0\0'))
+            # These commits follow the creation of the journal, and so go through it.
+            wait_for('the journal', lambda: os.path.exists(os.path.join(broker.data, '.barnabas-journal')))
+            for _ in range(20):
+                conn.request(8, 2, commit)
         cls.while_running = run('verify', broker.data)
         broker.kill9()
         cls.crashed = shutil.copytree(broker.data, os.path.join(broker.root, 'crashed'))
@@ -125,6 +129,7 @@ class Inspect(unittest.TestCase):
         self.verify(INTACT, r'checked 3\d{6} bytes of records; no problems')
         self.assertRegex(run('verify', self.dir)[2], 'checked 0 of 2 MiB')
         self.copy(self.crashed)
+        os.remove(os.path.join(self.dir, '.barnabas-journal'))
         self.verify(INTACT)
 
     def test_directories_that_cannot_be_checked(self):
@@ -172,6 +177,13 @@ class Inspect(unittest.TestCase):
         last = self.files('*.log')[-1]
         flip(last, os.path.getsize(last) - 1000)
         self.verify(DAMAGED, 'offsets 120 to 121')
+
+    def test_a_journal_is_checked(self):
+        self.copy(self.crashed)
+        self.verify(INCOMPLETE_WRITE, r'\.barnabas-journal: the segments may lack \d+ append')
+        for header in 0, 4096:
+            flip(os.path.join(self.dir, '.barnabas-journal'), header + 20)
+        self.verify(DAMAGED, r'\.barnabas-journal: some commits do not match')
 
     def test_a_flip_in_any_other_file_is_found(self):
         names = [os.path.relpath(path, self.dir) for pattern in ('*.index', '*.timeindex', '*.txnindex', '*.snapshot', 'leader-epoch-checkpoint',
