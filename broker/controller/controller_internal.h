@@ -42,10 +42,8 @@ struct uncommitted_batch {
 
 /* What a broker's pings have shown in one broker epoch. See unresponsive_brokers.c. */
 struct session_ping {
-    int32_t timeout_ms; /* the longer of the two nodes' settings; 0 before the first ping */
-    int64_t last_ms;    /* the last ping, moved forward by this node's stalls */
-    int64_t delay_ms; /* the longest recent delay of a ping, which counts until delay_expires_ms */
-    int64_t delay_expires_ms;
+    int32_t timeout_ms;   /* the longer of the two nodes' timeouts; 0 before the first ping */
+    int64_t last_ms;      /* the last ping, moved forward by this node's stalls */
     bool is_unresponsive; /* the timeout has expired since the last ping */
 };
 

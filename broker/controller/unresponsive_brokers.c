@@ -7,7 +7,7 @@
  *
  * Failure modes:
  * - A broker that has sent no ping in its epoch, such as an Apache Kafka broker, keeps its session.
- * - A broker whose pings were recently late gets a longer timeout, so that it does not flap.
+ * - A broker whose pings were recently late asks for a longer timeout, so that it does not flap.
  * - If most voters or most brokers are silent, the fault is probably near this controller. Every
  *   timeout then starts again when they are back.
  * - Time in which this node did not run is not counted, here or in the session. */
@@ -15,27 +15,12 @@
 
 #include "broker/controller/controller_internal.h"
 
-enum {
-    /* The timeout is at least this multiple of the longest delay of a ping in the recent past. */
-    DELAY_FACTOR = 3,
-    DELAY_MEMORY_MS = 300000,
-    /* Twice the longest wait of an idle voter's Fetch, in Kafka as in Barnabas. */
-    VOTER_SILENCE_MS = 1000
-};
+/* Twice the longest wait of an idle node's Fetch, in Kafka as in Barnabas. */
+enum { FETCH_SILENCE_MS = 1000 };
 
 static int64_t max_of(int64_t a, int64_t b)
 {
     return a > b ? a : b;
-}
-
-static int32_t timeout_of(const struct controller *controller, const struct session *session)
-{
-    bool was_late = env_now_ms(controller->env) < session->ping.delay_expires_ms;
-    int64_t timeout_ms =
-        max_of(session->ping.timeout_ms, was_late ? DELAY_FACTOR * session->ping.delay_ms : 0);
-    return timeout_ms < controller->config.session_timeout_ms
-               ? (int32_t)timeout_ms
-               : controller->config.session_timeout_ms;
 }
 
 /* Returns the broker's session if it is in this epoch and both nodes allow the short timeout. */
@@ -64,21 +49,15 @@ int32_t controller_broker_pinged(struct controller *controller, int32_t broker_i
     }
     int64_t now_ms = env_now_ms(controller->env);
     int64_t gap_ms = now_ms - session->ping.last_ms;
-    int64_t delay_ms = gap_ms - CONTROLLER_PING_INTERVAL_MS;
     controller->longest_ping_gap_ms = max_of(controller->longest_ping_gap_ms, gap_ms);
-    if (delay_ms >= session->ping.delay_ms || now_ms >= session->ping.delay_expires_ms) {
-        session->ping.delay_ms = delay_ms;
-        session->ping.delay_expires_ms = now_ms + DELAY_MEMORY_MS;
-    }
     if (session->ping.is_unresponsive) {
         logger_info(controller_logger(controller),
-                    "controller: broker %" PRId32 " responds again after %" PRId64
-                    " ms; its timeout is now %" PRId32 " ms",
-                    broker_id, gap_ms, timeout_of(controller, session));
+                    "controller: broker %" PRId32 " responds again after %" PRId64 " ms", broker_id,
+                    gap_ms);
     }
     session->ping.last_ms = now_ms;
     session->ping.is_unresponsive = false;
-    return broker_active(controller->image, broker_id) ? timeout_of(controller, session) : 0;
+    return broker_active(controller->image, broker_id) ? session->ping.timeout_ms : 0;
 }
 
 void controller_watch_predecessor(struct controller *controller, int32_t broker_id,
@@ -125,14 +104,20 @@ static bool is_watched(const struct controller *controller, const struct session
            broker->epoch == session->broker_epoch;
 }
 
+static bool is_fetching(const struct controller *controller, int32_t node_id)
+{
+    return node_id == controller->config.node_id ||
+           last_fetch_ms(controller, node_id) >=
+               max_of(env_now_ms(controller->env) - FETCH_SILENCE_MS, 0);
+}
+
 static bool hears_most_voters(const struct controller *controller)
 {
-    int64_t since_ms = max_of(env_now_ms(controller->env) - VOTER_SILENCE_MS, 0);
     int32_t count = 0;
     int32_t heard = 0;
     for (int32_t id; (id = controller->writer.voter_at(controller->writer.ctx, count)) >= 0;
          count++) {
-        heard += id == controller->config.node_id || last_fetch_ms(controller, id) >= since_ms;
+        heard += is_fetching(controller, id);
     }
     return heard > count / 2;
 }
@@ -144,13 +129,12 @@ static bool hears_half_of_brokers(const struct controller *controller)
     for (const struct session *session = controller->sessions; session != NULL;
          session = session->hh.next) {
         if (is_watched(controller, session)) {
-            bool is_silent = silence_of(controller, session) > session->ping.timeout_ms / 2;
+            bool is_silent =
+                silence_of(controller, session) > controller->config.unresponsive_timeout_ms / 2;
             silent += is_silent;
             heard += !is_silent;
         } else if (broker_active(controller->image, session->broker_id)) {
-            heard += session->broker_id == controller->config.node_id ||
-                     last_fetch_ms(controller, session->broker_id) >=
-                         max_of(env_now_ms(controller->env) - VOTER_SILENCE_MS, 0);
+            heard += is_fetching(controller, session->broker_id);
         }
     }
     return heard >= silent;
@@ -158,7 +142,7 @@ static bool hears_half_of_brokers(const struct controller *controller)
 
 static bool has_timed_out(const struct controller *controller, const struct session *session)
 {
-    int32_t timeout_ms = timeout_of(controller, session);
+    int32_t timeout_ms = session->ping.timeout_ms;
     return is_watched(controller, session) && !session->ping.is_unresponsive &&
            silence_of(controller, session) >= timeout_ms &&
            env_now_ms(controller->env) >= controller->isolated_ms + timeout_ms;

@@ -219,7 +219,7 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
     /* Reset the fetch timeout, unless the leader has sent EndQuorumEpoch: a late Fetch response
      * must not delay the election of its successor. */
     if (!quorum->follower.leader_resigned) {
-        quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
+        quorum->deadline_ms = env_now_ms(quorum->env) + quorum_fetch_timeout_ms(quorum);
         quorum->follower.leader_alive = true;
     }
     quorum->follower.tried_fast_election = false;

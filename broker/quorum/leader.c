@@ -422,5 +422,5 @@ void quorum_check_leader(const struct quorum *quorum)
 
 int64_t quorum_majority_timeout_ms(const struct quorum *quorum)
 {
-    return (int64_t)quorum->config.fetch_timeout_ms * 3 / 2;
+    return (int64_t)quorum_fetch_timeout_ms(quorum) * 3 / 2;
 }

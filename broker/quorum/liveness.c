@@ -1,11 +1,24 @@
 /* Evidence, other than Fetch requests and responses, of whether the leader and the voters are
  * alive.
  *
- * The timeouts themselves are Kafka's. These rules keep them from expiring for a cause on this node
- * or on a follower's disk, and keep an unresponsive leader from delaying its own replacement. */
+ * The timeouts are never shorter than Kafka's. These rules keep them from expiring for a cause on
+ * this node or on a follower's disk, and keep an unresponsive leader from delaying its own
+ * replacement. */
 #include <string.h>
 
 #include "broker/quorum/quorum_internal.h"
+
+void quorum_set_min_timeout(struct quorum *quorum, int32_t timeout_ms)
+{
+    bool is_set = quorum->config.is_fetch_timeout_set || quorum->config.is_request_timeout_set;
+    quorum->min_timeout_ms = is_set ? 0 : timeout_ms;
+}
+
+int32_t quorum_fetch_timeout_ms(const struct quorum *quorum)
+{
+    int32_t timeout_ms = quorum->config.fetch_timeout_ms;
+    return timeout_ms > quorum->min_timeout_ms ? timeout_ms : quorum->min_timeout_ms;
+}
 
 bool quorum_is_waiting_for_disk(const struct quorum *quorum)
 {
@@ -32,7 +45,7 @@ void quorum_on_ping_response(struct quorum *quorum, int32_t epoch)
 {
     if (epoch == quorum->election.epoch && quorum_is_waiting_for_disk(quorum) &&
         !quorum->follower.leader_resigned) {
-        quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
+        quorum->deadline_ms = env_now_ms(quorum->env) + quorum_fetch_timeout_ms(quorum);
         quorum_poll(quorum);
     }
 }
@@ -42,7 +55,7 @@ void quorum_on_stall(struct quorum *quorum, int64_t stall_ms)
     bool leads = quorum->role == QUORUM_LEADER && quorum->deadline_ms != INT64_MAX;
     if (leads || (quorum->role == QUORUM_FOLLOWER && !quorum->follower.leader_resigned)) {
         int64_t latest_ms = env_now_ms(quorum->env) + (leads ? quorum_majority_timeout_ms(quorum)
-                                                             : quorum->config.fetch_timeout_ms);
+                                                             : quorum_fetch_timeout_ms(quorum));
         int64_t deadline_ms = quorum->deadline_ms + stall_ms;
         quorum->deadline_ms = deadline_ms < latest_ms ? deadline_ms : latest_ms;
         quorum_poll(quorum);

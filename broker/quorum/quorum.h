@@ -134,6 +134,7 @@ struct quorum_config {
     int32_t election_timeout_ms; /* controller.quorum.election.timeout.ms */
     int32_t fetch_timeout_ms;    /* controller.quorum.fetch.timeout.ms */
     bool is_fetch_timeout_set;   /* the operator has set it, so pings never extend it */
+    bool is_request_timeout_set;
     int32_t election_backoff_max_ms;
     int32_t restart_wait_ms; /* see "Restored disks" above; 0 disables the wait */
     /* controller.quorum.request.timeout.ms; 0 selects the default of 2000 */
@@ -340,6 +341,9 @@ int16_t quorum_on_ping(struct quorum *quorum, int32_t node_id, int32_t epoch,
 void quorum_on_ping_response(struct quorum *quorum, int32_t epoch);
 /* Reports that this node did not run for `stall_ms`, which its timeouts then do not count. */
 void quorum_on_stall(struct quorum *quorum, int64_t stall_ms);
+/* Raises later fetch and request timeouts to `timeout_ms`, while this node or its leader is slow.
+ * 0 restores the settings. Has no effect if the operator has set either timeout. */
+void quorum_set_min_timeout(struct quorum *quorum, int32_t timeout_ms);
 
 /* Gets the leader's endpoint for a controller listener; NULL means the listener that this node
  * connects to. Returns false if the leader or that endpoint is unknown. Listeners can differ in

@@ -56,6 +56,7 @@ struct quorum {
     int64_t deadline_ms;    /* when the current role times out; INT64_MAX for never */
     struct env_timer timer;
     int64_t timer_due_ms;
+    int32_t min_timeout_ms; /* see quorum_set_min_timeout() */
     struct quorum_candidate candidate;
     struct quorum_leader leader;
     struct quorum_follower follower;
@@ -259,6 +260,8 @@ void quorum_mark_voter_alive(struct quorum *quorum, struct quorum_peer *peer);
 /* Counts the voter towards check-quorum only. */
 void quorum_count_follower(struct quorum *quorum, struct quorum_peer *peer);
 
+/* Returns how long a follower waits for a Fetch response. */
+int32_t quorum_fetch_timeout_ms(const struct quorum *quorum);
 /* Notes that the leader has let the fetch timeout expire. For one election timeout, or until it
  * responds, this node neither waits for its vote nor believes others that still name it as leader.
  */

@@ -181,7 +181,7 @@ void quorum_become_follower(struct quorum *quorum, int32_t epoch, int32_t leader
          * treated as new. */
         quorum->peers[i].has_empty_log = false;
     }
-    quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
+    quorum->deadline_ms = env_now_ms(quorum->env) + quorum_fetch_timeout_ms(quorum);
     quorum->follower.voter_update_at_ms = quorum->deadline_ms;
     quorum->follower.voter_update_acked = false;
 }

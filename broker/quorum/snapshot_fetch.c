@@ -253,7 +253,7 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
     if (partition->error_code == KAFKA_NONE || partition->error_code == KAFKA_SNAPSHOT_NOT_FOUND) {
         peer->retry_at_ms = 0;
         if (follows) {
-            quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
+            quorum->deadline_ms = env_now_ms(quorum->env) + quorum_fetch_timeout_ms(quorum);
             quorum->follower.leader_alive = true;
         }
     }

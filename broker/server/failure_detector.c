@@ -6,7 +6,9 @@
  *
  * Failure modes: a leader without the Ping API, such as Apache Kafka, gets no pings, and only
  * Kafka's timeouts apply. An unanswered ping closes its connection, and the next opens another. If
- * the timer fires late, this node was stalled, and that time is not held against other nodes. */
+ * the timer fires late, this node was stalled, and that time is not held against other nodes.
+ * After a stall or a late response the node uses longer timeouts for some minutes, and asks the
+ * controller to do the same, because overload would otherwise cause one failover after another. */
 #include "broker/server/failure_detector.h"
 
 #include <inttypes.h>
@@ -16,6 +18,8 @@
 #include "broker/server/server_internal.h"
 
 enum { PING_TIMEOUT_MS = 1000, STALL_MIN_MS = 100 };
+/* Timeouts are at least DELAY_FACTOR times the longest delay of the last DELAY_MEMORY_MS. */
+enum { DELAY_FACTOR = 3, DELAY_MEMORY_MS = 300000, SLOW_TIMEOUT_MAX_MS = 9000 };
 
 int32_t failure_detector_timeout_ms(const struct settings *values)
 {
@@ -26,12 +30,32 @@ int32_t failure_detector_timeout_ms(const struct settings *values)
     return timeout_ms < settings_int(values, "broker.session.timeout.ms") ? timeout_ms : 0;
 }
 
+/* Returns `timeout_ms`, or more if there have been long delays. */
+static int32_t allow_for_delays(const struct broker *broker, int32_t timeout_ms)
+{
+    int64_t slow_ms = DELAY_FACTOR * broker->failure_detector.delay_ms;
+    slow_ms = slow_ms < SLOW_TIMEOUT_MAX_MS ? slow_ms : SLOW_TIMEOUT_MAX_MS;
+    return slow_ms > timeout_ms ? (int32_t)slow_ms : timeout_ms;
+}
+
+static void note_delay(struct broker *broker, int64_t delay_ms)
+{
+    struct failure_detector *self = &broker->failure_detector;
+    int64_t now_ms = env_now_ms(broker->env);
+    if (delay_ms >= self->delay_ms || now_ms >= self->delay_expires_ms) {
+        self->delay_ms = delay_ms;
+        self->delay_expires_ms = now_ms + DELAY_MEMORY_MS;
+        quorum_set_min_timeout(broker->quorum, allow_for_delays(broker, 0));
+    }
+}
+
 /* Returns the timeout that this node's broker accepts, or 0 if no broker is registered here. */
 static int32_t own_timeout_ms(const struct broker *broker)
 {
     bool is_registered = broker->registration.phase == REGISTRATION_FENCED ||
                          broker->registration.phase == REGISTRATION_LIVE;
-    return is_registered ? failure_detector_timeout_ms(broker->settings->values) : 0;
+    int32_t timeout_ms = failure_detector_timeout_ms(broker->settings->values);
+    return is_registered && timeout_ms > 0 ? allow_for_delays(broker, timeout_ms) : 0;
 }
 
 static void report_stall(struct broker *broker)
@@ -40,7 +64,8 @@ static void report_stall(struct broker *broker)
     int64_t stall_ms = env_now_ms(broker->env) - self->due_ms;
     if (self->timer.fire != NULL && stall_ms >= STALL_MIN_MS) {
         self->due_ms += stall_ms;
-        self->leader.response_ms += stall_ms;
+        self->leader.response_ms += self->leader.response_ms > 0 ? stall_ms : 0;
+        note_delay(broker, stall_ms);
         quorum_on_stall(broker->quorum, stall_ms);
         controller_on_stall(broker->controller, stall_ms);
     }
@@ -52,10 +77,10 @@ static void renew_lease(struct broker *broker, int64_t since_ms, int64_t timeout
 {
     int64_t least_ms = 2 * settings_long(broker->settings->values, "replica.fetch.wait.max.ms");
     int64_t lease_ms = timeout_ms > least_ms ? timeout_ms : least_ms;
-    if (lease_ms < settings_int(broker->settings->values, "broker.session.timeout.ms")) {
-        broker->failure_detector.lease_end_ms = since_ms + lease_ms;
-        replicas_renew_session(broker->replicas, since_ms, lease_ms);
-    }
+    int64_t session_ms = settings_int(broker->settings->values, "broker.session.timeout.ms");
+    lease_ms = lease_ms < session_ms ? lease_ms : session_ms;
+    broker->failure_detector.lease_end_ms = since_ms + lease_ms;
+    replicas_renew_session(broker->replicas, since_ms, lease_ms);
 }
 
 void failure_detector_on_heartbeat(struct broker *broker, int64_t sent_ms)
@@ -78,12 +103,18 @@ static void on_response(void *ctx, const struct client_result *reply)
         return; /* The quorum's own requests log why the leader is unreachable. */
     }
     report_stall(broker);
+    if (self->leader.response_ms > 0) {
+        note_delay(broker, env_now_ms(broker->env) - self->leader.response_ms -
+                               CONTROLLER_PING_INTERVAL_MS);
+    }
     self->leader.broker_epoch = response->broker_epoch;
     self->leader.timeout_ms = response->timeout_ms;
     self->leader.response_ms = env_now_ms(broker->env);
     quorum_on_ping_response(broker->quorum, self->leader_epoch);
     if (response->session_timeout_ms > 0) {
         renew_lease(broker, self->sent_ms, response->session_timeout_ms);
+    } else {
+        self->lease_end_ms = 0;
     }
 }
 
@@ -112,7 +143,7 @@ static bool follow_leader(struct broker *broker)
     self->leader_epoch = quorum_epoch(broker->quorum);
     self->is_unsupported = false;
     self->leader.id = leader_id;
-    self->leader.timeout_ms = 0;
+    self->leader.response_ms = 0;
     return true;
 }
 
@@ -134,8 +165,9 @@ static void send_ping(struct broker *broker)
                               .is_waiting_for_disk = quorum_is_waiting_for_disk(broker->quorum)};
     self->is_in_flight = true;
     self->sent_ms = env_now_ms(broker->env);
+    int32_t timeout_ms = allow_for_delays(broker, 2 * PING_TIMEOUT_MS) / 2;
     struct client_request request =
-        client_request_of(WIRE_PING, &self->request, PING_TIMEOUT_MS, on_response, broker);
+        client_request_of(WIRE_PING, &self->request, timeout_ms, on_response, broker);
     node_client_send(self->client, &request);
 }
 
@@ -153,6 +185,7 @@ static void on_timer(struct env_timer *timer)
 {
     struct broker *broker = CONTAINER_OF(timer, struct broker, failure_detector.timer);
     report_stall(broker);
+    note_delay(broker, 0);
     arm_timer(broker);
     (void)follow_leader(broker);
     send_ping(broker);
@@ -185,14 +218,14 @@ void failure_detector_on_activated(struct broker *broker)
     struct failure_detector *self = &broker->failure_detector;
     disconnect(self);
     self->lease_end_ms = 0;
-    if (broker->phase < BROKER_STOPPING && self->leader.timeout_ms > 0) {
+    if (broker->phase < BROKER_STOPPING && self->leader.response_ms > 0) {
         report_stall(broker);
         arm_timer(broker);
         controller_watch_predecessor(broker->controller, self->leader.id, self->leader.broker_epoch,
                                      self->leader.timeout_ms,
                                      env_now_ms(broker->env) - self->leader.response_ms);
     }
-    self->leader.timeout_ms = 0;
+    self->leader.response_ms = 0;
 }
 
 void failure_detector_on_deactivated(struct broker *broker)

@@ -27,9 +27,12 @@ struct failure_detector {
     struct {
         int32_t id;
         int64_t broker_epoch;
-        int32_t timeout_ms; /* 0 if there is no such response. */
-        int64_t response_ms;
+        int32_t timeout_ms;
+        int64_t response_ms; /* 0 if there is no such response. */
     } leader;
+    /* The longest recent stall of this node or delay of a response, and when it is forgotten. */
+    int64_t delay_ms;
+    int64_t delay_expires_ms;
     /* While this node leads: when the last ping arrived, or 0. */
     int64_t pinged_ms;
     int64_t lease_end_ms; /* Until then, pings instead of heartbeats renew the replicas' session. */

@@ -546,6 +546,8 @@ static struct quorum_config quorum_config_of(struct broker *broker)
     config.fetch_timeout_ms = settings_int(settings->values, "controller.quorum.fetch.timeout.ms");
     config.is_fetch_timeout_set =
         settings_is_set(settings->values, "controller.quorum.fetch.timeout.ms");
+    config.is_request_timeout_set =
+        settings_is_set(settings->values, "controller.quorum.request.timeout.ms");
     config.restart_wait_ms = settings_int(settings->values, "leader.recovery.timeout.ms") / 2;
     config.election_backoff_max_ms =
         settings_int(settings->values, "controller.quorum.election.backoff.max.ms");

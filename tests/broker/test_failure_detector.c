@@ -180,16 +180,20 @@ static void test_longer_unresponsive_timeout_applies(void **state)
     nodes_free(t);
 }
 
-static void test_late_broker_gets_longer_timeout(void **state)
+static void test_late_node_gets_longer_timeout(void **state)
 {
     (void)state;
-    struct nodes *t = cluster_with(4, NULL, NULL);
-    freeze(t, NODES, 1500);
-    sim_run_for(t->sim, 5000);
-    freeze(t, NODES, 2800);
-    sim_run_for(t->sim, 5000);
-    assert_true(leads_any(t, 1, NODES));
-    nodes_free(t);
+    for (int is_controller = 0; is_controller < 2; is_controller++) {
+        struct nodes *t = cluster_with(4, NULL, NULL);
+        int32_t id = is_controller ? controller_id(t) : NODES;
+        int64_t before = change_count(t);
+        freeze(t, id, 1400);
+        sim_run_for(t->sim, 5000);
+        freeze(t, id, 2500);
+        sim_run_for(t->sim, 5000);
+        assert_int_equal(change_count(t), before);
+        nodes_free(t);
+    }
 }
 
 static void test_pause_of_all_nodes_changes_nothing(void **state)
@@ -302,7 +306,7 @@ int main(void)
         cmocka_unit_test(test_minimum_isr_waits_for_session),
         cmocka_unit_test(test_explicit_session_timeout_is_honoured),
         cmocka_unit_test(test_longer_unresponsive_timeout_applies),
-        cmocka_unit_test(test_late_broker_gets_longer_timeout),
+        cmocka_unit_test(test_late_node_gets_longer_timeout),
         cmocka_unit_test(test_pause_of_all_nodes_changes_nothing),
         cmocka_unit_test(test_isolated_controller_replaces_no_broker),
         cmocka_unit_test(test_slow_metadata_sync_changes_nothing),

@@ -61,7 +61,7 @@ static void check_replacement(const struct server *active, const struct server *
     int64_t left_ms = detector->lease_end_ms - env_now_ms(replaced->broker->env);
     int64_t silent_ms = env_now_ms(active->broker->env) - session->ping.last_ms;
     bool is_granted = detector->leader_epoch == active->broker->controller->epoch &&
-                      session->ping.delay_expires_ms > 0;
+                      detector->leader.response_ms > 0;
     if (is_granted && left_ms > STALL_MIN_MS + silent_ms * DRIFT_PERCENT / 100) {
         report_violation(&run->status,
                          "fencing: controller %d replaced broker %d with %lld ms of its lease left",
