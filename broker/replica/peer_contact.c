@@ -26,6 +26,8 @@ enum {
     TICK_MS = 250,
     QUIET_MS = 750, /* Longer than an idle Fetch takes by default. */
     PROBE_SPACING_MS = 500,
+    /* Keeps the connection open, and informs a leader that did not yet know this broker. */
+    PROBE_REFRESH_MS = 60000,
     PROBE_TIMEOUT_MS = 750,
     PROBE_VERSION = 15,
     /* A follower gives up this much sooner than the leader, so that its report is in time. */
@@ -195,6 +197,9 @@ static bool is_probe_due(const struct peer *peer, const struct image_broker *bro
     int64_t spacing_ms = broker->fenced ? contact_timeout_ms(peer->manager) / 2 : PROBE_SPACING_MS;
     if (out->is_probing || now_ms - out->probe_sent_ms < spacing_ms) {
         return false;
+    }
+    if (out->accepts_probes && now_ms - out->probe_sent_ms >= PROBE_REFRESH_MS) {
+        return true;
     }
     return out->peer_epoch != broker->epoch ||
            out->own_epoch != replicas_broker_epoch(peer->manager) ||
