@@ -133,8 +133,10 @@ FAULTS = {
 }
 
 
-def start_traffic(cluster, cleanup):
+def start_traffic(cluster, cleanup, idle_partitions):
     with Conn(cluster.brokers[0].address) as conn:
+        for first in range(0, idle_partitions, 1000):
+            assert conn.create_topic('idle-%d' % first, min(1000, idle_partitions - first), NODES) == 0
         for name in CLIENTS:
             assert conn.create_topic(name, NODES, NODES) == 0
     clients = [cleanup.enter_context(contextlib.closing(Traffic(cluster, name, NODES, name == 'watching'))) for name in CLIENTS]
@@ -157,7 +159,7 @@ def run_trial(fault, on_controller, options):
         cleanup.enter_context(fault.prepare(cluster))
         for broker in cluster.brokers:
             cleanup.callback(lambda broker=broker: broker.process and broker.kill9())
-        clients = start_traffic(cluster.start(), cleanup)
+        clients = start_traffic(cluster.start(), cleanup, options.idle_partitions)
         victim = choose_victim(cluster, on_controller)
         start = time.monotonic()
         with fault.inject(cluster, victim):
@@ -179,6 +181,7 @@ def parse_options():
     parser.add_argument('--runs', type=int, default=3, help='trials for each row (default: %(default)s)')
     parser.add_argument('--limit', type=float, default=40, metavar='SECONDS', help='the longest fault (default: %(default)s)')
     parser.add_argument('--node', choices=('broker', 'controller'), help='inject faults only on this kind of node')
+    parser.add_argument('--idle-partitions', type=int, default=0, metavar='COUNT', help='further partitions, each on every node')
     parser.add_argument('--set', action='append', default=[], metavar='KEY=VALUE', help='a setting for every node')
     parser.add_argument('--verbose', action='store_true', help="print the end of each node's log")
     options = parser.parse_args()
