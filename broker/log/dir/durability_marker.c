@@ -1,5 +1,7 @@
 /* Writes and removes .barnabas-synced. The marker names a broker epoch in which records were synced
  * before they were acknowledged, so a crash in that epoch lost no acknowledged records. */
+#include "broker/log/dir/durability_marker.h"
+
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -10,14 +12,17 @@ struct synced_task {
     void *ctx;
 };
 
+enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struct err_text *text)
+{
+    enum err e = file_remove_in(fs, dir_path, DIR_SYNCED_FILE, text);
+    return e == ERR_NONE ? env_fs_sync_dir(fs, dir_path, text) : e;
+}
+
 static void synced_run(struct task *task, struct env_fs *fs)
 {
     struct synced_task *t = CONTAINER_OF(task, struct synced_task, task);
     if (t->broker_epoch < 0) {
-        task->error = file_remove_in(fs, task->path, DIR_SYNCED_FILE, &task->text);
-        if (task->error == ERR_NONE) {
-            task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
-        }
+        task->error = durability_marker_remove(fs, task->path, &task->text);
         return;
     }
     struct bytes content = {0};

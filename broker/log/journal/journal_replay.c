@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log/dir/durability_marker.h"
 #include "broker/log/format/segment_file.h"
 
 /* The entries [first, end) of one segment. */
@@ -206,6 +207,11 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
     return e == ERR_NONE && replay->lock != NULL ? sync_all(fs, replay->lock, text) : e;
 }
 
+static bool is_complete(const struct journal_replay *replay)
+{
+    return !replay->damaged && replay->skipped_segments == 0;
+}
+
 enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, struct err_text *text)
 {
     struct bytes file = {0};
@@ -221,6 +227,11 @@ enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, st
     }
     replay->damaged = content.damaged;
     e = e == ERR_NONE && content.count > 0 ? replay_content(replay, &content, fs, text) : e;
+    if (e == ERR_NONE && !is_complete(replay)) {
+        /* The journal is the only evidence of the loss, and the broker may stop again before it has
+         * told the controller. */
+        e = durability_marker_remove(fs, replay->dir_path, text);
+    }
     e = e == ERR_NONE ? file_remove(fs, path, text) : e;
     e = e == ERR_NONE ? env_fs_sync_dir(fs, replay->dir_path, text) : e;
     if (e != ERR_NONE) {
@@ -257,5 +268,5 @@ bool journal_replay_report(const struct journal_replay *replay, const struct log
                     "be missing; they are copied from other replicas where those exist",
                     replay->dir_path, replay->skipped_segments, replay->skipped_partition);
     }
-    return !replay->damaged && replay->skipped_segments == 0;
+    return is_complete(replay);
 }

@@ -429,6 +429,24 @@ static void test_overwrite_without_space(void **state)
     }
 }
 
+/* The broker crashes at any point of its next start, before it has registered. */
+static void test_loss_is_reported_after_second_crash(void **state)
+{
+    (void)state;
+    for (uint64_t op = 1; op < 60; op++) {
+        struct log_fixture *fx = open_log(op);
+        lose_five_records(fx);
+        assert_true(sim_disk_flip(fx->node, JOURNAL, JOURNAL_RING_POSITION + 28, 4));
+        fixture_restart(fx);
+        fixture_crash_at(fx, op, SIM_POWER);
+        if (fixture_open(fx)) {
+            fixture_crash_at(fx, 0, SIM_POWER);
+            fixture_crash(fx, SIM_POWER);
+        }
+        expect_unclean_end(fx, 1);
+    }
+}
+
 static void test_journal_needs_free_space(void **state)
 {
     (void)state;
@@ -462,6 +480,7 @@ int main(void)
         cmocka_unit_test(test_failed_commit_is_not_acknowledged),
         cmocka_unit_test(test_failed_writeback_releases_nothing),
         cmocka_unit_test(test_overwrite_without_space),
+        cmocka_unit_test(test_loss_is_reported_after_second_crash),
         cmocka_unit_test(test_journal_needs_free_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
