@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/log/derived_files.h"
+#include "broker/log/dir/durability_marker.h"
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/format/checked_file.h"
@@ -214,8 +215,7 @@ static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs
 static enum err read_durability_marker(struct open_task *t, struct env_fs *fs)
 {
     enum err e = read_small(t, fs, t->task.path, DIR_SYNCED_FILE);
-    t->found.intact_broker_epoch =
-        e == ERR_NONE ? clean_shutdown_parse(t->content.data, t->content.size) : -1;
+    t->found.intact_broker_epoch = e == ERR_NONE ? durability_marker_parse(&t->content) : -1;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 

@@ -1,6 +1,13 @@
 /* Writes and removes .barnabas-synced. The marker names a broker epoch in which records were synced
- * before they were acknowledged, so a crash in that epoch lost no acknowledged records. */
+ * before they were acknowledged, so a crash in that epoch lost no acknowledged records.
+ *
+ * That is true only after the journal has been replayed. Versions without a journal use the format
+ * of .kafka_cleanshutdown, find no epoch in this one, and so report an unclean shutdown. */
 #include "broker/log/dir/durability_marker.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
@@ -11,6 +18,19 @@ struct synced_task {
     void (*done)(void *ctx, enum err error);
     void *ctx;
 };
+
+int64_t durability_marker_parse(const struct bytes *content)
+{
+    char line[32] = "";
+    char *end = NULL;
+    if (content->size > 0 && content->size < sizeof line) {
+        memcpy(line, content->data, content->size);
+    }
+    int64_t epoch = strtoll(line, &end, 10);
+    return end != line && *end == '\n' && epoch >= 0
+               ? epoch
+               : clean_shutdown_parse(content->data, content->size);
+}
 
 enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struct err_text *text)
 {
@@ -26,7 +46,7 @@ static void synced_run(struct task *task, struct env_fs *fs)
         return;
     }
     struct bytes content = {0};
-    clean_shutdown_format(t->broker_epoch, &content);
+    bytes_printf(&content, "%" PRId64 "\n", t->broker_epoch);
     task->error = file_replace_in(fs, task->path, DIR_SYNCED_FILE, &content, &task->text);
     bytes_free(&content);
 }
