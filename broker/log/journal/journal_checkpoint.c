@@ -3,7 +3,8 @@
  * Happy path: a checkpoint starts between two commits. Its job syncs the segments of every log that
  * has entries, and then records the next commit's sequence number in both headers. Commits continue
  * meanwhile. A checkpoint is due when half of the ring is used, when a log waits for one, and after
- * replica.high.watermark.checkpoint.interval.ms, because offset checkpoints cannot pass entries.
+ * five seconds, because offset checkpoints and compaction cannot pass entries. A shorter
+ * replica.high.watermark.checkpoint.interval.ms shortens that time.
  *
  * Failure modes: a failed sync takes the directory offline and releases nothing, so the next start
  * replays the entries. Without space for the file, commits sync the segments. */
@@ -14,7 +15,8 @@ enum {
     FILL_BYTES = 1 << 20,
     VOLUME_SHARE = 64, /* The file takes at most this fraction of its volume. */
     FREE_SPACE_FACTOR = 4,
-    CREATE_RETRY_MS = 60000
+    CREATE_RETRY_MS = 60000,
+    CHECKPOINT_MAX_MS = 5000
 };
 
 struct create_task {
@@ -269,8 +271,9 @@ void journal_schedule_checkpoint(struct log_dir *dir)
                journal->head - journal->tail >= journal->ring_bytes / 2) {
         start_checkpoint(dir);
     } else if (!env_timer_armed(&journal->checkpoint_timer)) {
+        int64_t delay_ms = dir->checkpoints.high_watermark_interval_ms;
         env_timer_after(dir->env, &journal->checkpoint_timer,
-                        dir->checkpoints.high_watermark_interval_ms);
+                        delay_ms < CHECKPOINT_MAX_MS ? delay_ms : CHECKPOINT_MAX_MS);
     }
 }
 

@@ -464,6 +464,17 @@ static void test_durability_marker_across_versions(void **state)
     fixture_free(fx);
 }
 
+static void test_rare_high_watermark_checkpoints(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(18);
+    log_dir_configure_checkpoints(fx->dir, 24 * 3600 * 1000, 1000);
+    commit(fx, 5, 100);
+    assert_true(fixture_run(fx, 8000));
+    assert_int_equal(fx->log->entry->checkpointed_recovery_point, 6);
+    fixture_free(fx);
+}
+
 static void test_journal_needs_free_space(void **state)
 {
     (void)state;
@@ -499,6 +510,7 @@ int main(void)
         cmocka_unit_test(test_overwrite_without_space),
         cmocka_unit_test(test_loss_is_reported_after_second_crash),
         cmocka_unit_test(test_durability_marker_across_versions),
+        cmocka_unit_test(test_rare_high_watermark_checkpoints),
         cmocka_unit_test(test_journal_needs_free_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
