@@ -8,6 +8,8 @@
  *
  * Failure modes: a failed sync takes the directory offline and releases nothing, so the next start
  * replays the entries. Without space for the file, commits sync the segments. */
+#include <string.h>
+
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -31,6 +33,7 @@ struct checkpoint_task {
     struct env_file **files;
     size_t file_count;
     size_t file_capacity;
+    struct bytes markers;     /* the paths of the logs' marker files, each ending in NUL */
     struct env_file *lock;    /* the descriptor for syncfs; NULL to sync each file */
     struct env_file *journal; /* NULL if the file is to be removed */
     struct journal_header header;
@@ -165,10 +168,30 @@ static struct log *log_of_member(struct list *node)
     return CONTAINER_OF(node, struct log_activity, journal.node)->log;
 }
 
+/* Operators free space by removing *.deleted files, and a log keeps its marker for as long as it is
+ * open. If a marker cannot be created, the next checkpoint tries again. */
+static enum err restore_markers(struct checkpoint_task *t, struct env_fs *fs)
+{
+    enum err e = ERR_NONE;
+    for (size_t at = 0; e == ERR_NONE && at < t->markers.size;) {
+        char *path = (char *)t->markers.data + at;
+        struct env_file *file = NULL;
+        int flags = ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_EXCLUSIVE;
+        at += strlen(path) + 1;
+        if (env_fs_open(fs, path, flags, &file, NULL) == ERR_NONE) {
+            env_file_unref(file);
+            *strrchr(path, '/') = '\0';
+            e = env_fs_sync_dir(fs, path, &t->task.text);
+        }
+    }
+    return e;
+}
+
 static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
-    enum err e = t->lock != NULL ? sync_all(fs, t->lock, &task->text) : ERR_NONE;
+    enum err e = restore_markers(t, fs);
+    e = e == ERR_NONE && t->lock != NULL ? sync_all(fs, t->lock, &task->text) : e;
     for (size_t i = 0; e == ERR_NONE && t->lock == NULL && i < t->file_count; i++) {
         e = segment_sync(fs, t->files[i], &task->text);
     }
@@ -226,6 +249,7 @@ static void checkpoint_release(struct task *task)
         env_file_unref(t->files[i]);
     }
     mem_free(t->files);
+    bytes_free(&t->markers);
     env_file_unref(t->lock);
     env_file_unref(t->journal);
 }
@@ -238,6 +262,10 @@ static void start_checkpoint(struct log_dir *dir)
     struct checkpoint_task *t = task_new(sizeof *t, dir, NULL, &task_ops);
     LIST_FOREACH(node, &journal->logs) {
         struct log *log = log_of_member(node);
+        ASSERT(log->journal_marker != 0);
+        char *marker = journal_marker_path(log->path, log->journal_marker);
+        bytes_append(&t->markers, marker, strlen(marker) + 1);
+        mem_free(marker);
         log_activate(log)->journal.next_first_offset = INT64_MAX;
         for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
             if (log->segments[i]->file != NULL) {

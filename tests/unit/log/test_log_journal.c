@@ -475,6 +475,24 @@ static void test_rare_high_watermark_checkpoints(void **state)
     fixture_free(fx);
 }
 
+/* An operator runs "find -name '*.deleted' -delete" while the broker is running. */
+static void test_removed_marker_is_restored(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct log_fixture *fx = open_log(seed);
+        char *marker = journal_marker_path(PARTITION, fx->log->journal_marker);
+        sim_disk_remove(fx->node, marker);
+        mem_free(marker);
+        commit(fx, 1, 100);
+        assert_true(fixture_run(fx, 6000));
+        commit(fx, 5, 100);
+        assert_int_equal(journal_commits(fx), 6);
+        check_after_power_loss(fx);
+        fixture_free(fx);
+    }
+}
+
 static void test_journal_needs_free_space(void **state)
 {
     (void)state;
@@ -511,6 +529,7 @@ int main(void)
         cmocka_unit_test(test_loss_is_reported_after_second_crash),
         cmocka_unit_test(test_durability_marker_across_versions),
         cmocka_unit_test(test_rare_high_watermark_checkpoints),
+        cmocka_unit_test(test_removed_marker_is_restored),
         cmocka_unit_test(test_journal_needs_free_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
