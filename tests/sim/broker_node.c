@@ -159,6 +159,21 @@ static void set_transactions(struct server *server)
     }
 }
 
+static void set_leader_rebalance(struct server *server)
+{
+    struct simulation *run = server->simulation;
+    if (run->link_faults) {
+        /* Any election may lose acks=1 records. */
+        set(server, "auto.leader.rebalance.enable",
+            link_faults_has_acks_one(run) ? "false" : "true");
+        set_number(server, "leader.imbalance.check.interval.seconds", 1);
+    } else if (random_chance(run, 50)) {
+        /* On about half of the nodes, run automatic preferred leader elections every few seconds.
+         */
+        set_number(server, "leader.imbalance.check.interval.seconds", 1 + random_below(run, 5));
+    }
+}
+
 void server_configure(struct server *server, const char *voters)
 {
     struct simulation *run = server->simulation;
@@ -208,16 +223,7 @@ void server_configure(struct server *server, const char *voters)
         /* These runs compare __consumer_offsets byte for byte, and a repair can roll it. */
         set(server, "log.cleaner.enable", "false");
     }
-    if (run->link_faults) {
-        /* Any election may lose acks=1 records. */
-        set(server, "auto.leader.rebalance.enable",
-            link_faults_has_acks_one(run) ? "false" : "true");
-        set_number(server, "leader.imbalance.check.interval.seconds", 1);
-    } else if (random_chance(run, 50)) {
-        /* On about half of the nodes, run automatic preferred leader elections every few seconds.
-         */
-        set_number(server, "leader.imbalance.check.interval.seconds", 1 + random_below(run, 5));
-    }
+    set_leader_rebalance(server);
     set_number(server, "offsets.topic.num.partitions", OFFSETS_PARTITIONS);
     set_number(server, "group.initial.rebalance.delay.ms", random_below(run, 500));
     set_number(server, "group.consumer.assignment.interval.ms", 300 * (int64_t)(run->seed % 3));
