@@ -39,7 +39,8 @@ static void on_cancel(void *ctx, struct replica_call *call)
 /* Sets up broker 1 as the leader and only ISR member, and broker 2 as unfenced. */
 static void set_up(struct isr_test *test, uint64_t seed)
 {
-    *test = (struct isr_test){.links = {on_send, on_cancel, test}, .w = fixture_new(seed)};
+    *test = (struct isr_test){.links = {.send = on_send, .cancel = on_cancel, .ctx = test},
+                              .w = fixture_new(seed)};
     struct record_list list = {0};
     test->id = fixture_topic(test->w, "orders", 1, three_brokers, 3);
     fixture_close(test->w);
