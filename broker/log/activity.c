@@ -111,8 +111,10 @@ void log_activity_free(struct log *log)
     log_close_queues(log);
     producer_expiry_cancel(log);
     journal_drop_copy(log);
-    log->dir->journal.has_abandoned_entries |= !list_empty(&activity->journal.node);
-    list_remove(&activity->journal.node);
+    if (!list_empty(&activity->journal.node)) {
+        log->dir->journal.has_abandoned_entries = true;
+        journal_remove_log(log);
+    }
     list_remove(&activity->node);
     mem_free(activity);
     log->activity = &log_no_activity;

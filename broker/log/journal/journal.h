@@ -44,7 +44,8 @@ struct journal {
     int64_t tail;
     int64_t head;
     int64_t next_sequence;
-    struct list logs;           /* the logs that have unreleased entries */
+    struct list logs; /* the logs that have unreleased entries */
+    int log_count;
     bool has_abandoned_entries; /* A log was freed without being closed, so the file must stay. */
     size_t copied_bytes;        /* the total size of the logs' pending copies */
 
@@ -122,6 +123,8 @@ void journal_create(struct log_dir *dir);
 /* Returns true if the log has no unreleased entry below `offset`, or if the directory is offline.
  * Otherwise it starts a checkpoint, after which the log's write queue and close step run again. */
 bool journal_release(struct log *log, int64_t offset);
+/* Removes a log from journal.logs. */
+void journal_remove_log(struct log *log);
 /* Starts a checkpoint soon, if there is anything to release. */
 void journal_request_checkpoint(struct log_dir *dir);
 /* Starts a checkpoint that is due, and otherwise arms the timer for the next one. */

@@ -33,9 +33,9 @@ struct checkpoint_task {
     struct env_file **files;
     size_t file_count;
     size_t file_capacity;
-    struct bytes markers;     /* the paths of the logs' marker files, each ending in NUL */
-    struct env_file *lock;    /* the descriptor for syncfs; NULL to sync each file */
-    struct env_file *journal; /* NULL if the file is to be removed */
+    struct bytes markers;  /* the paths of the logs' marker files, each ending in NUL */
+    struct env_file *lock; /* the descriptor for syncfs; NULL to sync each file */
+    bool removes_file;
     struct journal_header header;
     int64_t head;
 };
@@ -187,6 +187,18 @@ static enum err restore_markers(struct checkpoint_task *t, struct env_fs *fs)
     return e;
 }
 
+/* The kernel reports a write error once per open file, so the commits' handle is not used. */
+static enum err update_headers(struct checkpoint_task *t, struct env_fs *fs)
+{
+    struct env_file *file = NULL;
+    char *path = path_join(t->task.path, JOURNAL_FILE);
+    enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &file, &t->task.text);
+    e = e == ERR_NONE ? write_headers(fs, file, &t->header, &t->task.text) : e;
+    env_file_unref(file);
+    mem_free(path);
+    return e;
+}
+
 static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
@@ -195,8 +207,8 @@ static void checkpoint_run(struct task *task, struct env_fs *fs)
     for (size_t i = 0; e == ERR_NONE && t->lock == NULL && i < t->file_count; i++) {
         e = segment_sync(fs, t->files[i], &task->text);
     }
-    if (e == ERR_NONE && t->journal != NULL) {
-        e = write_headers(fs, t->journal, &t->header, &task->text);
+    if (e == ERR_NONE && !t->removes_file) {
+        e = update_headers(t, fs);
     } else if (e == ERR_NONE) {
         e = file_remove_in(fs, task->path, JOURNAL_FILE, &task->text);
         e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
@@ -204,12 +216,18 @@ static void checkpoint_run(struct task *task, struct env_fs *fs)
     task->error = e;
 }
 
+void journal_remove_log(struct log *log)
+{
+    list_remove(&log_activate(log)->journal.node);
+    log->dir->journal.log_count--;
+}
+
 static void release_entries(struct log *log)
 {
     struct journal_member *member = &log_activate(log)->journal;
     member->first_offset = member->next_first_offset;
     if (member->first_offset == INT64_MAX) {
-        list_remove(&member->node);
+        journal_remove_log(log);
         file_cache_on_sync(log);
     }
     write_queue_schedule(log);
@@ -222,8 +240,15 @@ static void checkpoint_finished(struct task *task)
     struct log_dir *dir = task->dir;
     struct journal *journal = &dir->journal;
     journal->checkpoint_running = false;
-    if (task->error == ERR_NO_SPACE && t->journal != NULL) {
+    if (task->error == ERR_NO_SPACE && !t->removes_file) {
         journal->state = JOURNAL_RETIRING;
+    } else if (task->error == ERR_NOT_FOUND && !t->removes_file) {
+        logger_error(env_logger(dir->env),
+                     "%s/" JOURNAL_FILE " was removed while the broker was using it. The records "
+                     "are now synced, and a new journal will be created; do not remove that file",
+                     dir->path);
+        journal->state = JOURNAL_RETIRING;
+        journal->create_after_ms = env_now_ms(dir->env); /* Lack of space is not the cause. */
     } else if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot checkpoint the write-ahead journal");
         dir_fail(dir, task->error == ERR_NO_SPACE ? ERR_IO : task->error, &task->text);
@@ -233,7 +258,7 @@ static void checkpoint_finished(struct task *task)
         LIST_FOREACH(node, &journal->logs) {
             release_entries(log_of_member(node));
         }
-        if (t->journal == NULL) {
+        if (t->removes_file) {
             ASSERT(list_empty(&journal->logs));
             journal_stop(dir);
             go_without_journal(dir);
@@ -251,7 +276,6 @@ static void checkpoint_release(struct task *task)
     mem_free(t->files);
     bytes_free(&t->markers);
     env_file_unref(t->lock);
-    env_file_unref(t->journal);
 }
 
 static void start_checkpoint(struct log_dir *dir)
@@ -275,7 +299,7 @@ static void start_checkpoint(struct log_dir *dir)
         }
     }
     t->lock = dir_prefers_sync_all(dir, t->file_count) ? env_file_ref(dir->lock) : NULL;
-    t->journal = journal->state == JOURNAL_OPEN ? env_file_ref(journal->file) : NULL;
+    t->removes_file = journal->state == JOURNAL_RETIRING;
     t->header = (struct journal_header){journal->id, journal->next_sequence};
     t->head = journal->head;
     journal->checkpoint_requested = false;

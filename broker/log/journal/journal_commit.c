@@ -86,11 +86,20 @@ static bool has_new_segment_file(const struct log *log)
     return false;
 }
 
+/* A log with entries keeps its file open. If such logs filled the file cache, every write would
+ * have to wait for a checkpoint. */
+static bool may_keep_file(const struct log *log)
+{
+    return !list_empty(&log->activity->journal.node) ||
+           log->dir->journal.log_count < log->dir->files.limit / 2;
+}
+
 bool journal_accepts(const struct log *log, int64_t queued_bytes)
 {
     const struct journal *journal = &log->dir->journal;
     return journal->state == JOURNAL_OPEN && log->journal_marker != 0 &&
-           suits_journal(log, queued_bytes) && !has_new_segment_file(log) && ring_has_room(journal);
+           suits_journal(log, queued_bytes) && may_keep_file(log) && !has_new_segment_file(log) &&
+           ring_has_room(journal);
 }
 
 bool journal_round_has_room(const struct sync_round *round, const struct log *log,
@@ -193,6 +202,7 @@ void journal_add_item(struct log *log, struct sync_item *item)
     member->next_first_offset = min_offset(member->next_first_offset, log->durable);
     if (list_empty(&member->node)) {
         list_push(&log->dir->journal.logs, &member->node);
+        log->dir->journal.log_count++;
     }
 }
 

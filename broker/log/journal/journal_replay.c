@@ -18,6 +18,8 @@
 #include "broker/log/dir/durability_marker.h"
 #include "broker/log/format/segment_file.h"
 
+enum { UNREADABLE_MAX_BLOCKS = 64 };
+
 /* The entries [first, end) of one segment. */
 struct segment_entries {
     const struct journal_entry *first;
@@ -212,6 +214,31 @@ static bool is_complete(const struct journal_replay *replay)
     return !replay->damaged && replay->skipped_segments == 0;
 }
 
+/* Reads a journal that has bad sectors, with zeros in their place. If both headers or many blocks
+ * are unreadable, the whole disk is probably failing, and the error stands. */
+static enum err read_by_block(struct journal_replay *replay, struct env_fs *fs, const char *path,
+                              struct bytes *out, struct err_text *text)
+{
+    struct env_file *file = NULL;
+    int64_t size = 0;
+    int64_t unreadable = 0;
+    enum err e = env_fs_open(fs, path, ENV_OPEN_READ | ENV_OPEN_DIRECT, &file, text);
+    e = e == ERR_NONE ? env_fs_size(fs, file, &size, text) : e;
+    for (int64_t at = 0; e == ERR_NONE && at < size && at < JOURNAL_MAX_BYTES;
+         at += ENV_BLOCK_BYTES) {
+        size_t got = 0;
+        uint8_t *block = memset(bytes_extend(out, ENV_BLOCK_BYTES), 0, ENV_BLOCK_BYTES);
+        e = env_fs_read(fs, file, block, ENV_BLOCK_BYTES, at, &got, text);
+        bool lacks_header = unreadable == 1 && at == ENV_BLOCK_BYTES;
+        if (e == ERR_IO && !lacks_header && ++unreadable <= UNREADABLE_MAX_BLOCKS) {
+            replay->damaged = true; /* The block may have held the last commit. */
+            e = ERR_NONE;
+        }
+    }
+    env_file_unref(file);
+    return e;
+}
+
 enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, struct err_text *text)
 {
     struct bytes file = {0};
@@ -222,10 +249,11 @@ enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, st
         mem_free(path);
         return file_remove_in(fs, replay->dir_path, JOURNAL_STAGED_FILE, text);
     }
+    e = e == ERR_IO ? read_by_block(replay, fs, path, &file, text) : e;
     if (e == ERR_NONE && (e = journal_parse(&file, &content)) != ERR_NONE) {
-        err_set(text, "a later version of barnabasd wrote it");
+        err_set(text, "a later version of barnabasd wrote %s", path);
     }
-    replay->damaged = content.damaged;
+    replay->damaged = replay->damaged || content.damaged;
     e = e == ERR_NONE && content.count > 0 ? replay_content(replay, &content, fs, text) : e;
     if (e == ERR_NONE && !is_complete(replay)) {
         /* The journal is the only evidence of the loss, and the broker may stop again before it has
@@ -235,10 +263,8 @@ enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, st
     e = e == ERR_NONE ? file_remove(fs, path, text) : e;
     e = e == ERR_NONE ? env_fs_sync_dir(fs, replay->dir_path, text) : e;
     if (e != ERR_NONE) {
-        err_wrap(text,
-                 "cannot replay %s; correct the cause and restart, or remove that file and "
-                 ".barnabas-synced, which can lose the last records",
-                 path);
+        err_wrap(text, "cannot replay " JOURNAL_FILE "; correct the cause, or remove it and "
+                       ".barnabas-synced and lose the last records");
     }
     mem_free(content.entries);
     bytes_free(&file);

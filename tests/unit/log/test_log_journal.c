@@ -358,6 +358,43 @@ static void test_damaged_journal(void **state)
     }
 }
 
+static void test_unreadable_journal(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t first_block;
+        int64_t blocks;
+        int64_t end_offset; /* -1 if the directory does not open */
+    } cases[] = {{0, 1, 6}, {20, 4, 6}, {4, 1, 3}, {0, 2, -1}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct log_fixture *fx = open_log(17);
+        lose_five_records(fx);
+        sim_disk_make_unreadable(fx->node, JOURNAL, cases[i].first_block * ENV_BLOCK_BYTES,
+                                 cases[i].blocks * ENV_BLOCK_BYTES);
+        if (cases[i].end_offset >= 0) {
+            expect_unclean_end(fx, cases[i].end_offset);
+            continue;
+        }
+        fixture_restart(fx);
+        assert_true(!fixture_open_dir(fx) && sim_disk_exists(fx->node, JOURNAL));
+        fixture_free(fx);
+    }
+}
+
+static void test_removed_journal_is_replaced(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(18);
+    commit(fx, 3, 100);
+    sim_disk_remove(fx->node, JOURNAL);
+    assert_true(fixture_run(fx, 70000));
+    commit(fx, 1, 100);
+    assert_true(fixture_run(fx, 500) && sim_disk_exists(fx->node, JOURNAL));
+    commit(fx, 3, 100);
+    check_after_power_loss(fx);
+    fixture_free(fx);
+}
+
 static void test_failed_replay_keeps_journal(void **state)
 {
     (void)state;
@@ -368,7 +405,7 @@ static void test_failed_replay_keeps_journal(void **state)
         fixture_restart(fx);
         sim_disk_fail(fx->node, 1U << SIM_WRITE, ".log", 1, errors[i], true);
         assert_false(fixture_open_dir(fx));
-        assert_non_null(strstr(fx->found.text.text, "cannot replay " JOURNAL));
+        assert_non_null(strstr(fx->found.text.text, "cannot replay " JOURNAL_FILE));
         sim_disk_heal(fx->node);
         fixture_crash(fx, SIM_POWER);
         reopen(fx);
@@ -522,6 +559,8 @@ int main(void)
         cmocka_unit_test(test_replay_overwrites_garbage),
         cmocka_unit_test(test_old_journal_does_not_undo_compaction),
         cmocka_unit_test(test_damaged_journal),
+        cmocka_unit_test(test_unreadable_journal),
+        cmocka_unit_test(test_removed_journal_is_replaced),
         cmocka_unit_test(test_failed_replay_keeps_journal),
         cmocka_unit_test(test_failed_commit_is_not_acknowledged),
         cmocka_unit_test(test_failed_writeback_releases_nothing),

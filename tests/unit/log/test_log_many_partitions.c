@@ -448,6 +448,23 @@ static void test_small_commit_does_not_wait_for_bulk_round(void **state)
     fixture_free(c.fx);
 }
 
+static void test_journal_leaves_half_of_the_file_cache(void **state)
+{
+    (void)state;
+    struct log_set c = {.fx = fixture_new(14)};
+    c.fx->journal_bytes = 1 << 20;
+    assert_true(log_set_open(&c));
+    log_dir_limit_open_files(c.fx->dir, LOG_COUNT + 2);
+    for (int i = 0; i < 2; i++) {
+        log_set_append(&c, 0);
+        assert_true(log_set_wait(&c) && fixture_run(c.fx, 1000));
+    }
+    assert_int_equal(c.fx->dir->journal.log_count, LOG_COUNT / 2 + 1);
+    assert_int_equal(c.fx->dir->files.idle_count, LOG_COUNT - c.fx->dir->journal.log_count);
+    assert_true(log_set_close(&c));
+    fixture_free(c.fx);
+}
+
 static int files_open(const struct log_set *c)
 {
     int open = 0;
@@ -602,6 +619,7 @@ int main(void)
         cmocka_unit_test(test_torn_index_at_the_recovery_point),
         cmocka_unit_test(test_power_after_a_clean_stop),
         cmocka_unit_test(test_epoch_checkpoints_enospc),
+        cmocka_unit_test(test_journal_leaves_half_of_the_file_cache),
         cmocka_unit_test(test_small_commit_does_not_wait_for_bulk_round),
         cmocka_unit_test(test_few_files),
         cmocka_unit_test(test_one_file_too_many),
