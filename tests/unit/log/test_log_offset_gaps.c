@@ -173,7 +173,7 @@ static void test_two_truncations_end_below_target(void **state)
     replicate_at(fx, 3);
     replicate_at(fx, 5);
     while (log_is_truncating(fx->log)) {
-        assert_true(fixture_run(fx, 1));
+        assert_true(sim_step(fx->sim));
     }
     assert_int_equal(log_recoverable_end(fx->log), 2);
     log_truncate(fx->log, 5);

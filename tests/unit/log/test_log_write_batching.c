@@ -251,7 +251,7 @@ static void test_rolls_do_not_block_appends(void **state)
     log_begin_epoch(fx->log, 0);
     for (int i = 0; i < BLOCKERS; i++) {
         blockers[i].until = &released;
-        blockers[i].queue = env_queue_open(fx->env, ENV_WORKER_BULK);
+        blockers[i].queue = env_disk_queue_open(fx->env, ENV_WORKER_BULK, log_dir_path(fx->dir));
         blockers[i].job.run = block_worker;
         blockers[i].job.done = on_unblocked;
         env_job_submit(fx->env, blockers[i].queue, &blockers[i].job);

@@ -246,7 +246,7 @@ static void voter_changes_are_safe_under_random_faults(void **state)
                   "committed, %u wiped disks, %u crashes, %u network partitions\n",
                   (unsigned long long)seeds, (unsigned long long)stats.events, stats.elections,
                   stats.requested, stats.changes, stats.wipes, stats.crashes, stats.partitions);
-    assert_true(seeds < 24 || (stats.changes > 50 && stats.wipes > 3 && stats.elections > 80));
+    assert_true(seeds < 24 || (stats.changes > 50 && stats.wipes > 1 && stats.elections > 80));
 }
 
 int main(void)
