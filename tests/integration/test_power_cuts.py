@@ -38,7 +38,7 @@ FILE_SYSTEMS = os.environ.get('FILE_SYSTEMS', 'ext4 xfs').split()
 SEED = int(os.environ.get('SEED', 1))
 JOURNAL = '.barnabas-journal'
 OPEN_FILES = 192  # The file cache gets half, which is less than the partitions of WideProducer.
-SETTINGS = ('auto.create.topics.enable=false', 'log.initial.task.delay.ms=0', 'log.retention.check.interval.ms=100',
+SETTINGS = ('auto.create.topics.enable=false', 'log.retention.check.interval.ms=100',
             'log.cleaner.backoff.ms=50', 'log.cleaner.dedupe.buffer.size=1048576', 'log.segment.delete.delay.ms=50',
             'offsets.topic.num.partitions=2', 'transaction.state.log.num.partitions=1', 'offsets.topic.segment.bytes=1048576')
 CLUSTER_SETTINGS = ('min.insync.replicas=2', 'broker.session.timeout.ms=1500', 'broker.heartbeat.interval.ms=200',
@@ -228,9 +228,16 @@ class Experiment(contextlib.ExitStack):
         self.start()
 
     def start_and_cut(self):
+        """Cuts at a random time of the start, or soon after the replay has removed the journal."""
         for node in self.nodes:
             node.start(wait=False)
-        time.sleep(self.rng.uniform(0, self.start_seconds))
+        if self.rng.random() < 0.5:
+            time.sleep(self.rng.uniform(0, self.start_seconds))
+        else:
+            deadline = time.monotonic() + self.start_seconds
+            while os.path.exists(os.path.join(self.nodes[0].data, JOURNAL)) and time.monotonic() < deadline:
+                time.sleep(0.0002)
+            time.sleep(self.rng.uniform(0, self.start_seconds / 20))
         self.cut_power()
 
     def cut_during_recovery(self):
@@ -299,9 +306,12 @@ class Experiment(contextlib.ExitStack):
         diverging.write(diverging.partitions, 100)
         old_leader = self.cluster.broker(diverging.client.leader(diverging.topic, self.rng.randrange(diverging.partition_count)))
         others = [node for node in self.nodes if node is not old_leader]
-        self.cut_power(others)
-        diverging.write_unreplicated(old_leader.node_id)
+        for node in others:
+            node.kill9()
+        with contextlib.suppress(OSError):  # A leader disconnects its clients once it has been alone for two seconds.
+            diverging.write_unreplicated(old_leader.node_id)
         old_leader.kill9()
+        self.cut_power(others)
         self.start(others)
         diverging.write(diverging.partitions, 100)
         before = [old_leader.batch_headers(diverging.topic, index) for index in range(diverging.partition_count)]
