@@ -1,5 +1,6 @@
 """A blocking Kafka client that follows leaders and coordinators, and retries without the backoff of a real client."""
 import collections
+import contextlib
 import ctypes
 import struct
 import time
@@ -95,7 +96,7 @@ class Client:
     def __init__(self, addresses, stopping, failing):
         self.addresses, self.stopping, self.failing = addresses, stopping, failing
         self.conns, self.leaders, self.coordinators = {}, {}, {}
-        self.any_node = min(addresses)
+        self.any_node, self.avoided_node = min(addresses), None
 
     def close(self):
         """Closes the connections and forgets the leaders. The client can still be used."""
@@ -103,10 +104,17 @@ class Client:
             conn.sock.close()
         self.conns, self.leaders, self.coordinators = {}, {}, {}
 
+    @contextlib.contextmanager
+    def avoiding(self, node_id):
+        """Treats a frozen node as unreachable, instead of waiting for its responses."""
+        self.avoided_node = node_id
+        yield
+        self.avoided_node = None
+
     def conn(self, node_id=None):
         node_id = node_id or self.any_node
-        if node_id not in self.addresses:
-            raise Retry('there is no leader')
+        if node_id not in self.addresses or node_id == self.avoided_node:
+            raise Retry('node %d is not available' % node_id)
         if node_id not in self.conns:
             self.conns[node_id] = Conn(self.addresses[node_id])
         return self.conns[node_id]

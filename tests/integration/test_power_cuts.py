@@ -45,7 +45,7 @@ CLUSTER_SETTINGS = ('min.insync.replicas=2', 'broker.session.timeout.ms=1500', '
                     'controller.quorum.fetch.timeout.ms=1000', 'controller.quorum.election.timeout.ms=300',
                     'controller.quorum.election.backoff.max.ms=200', 'replica.fetch.backoff.ms=50', 'replica.fetch.wait.max.ms=100')
 # Each start takes one value of each. The first interval also limits the time between the journal's checkpoints.
-VARYING_SETTINGS = {'replica.high.watermark.checkpoint.interval.ms': (100, 5000, 5000), 'log.flush.offset.checkpoint.interval.ms': (200, 60000),
+VARYING_SETTINGS = {'replica.high.watermark.checkpoint.interval.ms': (100, 5000, 60000, 60000), 'log.flush.offset.checkpoint.interval.ms': (200, 60000),
                     'log.journal.bytes': (64 << 10, 1 << 20, 1 << 20, 32 << 20)}
 # A power cut leaves incomplete writes, but never damage or a journal that does not match the segments.
 DAMAGE_REPORT = re.compile(r'.*\b(damaged|corrupt|did not replay).*')
@@ -300,23 +300,28 @@ class Experiment(contextlib.ExitStack):
             client.retry(lambda: client.conn().elect_preferred())
 
     def cut_after_truncation(self):
-        """A leader keeps records that its followers lack, returns as a follower, truncates, and gets other records."""
+        """A leader keeps records that its followers lack, returns as a follower, truncates, and gets other records.
+
+        The leader is frozen and not killed, because a restart would empty its journal before the truncation.
+        """
         diverging = self.workers[workload.DivergingProducer]
         diverging.client.close()
-        diverging.write(diverging.partitions, 100)
+        for _ in range(3):  # The first writes prepare the logs for the journal.
+            diverging.write(diverging.partitions, 100)
         old_leader = self.cluster.broker(diverging.client.leader(diverging.topic, self.rng.randrange(diverging.partition_count)))
         others = [node for node in self.nodes if node is not old_leader]
         for node in others:
-            node.kill9()
+            node.process.kill()
         with contextlib.suppress(OSError):  # A leader disconnects its clients once it has been alone for two seconds.
             diverging.write_unreplicated(old_leader.node_id)
-        old_leader.kill9()
+        old_leader.process.send_signal(signal.SIGSTOP)
         self.cut_power(others)
         self.start(others)
-        diverging.write(diverging.partitions, 100)
+        with diverging.client.avoiding(old_leader.node_id):
+            diverging.write(diverging.partitions, 100)
         before = [old_leader.batch_headers(diverging.topic, index) for index in range(diverging.partition_count)]
-        with self.load():
-            self.start([old_leader])
+        old_leader.process.send_signal(signal.SIGCONT)
+        with self.load([workload.DivergingProducer]):  # The other clients would cause checkpoints of the journal.
             wait_for('the old leader has the records of the new one', lambda: all(
                 set(old_leader.batch_headers(diverging.topic, index)) - set(headers) for index, headers in enumerate(before)))
             self.counts['truncations'] += sum(headers[-1] not in old_leader.batch_headers(diverging.topic, index) for index, headers in enumerate(before) if headers)
