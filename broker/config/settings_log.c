@@ -111,11 +111,11 @@ const struct setting_def table_log[] = {
     NUMBER("log.initial.task.delay.ms", LONG, "30000", 0, INT64_MAX, "ms", IGNORED, HIDDEN,
            "Specifies how long the broker waits after startup before it begins periodic log tasks "
            "such as retention and flushing."),
-    NUMBER("log.journal.bytes", INT, "33554432", 0, 268435456, "bytes", IMPLEMENTED,
+    NUMBER("log.journal.bytes", INT, "67108864", 0, 268435456, "bytes", IMPLEMENTED,
            OURS | UNLISTED,
            "The size of each log directory's write-ahead journal, which makes small writes durable "
            "sooner than syncing their segments does. The file takes at least 64 KiB, and otherwise "
-           "at most a 64th of its volume. A value of 0 disables the journal."),
+           "at most a 16th of its volume. A value of 0 disables the journal."),
     NUMBER("log.message.timestamp.after.max.ms", LONG, "3600000", 0, INT64_MAX, "ms", IMPLEMENTED,
            CLUSTER,
            "Specifies how far a record's timestamp may be ahead of the broker's clock. The broker "

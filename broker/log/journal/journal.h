@@ -56,6 +56,7 @@ struct journal {
 
     bool checkpoint_requested;
     bool checkpoint_running;
+    _Atomic bool checkpoint_is_urgent; /* The checkpoint's job reads this. */
     struct env_timer checkpoint_timer;
     struct env_post checkpoint_post;
     struct env_queue *queue; /* for creation and checkpoints; opened on first use */

@@ -15,8 +15,9 @@
 
 enum {
     FILL_BYTES = 1 << 20,
-    VOLUME_SHARE = 64, /* The file takes at most this fraction of its volume. */
+    VOLUME_SHARE = 16, /* The file takes at most this fraction of its volume. */
     FREE_SPACE_FACTOR = 4,
+    SINGLE_SYNCS_MAX = 256,
     CREATE_RETRY_MS = 60000,
     CHECKPOINT_MAX_MS = 5000
 };
@@ -187,6 +188,22 @@ static enum err restore_markers(struct checkpoint_task *t, struct env_fs *fs)
     return e;
 }
 
+/* A syncfs fills the disk's queue, which delays commits by tens of milliseconds. The files are
+ * therefore synced one by one, unless they are very many or the checkpoint becomes urgent. */
+static enum err sync_segments(struct checkpoint_task *t, struct env_fs *fs)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < t->file_count; i++) {
+        size_t left = t->file_count - i;
+        if (t->lock != NULL && left >= SYNCFS_MIN_FILES &&
+            (left > SINGLE_SYNCS_MAX || t->task.dir->journal.checkpoint_is_urgent)) {
+            return sync_all(fs, t->lock, &t->task.text);
+        }
+        e = segment_sync(fs, t->files[i], &t->task.text);
+    }
+    return e;
+}
+
 /* The kernel reports a write error once per open file, so the commits' handle is not used. */
 static enum err update_headers(struct checkpoint_task *t, struct env_fs *fs)
 {
@@ -203,10 +220,7 @@ static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
     enum err e = restore_markers(t, fs);
-    e = e == ERR_NONE && t->lock != NULL ? sync_all(fs, t->lock, &task->text) : e;
-    for (size_t i = 0; e == ERR_NONE && t->lock == NULL && i < t->file_count; i++) {
-        e = segment_sync(fs, t->files[i], &task->text);
-    }
+    e = e == ERR_NONE ? sync_segments(t, fs) : e;
     if (e == ERR_NONE && !t->removes_file) {
         e = update_headers(t, fs);
     } else if (e == ERR_NONE) {
@@ -240,6 +254,7 @@ static void checkpoint_finished(struct task *task)
     struct log_dir *dir = task->dir;
     struct journal *journal = &dir->journal;
     journal->checkpoint_running = false;
+    journal->checkpoint_is_urgent = journal->checkpoint_requested;
     if (task->error == ERR_NO_SPACE && !t->removes_file) {
         journal->state = JOURNAL_RETIRING;
     } else if (task->error == ERR_NOT_FOUND && !t->removes_file) {
@@ -311,6 +326,9 @@ static void start_checkpoint(struct log_dir *dir)
 void journal_schedule_checkpoint(struct log_dir *dir)
 {
     struct journal *journal = &dir->journal;
+    if (journal->head - journal->tail > journal->ring_bytes / 8 * 7) {
+        journal->checkpoint_is_urgent = true;
+    }
     /* A running commit may still be writing to the segments. Its end calls this function again. */
     if (journal->checkpoint_running || dir->committers[ENV_WORKER_JOURNAL].running || dir->failed ||
         dir->close.state != DIR_CLOSE_NONE) {
@@ -319,6 +337,7 @@ void journal_schedule_checkpoint(struct log_dir *dir)
     bool retiring = journal->state == JOURNAL_RETIRING;
     if (!retiring && list_empty(&journal->logs)) {
         journal->checkpoint_requested = false;
+        journal->checkpoint_is_urgent = false;
     } else if (retiring || journal->checkpoint_requested ||
                journal->head - journal->tail >= journal->ring_bytes / 2) {
         start_checkpoint(dir);
@@ -335,6 +354,7 @@ void journal_request_checkpoint(struct log_dir *dir)
 {
     if (!list_empty(&dir->journal.logs)) {
         dir->journal.checkpoint_requested = true;
+        dir->journal.checkpoint_is_urgent = true;
         env_post(dir->env, &dir->journal.checkpoint_post);
     }
 }
@@ -345,6 +365,7 @@ bool journal_release(struct log *log, int64_t offset)
     if (member->first_offset >= offset || log->dir->failed) {
         return true;
     }
+    log->dir->journal.checkpoint_is_urgent = true;
     if (!log->dir->journal.checkpoint_running || member->next_first_offset < offset) {
         journal_request_checkpoint(log->dir);
     }
@@ -358,7 +379,9 @@ static void on_checkpoint_post(struct env_post *post)
 
 static void on_checkpoint_timer(struct env_timer *timer)
 {
-    journal_request_checkpoint(CONTAINER_OF(timer, struct log_dir, journal.checkpoint_timer));
+    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, journal.checkpoint_timer);
+    dir->journal.checkpoint_requested = true;
+    journal_schedule_checkpoint(dir);
 }
 
 void journal_init(struct log_dir *dir)

@@ -74,7 +74,7 @@ WORKLOADS = {
                                flush=OWN_DEFAULT, neighbour=lambda: other_writer(starts_write_back=False), neighbour_limit=1.5),
     'commit-16-write-back': Workload('16 partitions while the disk writes back 40 MB/s of another program', P99, None, 'bare', 1000,
                                      partitions=16, flush=OWN_DEFAULT, neighbour=lambda: other_writer(starts_write_back=True)),
-    'java': Workload('Java producer on its defaults, 5,000 records/s to 100 partitions, only Barnabas fsyncs', P99, 1, 'java=5000', 15_000,
+    'java': Workload('Java producer on its defaults, 5,000 records/s to 100 partitions, only Barnabas fsyncs', P99, 1, 'java=5000', 30_000,
                      partitions=100, flush=OWN_DEFAULT),
     '16k': Workload('Produce in 16 KiB batches', CPU_PER_GB, 5, 'produce', 300_000, settings=('batch.size=16384',)),
     '1kb': Workload('Produce 1 KB records', CPU_PER_GB, 4, 'produce', 500_000),
