@@ -7,6 +7,9 @@
 #include "common/base/mem.h"
 
 enum { FIRST_SLOTS = 1024, STAGED_MIN = 64, STAGED_MAX = 16384 };
+/* The table grows with the keys, but the set of superseded offsets is allocated at once for a range
+ * that may hold few records. A generous memory limit must not make that allocation fail. */
+enum { SUPERSEDED_BYTES_MAX = 128 << 20 };
 /* The number of keys by which prefetching runs ahead. */
 enum { PREFETCH_DISTANCE = 16 };
 
@@ -43,7 +46,8 @@ void offset_map_init(struct offset_map *map, size_t bytes, const uint64_t secret
     size_t staged = share_bytes / sizeof *map->staged;
     map->staged_max = staged < STAGED_MIN ? STAGED_MIN : staged < STAGED_MAX ? staged : STAGED_MAX;
     map->staged = mem_alloc(map->staged_max * sizeof *map->staged);
-    map->superseded_bytes_max = share_bytes;
+    map->superseded_bytes_max =
+        share_bytes < SUPERSEDED_BYTES_MAX ? share_bytes : SUPERSEDED_BYTES_MAX;
 }
 
 void offset_map_free(struct offset_map *map)

@@ -72,6 +72,22 @@ static void test_memory_limit(void **state)
     }
 }
 
+/* A new replica of an old compacted log has few records, but a vast range of dirty offsets. */
+static void test_huge_limit_and_sparse_offsets(void **state)
+{
+    (void)state;
+    const int64_t last = INT64_C(1) << 60;
+    struct offset_map map;
+    offset_map_init(&map, INT64_MAX, SECRET);
+    offset_map_track(&map, 0, last + 1);
+    assert_in_range(map.superseded.end, 1, INT32_MAX);
+    assert_true(add(&map, 7, 0, false) && add(&map, 7, last - 1, false));
+    assert_true(add(&map, 7, last, false));
+    assert_true(supersedes(&map, 7, 0) && supersedes(&map, 7, last - 1));
+    assert_false(supersedes(&map, 7, last));
+    offset_map_free(&map);
+}
+
 /* The hashes are forged, so that many keys wrap around the table's end when it grows. */
 static void test_growth_keeps_wrapped_keys(void **state)
 {
@@ -141,6 +157,7 @@ int main(void)
         cmocka_unit_test(test_siphash),
         cmocka_unit_test(test_full_map),
         cmocka_unit_test(test_memory_limit),
+        cmocka_unit_test(test_huge_limit_and_sparse_offsets),
         cmocka_unit_test(test_growth_keeps_wrapped_keys),
         cmocka_unit_test(test_superseded_offsets_agree_with_keys),
     };
