@@ -95,6 +95,16 @@ class CommandLine(unittest.TestCase):
     def test_settings_that_are_listed_only_when_set(self):
         self.assertIn('1000000', self.barnabas('broker alter-config 1 follower.replication.throttled.rate=1MB --dry-run'))
 
+    @unittest.skipIf(apache_kafka_fixture.JARS, 'Apache Kafka lacks the settings of barnabasd')
+    def test_every_dynamic_setting_of_barnabasd_is_known(self):
+        """DescribeConfigs omits barnabasd's own settings until they are set, so the console has a list of them."""
+        settings = subprocess.check_output([cluster_fixture.BARNABASD, '--help=settings'], text=True).split('TOPIC SETTINGS')[0]
+        dynamic = re.findall(r'(?m)^(\S+) = (\S+) .*(?:\n +[^\s[].*)*\n +\[implemented, (?:cluster-wide|per-broker)', settings)
+        listed = self.barnabas('broker describe-config 1 --format csv')
+        unlisted = ['%s=%s' % setting for setting in dynamic if setting[0] + ',' not in listed]
+        self.assertIn('network.threads.min.load.percent=80', unlisted)
+        self.assertIn('Only barnabasd has', self.barnabas('broker alter-config 1 %s --dry-run' % ' '.join(unlisted)))
+
     def test_csv_keeps_its_column_names(self):
         self.assertIn(',status', self.barnabas('group describe billing --format csv'))
 

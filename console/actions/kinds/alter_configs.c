@@ -206,8 +206,17 @@ static const char *own_value(const struct action_spec *spec, const struct model_
     return !now->set || elsewhere ? NULL : now->sensitive ? HIDDEN : now->value;
 }
 
+/* Returns true for the dynamic broker configs that Apache Kafka does not have. */
+static bool is_barnabasd_config(const char *key)
+{
+    return command_list_contains("client.memory.max.bytes client.memory.max.bytes.per.principal "
+                                 "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
+                                 "network.threads.min.load.percent",
+                                 key);
+}
+
 /* Returns a config's current state, or NULL if the resource has no such config. Brokers list the
- * throttle rates and the configs of one listener only while they are set. */
+ * throttle rates, barnabasd's own configs and those of one listener only while they are set. */
 static const struct model_setting *find_setting(const struct action_spec *spec,
                                                 const struct model_settings *s, const char *key)
 {
@@ -223,11 +232,11 @@ static const struct model_setting *find_setting(const struct action_spec *spec,
             model_find_setting(s, strchr(key + strlen(prefix), '.') + 1);
         return base == NULL || base->sensitive ? &unset_secret : &unset;
     }
-    return command_list_contains("leader.replication.throttled.rate "
-                                 "follower.replication.throttled.rate " DIR_MOVE_THROTTLE_CONFIG,
-                                 key)
-               ? &unset
-               : NULL;
+    bool is_throttle =
+        command_list_contains("leader.replication.throttled.rate "
+                              "follower.replication.throttled.rate " DIR_MOVE_THROTTLE_CONFIG,
+                              key);
+    return is_throttle || is_barnabasd_config(key) ? &unset : NULL;
 }
 
 struct planner {
@@ -238,6 +247,7 @@ struct planner {
     const char *blocker; /* Why one of the configs cannot be altered, or NULL. */
     bool loses_data;
     bool removes_unlisted;
+    const char *barnabasd_config; /* One that is being set and that Apache Kafka lacks, or NULL. */
 };
 
 /* barnabasd has only the root logger, and treats Kafka's two outermost levels as their neighbours.
@@ -282,6 +292,9 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
             : s->loggers ? "unknown logger; see `broker list-loggers`"
                          : "unknown config name";
         return;
+    }
+    if (to != NULL && is_barnabasd_config(change.key)) {
+        pl->barnabasd_config = change.key;
     }
     /* A broker's own override hides the values that the other brokers use. */
     struct model_setting shared = {.value = now->fallback};
@@ -443,6 +456,10 @@ static void add_warnings(const struct planner *pl, const char *name)
         text_add(action_add_notice(plan),
                  "The broker does not list one of these configs; check its spelling.");
         plan->irreversible = "the broker did not report the old value";
+    }
+    if (pl->barnabasd_config != NULL) {
+        text_add(action_add_notice(plan), "Only barnabasd has %s; Apache Kafka brokers ignore it.",
+                 pl->barnabasd_config);
     }
     if (pl->loses_data || pl->removes_unlisted) {
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
