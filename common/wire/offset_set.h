@@ -41,7 +41,8 @@ static inline bool offset_set_contains(const struct offset_set *set, int64_t off
 }
 
 /* Skips the iterator's next records while their offsets are in `set`, several times faster than
- * record_iterator_next. They are not validated. It may stop before any record. */
+ * record_iterator_next. Skipped records are not validated. The function may stop early, so the
+ * record that follows can still be in `set`. */
 void record_iterator_skip_offsets(struct record_iterator *w, const struct offset_set *set);
 
 #endif

@@ -5,7 +5,9 @@
  * and SWAP replaces the group with it. The last three phases repeat up to the end of the map.
  *
  * Offsets never change. Compaction retains:
- * - the latest record of each key, and all records past the end of the map, unless aborted;
+ * - the latest record of each key, unless aborted;
+ * - the records past the end of the map, unless aborted, or superseded within the batch at which
+ *   the map became full;
  * - a tombstone until its delete horizon (KIP-534), or indefinitely if it follows an
  *   unreadable batch, which may contain its key;
  * - the header of each producer's last batch, and of the last cleanable batch;
@@ -243,8 +245,7 @@ static bool keep_record(void *ctx, const struct record *record)
     return keep;
 }
 
-/* Counts the records to keep. Returns false, with a count of zero, if the batch cannot be parsed.
- */
+/* Counts the records to keep. Returns false, and counts none, if the batch cannot be parsed. */
 static bool count_retained(struct batch_filter *filter, const struct scanned_batch *found)
 {
     struct record_iterator walk;

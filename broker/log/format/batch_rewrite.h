@@ -15,7 +15,7 @@ struct batch_rewrite {
      * is NULL, all records are kept. */
     bool (*keep)(void *ctx, const struct record *record);
     void *ctx;
-    /* Offsets that `keep` is known to reject, so that it need not be asked. May be NULL. */
+    /* The offsets of records that may be dropped without a call of `keep`. May be NULL. */
     const struct offset_set *rejected;
 };
 
