@@ -348,7 +348,8 @@ static void test_damaged_journal(void **state)
         struct log_fixture *fx = open_log(11);
         lose_five_records(fx);
         for (int k = 0; k < 2 && cases[i].blocks[k] >= 0; k++) {
-            int64_t at = (int64_t)cases[i].blocks[k] * ENV_BLOCK_BYTES + 28;
+            int64_t block = cases[i].blocks[k];
+            int64_t at = block * ENV_BLOCK_BYTES + (block < JOURNAL_HEADER_COPIES ? 28 : 150);
             assert_true(sim_disk_flip(fx->node, JOURNAL, at, 4));
         }
         reopen(fx);
