@@ -85,7 +85,7 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     }
     if (result.error != KAFKA_NONE) {
         if (log_dir_full(replica->dir)) {
-            handoff_request(replica, HANDOFF_DISK_FULL);
+            handoff_request(replica);
         }
         return reject_append(append, result.error, result.message);
     }

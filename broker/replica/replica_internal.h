@@ -123,9 +123,11 @@ struct replica {
     const int32_t *replica_ids;
     struct isr isr;
     /* The following fields are used while this broker leads the partition. */
-    bool leading;           /* This broker has begun its leader epoch in the log. */
-    bool resigned;          /* Leadership was lost, but the metadata does not show it yet. */
-    uint8_t handoff_reason; /* Why another broker should take over (enum handoff_reason). */
+    bool leading;  /* This broker has begun its leader epoch in the log. */
+    bool resigned; /* Leadership was lost, but the metadata does not show it yet. */
+    /* True if another broker should take over as leader, because a full disk made this broker
+     * reject an append. */
+    bool needs_handoff;
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
     bool announce_leader;

@@ -80,7 +80,7 @@ static void on_log_full(void *ctx, struct log *log)
     replica_reject_unwritten(replica);
     follower_advance(replica);
     if (replica->leading) {
-        handoff_request(replica, HANDOFF_DISK_FULL);
+        handoff_request(replica);
     }
 }
 

@@ -140,10 +140,7 @@ void isr_propose_removal(struct replica *replica, int32_t id);
 void isr_sender_init(struct replica_manager *manager);
 void isr_sender_stop(struct replica_manager *manager);
 
-/* Why a leader gives up a partition. Each reason has a rule in handoff.c. */
-enum handoff_reason { HANDOFF_NONE, HANDOFF_DISK_FULL, HANDOFF_REASONS };
-
-/* The state of the search for brokers that can take over leadership. */
+/* The state of the search for brokers that can take over leadership while a local disk is full. */
 struct handoff {
     struct env_timer timer;
     struct replica_call call;
@@ -156,10 +153,11 @@ struct handoff {
 
 void handoff_init(struct replica_manager *manager);
 void handoff_stop(struct replica_manager *manager);
-/* Schedules a leadership handoff, which is retried for as long as the reason persists. */
-void handoff_request(struct replica *replica, enum handoff_reason reason);
-/* Returns true if this broker gave up leadership for a reason that persists. It must not fetch yet,
- * because it would rejoin the ISR and then stall acks=all producers. */
+/* Schedules a leadership handoff after a full disk caused an append to be rejected. */
+void handoff_request(struct replica *replica);
+/* Returns true if this broker gave up leadership because its disk was full, and the disk is still
+ * full. It must not fetch yet, because it would rejoin the ISR and then stall acks=all
+ * producers. */
 bool handoff_blocks_fetch(const struct replica *replica);
 
 /* These build the DescribeLogDirs request that finds the free space of another broker's replicas.

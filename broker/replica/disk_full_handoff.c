@@ -1,19 +1,21 @@
-/* A leader that cannot store records hands leadership to an in-sync follower that can. Each reason
- * is a row of `rules`. Apache Kafka gets a similar result by taking the log directory offline.
+/* A leader whose disk is full hands leadership to an in-sync follower that has free space. Apache
+ * Kafka gets a similar result by taking the log directory offline.
  *
- * Happy path: shortly after a handoff is requested, the leader queries each in-sync follower's free
+ * Happy path: shortly after an append is rejected, the leader queries each in-sync follower's free
  * space (DescribeLogDirs, KIP-827). It then proposes an ISR without itself, and the controller
- * elects the first member of that ISR. The former leader does not fetch while the reason persists.
+ * elects the first member of that ISR.
  *
- * Failure modes: the search stops if the reason ends. A follower that does not respond is skipped.
- * If no follower has space, leadership stays and the search repeats with backoff. The same happens
- * with an Apache Kafka controller, which rejects an ISR without the leader. */
+ * Failure modes: the search stops if local space is freed. A follower that does not respond is
+ * skipped. If no follower has space, leadership stays and the search repeats with backoff. The same
+ * happens with an Apache Kafka controller, which rejects an ISR without the leader. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
 enum {
-    RETRY_DELAY_MS = 2000,
+    /* The wait before leadership is handed off, which gives retention a chance to free disk
+     * space. */
+    INITIAL_DELAY_MS = 2000,
     DOUBLINGS_MAX = 5,            /* The retry delay doubles up to five times, to about a minute. */
     DESCRIBE_LOG_DIRS_VERSION = 4 /* The first version that reports free space. */
 };
@@ -22,47 +24,23 @@ enum {
  * of the volume's size is enough. */
 static const int64_t MIN_FREE_BYTES = INT64_C(64) << 20;
 
-struct handoff_rule {
-    const char *cause; /* Begins the log message. */
-    int64_t delay_ms;  /* The wait between the request and the first search. */
-    /* The successor must have the whole log, because a lagging ISR member may lack acks=1 records.
-     * This suits only a leader that can still serve its followers. */
-    bool needs_whole_log;
-    bool (*persists)(const struct replica *replica);
-};
-
-static bool is_disk_full(const struct replica *replica)
-{
-    return log_dir_full(replica->dir);
-}
-
-static const struct handoff_rule rules[HANDOFF_REASONS] = {
-    /* The delay gives retention a chance to free disk space. */
-    [HANDOFF_DISK_FULL] = {"disk is full", 2000, true, is_disk_full},
-};
-
-static bool reason_persists(const struct replica *replica)
-{
-    return replica->handoff_reason != HANDOFF_NONE &&
-           rules[replica->handoff_reason].persists(replica);
-}
-
 static bool is_ready_for_handoff(const struct replica *replica)
 {
-    return replica->leading && replica->state == REPLICA_ONLINE && reason_persists(replica) &&
-           replica->isr.change == ISR_STEADY;
+    return replica->needs_handoff && replica->leading && replica->state == REPLICA_ONLINE &&
+           log_dir_full(replica->dir) && replica->isr.change == ISR_STEADY;
 }
 
+/* Returns true if follower `id` can take over as leader without losing records. It must have the
+ * whole log, because a lagging ISR member may lack acks=1 records. */
 static bool could_lead(const struct replica *replica, int32_t id)
 {
     const struct follower *follower = followers_find(replica, id);
     return follower != NULL && isr_has(replica, id) && isr_eligible(replica, follower) &&
-           (!rules[replica->handoff_reason].needs_whole_log ||
-            follower->end >= log_end(replica->log));
+           follower->end >= log_end(replica->log);
 }
 
-/* Returns the next broker, in ID order, that could take over a partition. Returns -1 once
- * all such brokers have been tried. */
+/* Returns the next broker, in ID order, that could take over a partition from the full disk.
+ * Returns -1 once all such brokers have been tried. */
 static int32_t next_candidate(const struct replica_manager *manager)
 {
     int32_t next = -1;
@@ -135,14 +113,15 @@ static void continue_search(struct replica_manager *manager)
     handoff->candidate = -1;
     bool any_waiting = false;
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
-        if (replica->leading && reason_persists(replica)) {
-            any_waiting = true;
-        } else if (replica->leading) {
-            replica->handoff_reason = HANDOFF_NONE;
+        bool leads = replica->needs_handoff && replica->leading;
+        if (leads && !log_dir_full(replica->dir)) {
+            replica->needs_handoff = false;
         }
+        any_waiting = any_waiting || (leads && replica->needs_handoff);
     }
     if (any_waiting) {
-        env_timer_after(manager->env, &handoff->timer, (int64_t)RETRY_DELAY_MS << handoff->rounds);
+        env_timer_after(manager->env, &handoff->timer,
+                        (int64_t)INITIAL_DELAY_MS << handoff->rounds);
         handoff->rounds += handoff->rounds < DOUBLINGS_MAX;
     } else {
         handoff->rounds = 0;
@@ -156,43 +135,41 @@ static bool has_free_space(const struct describe_log_dirs_response_result *dir)
     return dir->error_code == KAFKA_NONE && dir->total_bytes > 0 && dir->usable_bytes >= enough;
 }
 
-/* Adds the number of partitions to `counts`, which is indexed by reason. */
-static void hand_off_partitions(struct replica_manager *manager,
-                                const struct describe_log_dirs_response_topic *topic,
-                                int32_t *counts)
+static int32_t hand_off_partitions(struct replica_manager *manager,
+                                   const struct describe_log_dirs_response_topic *topic)
 {
     const struct image_topic *known =
         image_topic_by_text(manager->image, topic->name.data, (size_t)topic->name.size);
+    int32_t count = 0;
     for (int32_t i = 0; known != NULL && i < topic->partitions.count; i++) {
         struct replica *replica =
             replicas_find(manager, &known->id, topic->partitions.items[i].partition_index);
         if (replica != NULL && !topic->partitions.items[i].is_future_key &&
             is_ready_for_handoff(replica) && could_lead(replica, manager->handoff.candidate)) {
             isr_propose_handoff(replica, manager->handoff.candidate);
-            counts[replica->handoff_reason]++;
+            count++;
         }
     }
+    return count;
 }
 
 static void on_response(struct replica_call *call, const struct replica_call_result *result)
 {
     struct replica_manager *manager = CONTAINER_OF(call, struct replica_manager, handoff.call);
     const struct describe_log_dirs_response *response = result->response;
-    int32_t counts[HANDOFF_REASONS] = {0};
+    int32_t count = 0;
     manager->handoff.sent = false;
     for (int32_t i = 0; result->error == ERR_NONE && i < response->results.count; i++) {
         const struct describe_log_dirs_response_result *dir = &response->results.items[i];
         for (int32_t k = 0; has_free_space(dir) && k < dir->topics.count; k++) {
-            hand_off_partitions(manager, &dir->topics.items[k], counts);
+            count += hand_off_partitions(manager, &dir->topics.items[k]);
         }
     }
-    for (int reason = 0; reason < HANDOFF_REASONS; reason++) {
-        if (counts[reason] > 0) {
-            logger_warn(
-                env_logger(manager->env),
-                "%s; handing leadership to broker %d, which has free space (partitions: %d)",
-                rules[reason].cause, manager->handoff.candidate, counts[reason]);
-        }
+    if (count > 0) {
+        logger_warn(
+            env_logger(manager->env),
+            "disk is full; handing leadership to broker %d, which has free space (partitions: %d)",
+            manager->handoff.candidate, count);
     }
     continue_search(manager);
 }
@@ -202,26 +179,26 @@ static void on_timer(struct env_timer *timer)
     continue_search(CONTAINER_OF(timer, struct replica_manager, handoff.timer));
 }
 
-void handoff_request(struct replica *replica, enum handoff_reason reason)
+void handoff_request(struct replica *replica)
 {
-    ASSERT(reason != HANDOFF_NONE);
     struct handoff *handoff = &replica->manager->handoff;
     if (replica->manager->config.transport == NULL || replica->manager->closed != NULL) {
         return;
     }
-    /* This partition may be newly affected. If so, reset the backoff from earlier
+    /* This partition may be newly affected by the full disk. If so, reset the backoff from earlier
      * failed handoff attempts, so that its leadership moves promptly. */
-    bool reset_backoff = replica->handoff_reason != reason && handoff->rounds > 0;
-    replica->handoff_reason = (uint8_t)reason;
+    bool reset_backoff = !replica->needs_handoff && handoff->rounds > 0;
+    replica->needs_handoff = true;
     handoff->rounds = reset_backoff ? 0 : handoff->rounds;
     if (!handoff->sent && (reset_backoff || !env_timer_armed(&handoff->timer))) {
-        env_timer_after(replica->manager->env, &handoff->timer, rules[reason].delay_ms);
+        env_timer_after(replica->manager->env, &handoff->timer, INITIAL_DELAY_MS);
     }
 }
 
 bool handoff_blocks_fetch(const struct replica *replica)
 {
-    return reason_persists(replica) && !isr_has(replica, replica->manager->config.broker_id);
+    return replica->needs_handoff && log_dir_full(replica->dir) &&
+           !isr_has(replica, replica->manager->config.broker_id);
 }
 
 void handoff_init(struct replica_manager *manager)
