@@ -9,7 +9,6 @@ struct failover {
     int32_t returning;
     /* the id of the broker being removed if it may have lost data, otherwise NO_BROKER */
     int32_t unclean;
-    bool stays_unfenced; /* true if the leaving broker is not fenced by the same change */
     struct record_list *records;
     struct err_text reason;
     size_t changed;
@@ -34,7 +33,6 @@ static bool update_partition(void *ctx, const struct image_topic *topic,
         partition_change_of(failover->controller, topic, partition, &arena, failover->reason.text);
     change.returning = failover->returning;
     change.unclean = failover->unclean;
-    change.needs_new_epoch = failover->stays_unfenced;
     partition_change_exclude(&change, failover->leaving);
     struct image_partition after;
     failover->changed += partition_change_add(&change, failover->records, &after);
@@ -81,15 +79,15 @@ static bool visit_if_replaceable(void *ctx, const struct image_topic *topic,
                                  const struct image_partition *partition)
 {
     struct failover *failover = ctx;
-    const struct image *image = failover->controller->image;
-    int32_t others = 0;
-    for (int32_t i = 0; i < partition->isr.count; i++) {
-        int32_t id = partition->isr.ids[i];
-        others += id != failover->leaving && broker_active(image, id) &&
-                  !session_of(failover->controller, id)->ping.is_unresponsive;
+    struct arena arena = {0};
+    struct partition_change change =
+        partition_change_of(failover->controller, topic, partition, &arena, failover->reason.text);
+    struct image_partition after;
+    if (partition_change_drop_unhealthy(&change)) {
+        failover->changed += partition_change_add(&change, failover->records, &after);
     }
-    return others < elr_min_isr(failover->controller, image, topic->name) ||
-           update_partition(failover, topic, partition);
+    arena_free(&arena);
+    return true;
 }
 
 size_t failover_remove_unresponsive(struct controller *controller, int32_t broker_id,
@@ -97,8 +95,6 @@ size_t failover_remove_unresponsive(struct controller *controller, int32_t broke
 {
     struct failover failover = failover_init(controller, records);
     err_set(&failover.reason, "broker %" PRId32 " %s", broker_id, event);
-    failover.leaving = broker_id;
-    failover.stays_unfenced = true;
     image_each_isr_partition(controller->image, broker_id, visit_if_replaceable, &failover);
     return failover.changed;
 }

@@ -274,7 +274,12 @@ struct partition_change partition_change_of(struct controller *controller,
  * elected. Also permits an unclean election if the topic has
  * unclean.leader.election.enable=true. */
 void partition_change_exclude(struct partition_change *change, int32_t broker_id);
-/* Returns true if broker `id` is an active member of the current ISR, and has its log directory. */
+/* Returns true if broker `id` is active and responsive, and its replica's disk is not hung. */
+bool partition_change_is_healthy(const struct partition_change *change, int32_t id);
+/* Removes all members that are not healthy from the target ISR, in a new leader epoch. Returns
+ * false, and leaves `change` as it is, if fewer than min.insync.replicas would remain. */
+bool partition_change_drop_unhealthy(struct partition_change *change);
+/* Returns true if broker `id` is a healthy member of the current ISR, and has its log directory. */
 bool partition_change_may_elect(const struct partition_change *change, int32_t id);
 /* Runs the leader election for `change` and adds a PartitionChangeRecord to `records`. Returns
  * false, without adding a record, if the partition is unchanged. The same record completes a
@@ -339,7 +344,6 @@ bool reassign_revert(struct partition_change *change);
 /* Returns the replication factor that the partition will have after its reassignment. */
 int32_t reassign_target_count(const struct image_partition *partition);
 
-/* These start and stop the periodic preferred leader election. */
 /* Returns true if an ISR member reports that it cannot reach broker `leader`. */
 bool reachability_is_disputed(struct controller *controller,
                               const struct image_partition *partition, int32_t leader);
@@ -347,9 +351,13 @@ bool reachability_is_disputed(struct controller *controller,
  * the leader and enough can reach another member. */
 bool reachability_choose_leader(struct partition_change *change);
 
+/* These start and stop the periodic preferred leader election. */
 void leader_rebalance_start(struct controller *controller);
 void leader_rebalance_stop(struct controller *controller);
 
+/* Returns true if the broker's latest heartbeat reported that the disk of this replica hangs. */
+bool hung_disks_has_replica(struct controller *controller, const struct image_partition *partition,
+                            int32_t broker_id);
 struct broker_heartbeat_request;
 /* Returns true if a broker whose metadata log hangs is to become, or remain, fenced. */
 bool hung_disks_require_fencing(const struct controller *controller,
@@ -368,8 +376,7 @@ size_t failover_remove_broker(struct controller *controller, int32_t broker_id,
  * ELR. */
 size_t failover_remove_unclean_broker(struct controller *controller, int32_t broker_id,
                                       struct record_list *records, const char *event);
-/* Like failover_remove_broker, but only where min.insync.replicas active brokers stay in the ISR.
- */
+/* Like failover_remove_broker, but only where min.insync.replicas healthy ISR members remain. */
 size_t failover_remove_unresponsive(struct controller *controller, int32_t broker_id,
                                     struct record_list *records, const char *event);
 /* Like failover_remove_broker, but only for replicas in the given log directories. */

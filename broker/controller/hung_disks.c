@@ -28,8 +28,8 @@ struct isr_scan {
     size_t led_capacity;
 };
 
-static bool is_hung(struct controller *controller, const struct image_partition *partition,
-                    int32_t broker_id)
+bool hung_disks_has_replica(struct controller *controller, const struct image_partition *partition,
+                            int32_t broker_id)
 {
     const struct session *session = session_of(controller, broker_id);
     const struct image_broker *broker = image_broker(controller->image, broker_id);
@@ -49,23 +49,10 @@ static int32_t remove_hung_replicas(struct isr_scan *scan, const struct image_to
                                     const struct image_partition *partition)
 {
     struct arena arena = {0};
-    int32_t *healthy = arena_array(&arena, (size_t)partition->isr.count, sizeof *healthy);
-    int32_t count = 0;
-    for (int32_t i = 0; i < partition->isr.count; i++) {
-        int32_t id = partition->isr.ids[i];
-        const struct session *session = session_of(scan->controller, id);
-        if (broker_active(scan->controller->image, id) &&
-            (session == NULL || !session->ping.is_unresponsive) &&
-            !is_hung(scan->controller, partition, id)) {
-            healthy[count++] = id;
-        }
-    }
     struct partition_change change =
         partition_change_of(scan->controller, topic, partition, &arena, scan->reason.text);
     struct image_partition after = *partition;
-    if (count > 0 && count >= change.min_isr) {
-        change.isr = (struct image_ids){healthy, count};
-        change.needs_new_epoch = true;
+    if (partition_change_drop_unhealthy(&change)) {
         scan->changed += partition_change_add(&change, scan->records, &after);
     }
     arena_free(&arena);
@@ -76,9 +63,9 @@ static bool scan_partition(void *ctx, const struct image_topic *topic,
                            const struct image_partition *partition)
 {
     struct isr_scan *scan = ctx;
-    int32_t leader = scan->may_change && is_hung(scan->controller, partition, scan->broker_id)
-                         ? remove_hung_replicas(scan, topic, partition)
-                         : partition->leader;
+    bool must_change =
+        scan->may_change && hung_disks_has_replica(scan->controller, partition, scan->broker_id);
+    int32_t leader = must_change ? remove_hung_replicas(scan, topic, partition) : partition->leader;
     if (leader == scan->broker_id) {
         *MEM_PUSH(scan->led, scan->led_count, scan->led_capacity) =
             (struct broker_heartbeat_response_led_partition){.topic_id = topic->id,
@@ -124,8 +111,7 @@ void hung_disks_on_heartbeat(struct controller *controller, struct session *sess
     } else if (!report->is_metadata_hung) {
         return;
     }
-    /* The image lacks this heartbeat's earlier records, so a second change could contradict them.
-     */
+    /* The image lacks this heartbeat's earlier records, which a second change could contradict. */
     struct isr_scan scan = {.controller = controller,
                             .broker_id = session->broker_id,
                             .records = records,

@@ -1,8 +1,9 @@
 /* Automatic preferred leader election (auto.leader.rebalance.enable). Leader changes interrupt
  * producers, so it runs periodically and moves a limited number of partitions at a time.
  *
- * A preferred replica that is inactive, out of sync or unreachable for a follower is skipped until
- * the next check. As in Kafka's KRaft controller, there is no minimum imbalance threshold. */
+ * A preferred replica that is inactive, out of sync, unresponsive, on a hung disk or unreachable
+ * for a follower is skipped until the next check. As in Kafka's KRaft controller, there is no
+ * minimum imbalance threshold. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -22,15 +23,14 @@ static bool elect_preferred(void *ctx, const struct image_topic *topic,
 {
     struct balance *balance = ctx;
     int32_t preferred = partition->replicas.ids[0];
-    if (!broker_active(balance->controller->image, preferred) ||
-        !ids_contain(partition->isr, preferred) ||
+    struct partition_change change =
+        partition_change_of(balance->controller, topic, partition, balance->arena,
+                            "automatic election of the preferred leader");
+    if (!partition_change_may_elect(&change, preferred) ||
         reachability_is_disputed(balance->controller, partition, preferred)) {
         balance->waiting++;
         return true;
     }
-    struct partition_change change =
-        partition_change_of(balance->controller, topic, partition, balance->arena,
-                            "automatic election of the preferred leader");
     struct image_partition after;
     change.election = ELECT_PREFERRED;
     bool moved = partition_change_add(&change, balance->records, &after);

@@ -162,9 +162,35 @@ static bool may_lead_with_directory(const struct partition_change *change, int32
     return may_lead(change, id) && has_directory(change, id);
 }
 
+bool partition_change_is_healthy(const struct partition_change *change, int32_t id)
+{
+    const struct session *session = session_of(change->controller, id);
+    return broker_active(change->controller->image, id) &&
+           (session == NULL || !session->ping.is_unresponsive) &&
+           !hung_disks_has_replica(change->controller, change->partition, id);
+}
+
+bool partition_change_drop_unhealthy(struct partition_change *change)
+{
+    int32_t *healthy = arena_array(change->arena, (size_t)change->isr.count, sizeof *healthy);
+    int32_t count = 0;
+    for (int32_t i = 0; i < change->isr.count; i++) {
+        if (partition_change_is_healthy(change, change->isr.ids[i])) {
+            healthy[count++] = change->isr.ids[i];
+        }
+    }
+    if (count == 0 || count < change->min_isr) {
+        return false;
+    }
+    change->isr = (struct image_ids){healthy, count};
+    change->needs_new_epoch = true;
+    return true;
+}
+
 bool partition_change_may_elect(const struct partition_change *change, int32_t id)
 {
-    return ids_contain(change->partition->isr, id) && may_lead_with_directory(change, id);
+    return ids_contain(change->partition->isr, id) && may_lead_with_directory(change, id) &&
+           partition_change_is_healthy(change, id);
 }
 
 /* Returns true if the broker can be elected without data loss: it is in the ISR, or the ISR is

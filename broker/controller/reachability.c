@@ -23,7 +23,7 @@ bool reachability_is_disputed(struct controller *controller,
     return false;
 }
 
-/* Returns the ISR members that can fetch from `leader`, which is the first of them. */
+/* Returns the healthy ISR members that can fetch from `leader`, which is the first of them. */
 static struct image_ids members_reaching(const struct partition_change *change, int32_t leader)
 {
     struct image_ids isr = change->partition->isr;
@@ -31,7 +31,7 @@ static struct image_ids members_reaching(const struct partition_change *change, 
     int32_t count = 0;
     ids[count++] = leader;
     for (int32_t i = 0; i < isr.count; i++) {
-        if (isr.ids[i] != leader &&
+        if (isr.ids[i] != leader && partition_change_is_healthy(change, isr.ids[i]) &&
             !session_reports_unreachable(change->controller, isr.ids[i], leader)) {
             ids[count++] = isr.ids[i];
         }

@@ -363,7 +363,7 @@ static void a_leader_elected_unclean_recovers(void **state)
     fixture_stop(&cluster.fixture);
 }
 
-static void report_unreachable(struct cluster *cluster, int32_t reporter, int32_t id)
+static void report_unreachable(struct cluster *cluster, int32_t reporter, int32_t id, bool is_hung)
 {
     struct broker_heartbeat_request request;
     wire_defaults(&wire_broker_heartbeat_request, &request);
@@ -371,6 +371,7 @@ static void report_unreachable(struct cluster *cluster, int32_t reporter, int32_
     request.broker_epoch = request.current_metadata_offset = cluster->epochs[reporter];
     request.unreachable_brokers.items = &id;
     request.unreachable_brokers.count = 1;
+    request.is_metadata_hung = is_hung;
     struct fixture_call call;
     fixture_exchange(&cluster->fixture, &call, WIRE_BROKER_HEARTBEAT, 1, &request);
     assert_int_equal(call.response.heartbeat.error_code, 0);
@@ -395,15 +396,30 @@ static void leadership_moves_only_if_followers_confirm(void **state)
     cluster_start(&cluster);
     fixture_configure(&cluster.fixture, 2, "a", "min.insync.replicas", "2");
     assert_int_equal(request_move(&cluster), 1);
-    report_unreachable(&cluster, 2, 1);
+    report_unreachable(&cluster, 2, 1, false);
     assert_int_equal(request_move(&cluster), 1);
     assert_int_equal(heartbeat(&cluster, 2, false, false), 0); /* Withdraws the report. */
-    report_unreachable(&cluster, 3, 1);
+    report_unreachable(&cluster, 3, 1, false);
     assert_int_equal(request_move(&cluster), 1);
-    report_unreachable(&cluster, 2, 1);
+    report_unreachable(&cluster, 2, 1, false);
     assert_int_equal(request_move(&cluster), 2);
     assert_int_equal(partition_state(&cluster)->isr.count, 2);
     assert_true(ids_contain(partition_state(&cluster)->isr, 3));
+    fixture_stop(&cluster.fixture);
+}
+
+static void leadership_does_not_move_to_hung_disk(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster);
+    fixture_configure(&cluster.fixture, 2, "a", "min.insync.replicas", "3");
+    report_unreachable(&cluster, 2, 1, true); /* The ISR cannot spare broker 2 yet. */
+    report_unreachable(&cluster, 3, 1, false);
+    fixture_configure(&cluster.fixture, 2, "a", "min.insync.replicas", "2");
+    assert_int_equal(request_move(&cluster), 3);
+    assert_int_equal(partition_state(&cluster)->isr.count, 2);
+    assert_true(ids_contain(partition_state(&cluster)->isr, 1));
     fixture_stop(&cluster.fixture);
 }
 
@@ -415,6 +431,7 @@ int main(void)
         cmocka_unit_test(leader_can_hand_over_by_leaving_isr),
         cmocka_unit_test(broker_in_controlled_shutdown_cannot_join_isr),
         cmocka_unit_test(leadership_moves_only_if_followers_confirm),
+        cmocka_unit_test(leadership_does_not_move_to_hung_disk),
         cmocka_unit_test(stale_broker_epoch_is_rejected),
         cmocka_unit_test(inactive_controller_returns_not_controller),
         cmocka_unit_test(partitions_succeed_or_fail_independently),

@@ -102,6 +102,34 @@ static void preferred_replica_leads_again_once_in_sync(void **state)
     fixture_stop(&cluster.fixture);
 }
 
+static void replica_on_hung_disk_is_not_elected(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, INTERVAL_MS);
+    int32_t replicas[] = {1, 2, 3};
+    fixture_create_topic_on(&cluster.fixture, "a", 1, replicas, BROKERS);
+    fixture_configure(&cluster.fixture, 2, "a", "min.insync.replicas", "3");
+    fence(&cluster, 1, true);
+    fence(&cluster, 1, false);
+    expand_isr(&cluster, 0);
+    struct broker_heartbeat_request request;
+    wire_defaults(&wire_broker_heartbeat_request, &request);
+    request.broker_id = 1;
+    request.broker_epoch = request.current_metadata_offset = cluster.epochs[1];
+    request.is_metadata_hung = true;
+    struct fixture_call call;
+    fixture_exchange(&cluster.fixture, &call, WIRE_BROKER_HEARTBEAT, 1, &request);
+    fixture_call_free(&call);
+    advance_time(&cluster, INTERVAL_MS);
+    assert_int_equal(fixture_partition(&cluster.fixture, "a", 0)->isr.count, BROKERS);
+    assert_int_equal(leader(&cluster, "a", 0), 2);
+    fence(&cluster, 1, false); /* This heartbeat withdraws the report. */
+    advance_time(&cluster, INTERVAL_MS);
+    assert_int_equal(leader(&cluster, "a", 0), 1);
+    fixture_stop(&cluster.fixture);
+}
+
 static void disabled_rebalance_moves_no_leaders(void **state)
 {
     (void)state;
@@ -179,6 +207,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(preferred_replica_leads_again_once_in_sync),
+        cmocka_unit_test(replica_on_hung_disk_is_not_elected),
         cmocka_unit_test(disabled_rebalance_moves_no_leaders),
         cmocka_unit_test(inactive_controller_moves_no_leaders),
         cmocka_unit_test(large_rebalance_is_split_into_batches),
