@@ -147,7 +147,6 @@ void replica_begin_leading(struct replica *replica)
     replica->leading = true;
     replica->epoch_start = log_assigned_end(replica->log);
     replica->announce_leader = true;
-    replica->acks_one_exposure = 0;
     followers_rebuild(replica, false);
     /* If the leader is the only ISR member, advance the high watermark now, so that clients never
      * see the older value from the checkpoint file. */
@@ -163,6 +162,7 @@ void replica_begin_role(struct replica *replica)
     }
     log_set_replica_clean_offsets(replica->log, (struct replica_clean_offsets){0});
     if (replica->leader_id != replica->manager->config.broker_id) {
+        replica->acks_one_exposure = 0; /* A leader that only changes its epoch keeps it. */
         follower_start(replica, replica->leader_id);
     } else if (!leader_recovery_start(replica)) {
         replica_begin_leading(replica);
