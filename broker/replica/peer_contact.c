@@ -26,7 +26,7 @@ enum {
     TICK_MS = 250,
     QUIET_MS = 750, /* Longer than an idle Fetch takes by default. */
     PROBE_SPACING_MS = 500,
-    /* Keeps the connection open, and informs a leader that did not yet know this broker. */
+    /* Keeps the connection open, and informs a leader that did not know or allow this broker. */
     PROBE_REFRESH_MS = 60000,
     PROBE_TIMEOUT_MS = 750,
     PROBE_VERSION = 15,
@@ -157,7 +157,10 @@ static void on_probe_response(struct replica_call *call, const struct replica_ca
     }
     out->responded_ms = env_now_ms(peer->manager->env);
     note_heard(peer, out->responded_ms);
-    out->accepts_probes = response->accepts_probes;
+    /* A probe that the ACLs deny gets the same response as from Kafka. The leader would take the
+     * end of the probes for silence, once it allows them again. */
+    out->accepts_probes =
+        response->accepts_probes || (out->accepts_probes && out->peer_epoch == broker->epoch);
     out->peer_epoch = broker->epoch;
     out->own_epoch = out->probe.replica_state.replica_epoch;
     if (out->accepts_probes) {
@@ -198,7 +201,7 @@ static bool is_probe_due(const struct peer *peer, const struct image_broker *bro
     if (out->is_probing || now_ms - out->probe_sent_ms < spacing_ms) {
         return false;
     }
-    if (out->accepts_probes && now_ms - out->probe_sent_ms >= PROBE_REFRESH_MS) {
+    if (now_ms - out->probe_sent_ms >= PROBE_REFRESH_MS) {
         return true;
     }
     return out->peer_epoch != broker->epoch ||

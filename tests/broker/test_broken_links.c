@@ -1,6 +1,7 @@
 /* Tests the cases in which a broken link between brokers keeps Kafka's timeouts. The simulator's
  * --link-faults covers the others. */
 #include "broker/replica/replica_internal.h"
+#include "broker/security/authorizer.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"
 
@@ -100,21 +101,46 @@ static void test_configured_socket_timeout_is_honoured(void **state)
 }
 
 /* The follower has no other partition to fetch, so only its probes show that it is running. */
+static void check_slow_sync(struct fixture *f)
+{
+    enum { SYNC_US = 4500000 };
+    await_follower(f);
+    const struct replica *leader = brokers_replica(f->cluster, f->leader_id, "t");
+    int32_t partition_epoch = leader->partition_epoch;
+    sim_disk_latency(f->follower->node, SIM_SYNC,
+                     (struct sim_latency){.min_us = SYNC_US, .max_us = SYNC_US});
+    assert_int_equal(brokers_produce_acks(f->cluster, f->leader_id, "t", 1), 0);
+    brokers_run(f->cluster, SYNC_US / 1000 - 200);
+    assert_int_equal(replica_high_watermark(leader), 3);
+    assert_int_equal(leader->partition_epoch, partition_epoch);
+    three_brokers_free(f->cluster);
+}
+
 static void test_syncing_follower_stays_in_sync(void **state)
 {
     (void)state;
-    enum { SYNC_US = 4500000 };
+    struct fixture f = begin(NULL);
+    check_slow_sync(&f);
+}
+
+/* For a while, the leader has an authorizer without any ACLs. The follower sends a probe once its
+ * fetches have backed off. */
+static void test_probes_continue_after_denial(void **state)
+{
+    (void)state;
     struct fixture f = begin(NULL);
     await_follower(&f);
-    const struct replica *leader = brokers_replica(f.cluster, f.leader_id, "t");
-    int32_t partition_epoch = leader->partition_epoch;
-    sim_disk_latency(f.follower->node, SIM_SYNC,
-                     (struct sim_latency){.min_us = SYNC_US, .max_us = SYNC_US});
-    assert_int_equal(brokers_produce_acks(f.cluster, f.leader_id, "t", 1), 0);
-    brokers_run(f.cluster, SYNC_US / 1000 - 200);
-    assert_int_equal(replica_high_watermark(leader), 3);
-    assert_int_equal(leader->partition_epoch, partition_epoch);
-    three_brokers_free(f.cluster);
+    static const char setting[] =
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    assert_int_equal(broker_settings_set(f.leader->settings, setting, NULL), ERR_NONE);
+    struct api_context *api = &f.leader->broker->api;
+    api->authorizer = authorizer_new(f.leader->settings);
+    assert_non_null(api->authorizer);
+    brokers_run(f.cluster, 6000);
+    authorizer_free(api->authorizer);
+    api->authorizer = NULL;
+    brokers_run(f.cluster, 5000);
+    check_slow_sync(&f);
 }
 
 /* The simulated TCP window limits the transfer to about 600 KB/s. */
@@ -183,6 +209,7 @@ int main(void)
         cmocka_unit_test(test_default_timeout),
         cmocka_unit_test(test_follower_with_large_response_stays_in_sync),
         cmocka_unit_test(test_syncing_follower_stays_in_sync),
+        cmocka_unit_test(test_probes_continue_after_denial),
         cmocka_unit_test(test_new_epoch_keeps_acks_one_records),
         cmocka_unit_test(test_configured_lag_time_is_honoured),
         cmocka_unit_test(test_follower_without_probes_gets_lag_time),
