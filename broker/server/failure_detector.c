@@ -42,6 +42,9 @@ static void note_delay(struct broker *broker, int64_t delay_ms)
 {
     struct failure_detector *self = &broker->failure_detector;
     int64_t now_ms = env_now_ms(broker->env);
+    if (delay_ms > SLOW_TIMEOUT_MAX_MS) {
+        return; /* This was an outage, which no timeout would have covered. */
+    }
     if (delay_ms >= self->delay_ms || now_ms >= self->delay_expires_ms) {
         self->delay_ms = delay_ms;
         self->delay_expires_ms = now_ms + DELAY_MEMORY_MS;

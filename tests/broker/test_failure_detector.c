@@ -196,6 +196,31 @@ static void test_late_node_gets_longer_timeout(void **state)
     }
 }
 
+/* The voter that was away is needed for the next election. */
+static void test_outage_does_not_lengthen_timeouts(void **state)
+{
+    (void)state;
+    for (int is_frozen = 0; is_frozen < 2; is_frozen++) {
+        struct nodes *t = cluster_with(9, NULL, NULL);
+        int32_t id = controller_id(t);
+        int32_t voter = id % VOTERS + 1;
+        if (is_frozen) {
+            freeze(t, voter, 15000);
+        } else {
+            sim_isolate(node(t, voter)->node, true);
+        }
+        sim_run_for(t->sim, 15000);
+        sim_isolate(node(t, voter)->node, false);
+        sim_run_for(t->sim, 45000);
+        assert_int_equal(controller_id(t), id);
+        assert_replaced(t, voter, false);
+        freeze(t, id, 60000);
+        sim_run_for(t->sim, TARGET_MS);
+        assert_replaced(t, id, true);
+        nodes_free(t);
+    }
+}
+
 static void test_pause_of_all_nodes_changes_nothing(void **state)
 {
     (void)state;
@@ -307,6 +332,7 @@ int main(void)
         cmocka_unit_test(test_explicit_session_timeout_is_honoured),
         cmocka_unit_test(test_longer_unresponsive_timeout_applies),
         cmocka_unit_test(test_late_node_gets_longer_timeout),
+        cmocka_unit_test(test_outage_does_not_lengthen_timeouts),
         cmocka_unit_test(test_pause_of_all_nodes_changes_nothing),
         cmocka_unit_test(test_isolated_controller_replaces_no_broker),
         cmocka_unit_test(test_slow_metadata_sync_changes_nothing),
