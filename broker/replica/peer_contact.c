@@ -227,8 +227,9 @@ static void check_outbound(struct peer *peer, const struct image_broker *broker)
     if (!out->is_lost && out->silent_ms > contact_timeout_ms(peer->manager) - REPORT_LEAD_MS) {
         set_outbound_lost(peer, true);
         logger_warn(env_logger(peer->manager->env),
-                    "broker %d has not responded for %lld ms, although it is not fenced; check the "
-                    "network and the firewall rules from this broker to its inter-broker listener",
+                    "broker %d has been unreachable for %lld ms, although it is not fenced; if it "
+                    "is running, check the network and the firewall rules from this broker to its "
+                    "inter-broker listener",
                     peer->id, (long long)(env_now_ms(peer->manager->env) - out->heard_ms));
     }
     if (is_probe_due(peer, broker, activity.is_overdue)) {
@@ -252,8 +253,8 @@ static void check_inbound(struct peer *peer, const struct image_broker *broker)
         logger_warn(
             env_logger(manager->env),
             "broker %d has sent no request for replica.contact.timeout.ms (%d ms), although "
-            "it is not fenced; check the network and the firewall rules from that broker "
-            "to this broker's inter-broker listener%s",
+            "it is not fenced; if it is running, check the network and the firewall rules from "
+            "that broker to this broker's inter-broker listener%s",
             peer->id, in->timeout_ms,
             in->is_unstable ? ". The link has failed before, so it must work for "
                               "replica.lag.time.max.ms before that broker rejoins the ISR"

@@ -1,8 +1,8 @@
 /* Detects that a leader may have been replaced without knowing it.
  *
- * A broker with no controller response for a whole session may have been fenced, for example during
- * a network partition or a process pause. If no in-sync follower is fetching either, the leader is
- * isolated:
+ * A broker with no controller response for a whole session, or for broker.unresponsive.timeout.ms
+ * if that applies, may have been replaced, for example during a network partition or a process
+ * pause. If no in-sync follower is fetching either, the leader is isolated:
  *
  * - New and waiting acks=all appends fail with NOT_LEADER_OR_FOLLOWER. Otherwise producers would
  *   wait for their timeout, or get OUT_OF_ORDER_SEQUENCE_NUMBER from an outdated log, which is
