@@ -165,6 +165,10 @@ class DiskFull(Disk, unittest.TestCase):
         self.assertEqual(self.broker.stop(), 0)
 
     def test_stopped_and_started_full(self):
+        # The removal of a journal would free enough space for the next start.
+        self.assertEqual(self.broker.stop(), 0)
+        self.broker.settings.append('log.journal.bytes=0')
+        self.broker.start()
         lines = b''.join(b'%d\n' % i for i in range(20000))
         self.broker.kcat('-P', '-t', 'n', '-p', '0', '-X', 'acks=all', data=lines)
         self.fill(leave=0)
