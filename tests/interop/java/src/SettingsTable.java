@@ -51,6 +51,8 @@ public class SettingsTable {
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");
+        // Kafka has no write-ahead journal.
+        intend("extra", "log.journal.bytes");
         // Kafka does not detect hung disks.
         intend("extra", "log.dir.hang.timeout.ms");
         // Kafka has no scrubber.
