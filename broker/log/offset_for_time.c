@@ -235,6 +235,11 @@ static void keep_better_result(struct log_lookup *lookup, const struct lookup_ta
 static enum err check_passed_damage(struct log *log, struct lookup_task *t)
 {
     enum err e = segment_reader_report(&t->reader, log, &t->task.text);
+    if (log->failed && t->reader.findings.count > 0) {
+        /* The disk has failed, so the records may well exist, and must not be skipped. */
+        t->task.text = *log_error_text(log);
+        return log->error;
+    }
     for (size_t i = 0; e == ERR_NONE && i < t->reader.findings.count; i++) {
         const struct log_damage *passed = &t->reader.findings.entries[i].range;
         const struct log_damage *listed = log_damage_from(log, passed->first_offset);

@@ -40,6 +40,27 @@ static int64_t look_up(struct log_fixture *fx, int64_t timestamp_ms, int64_t lim
     return run_lookup(fx, timestamp_ms, limit).offset;
 }
 
+/* The log is offline by the time the search has passed the unreadable batches. */
+static void test_lookup_on_failing_disk(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(9);
+    struct log_lookup lookup = {
+        .timestamp_ms = LOG_MAX_TIMESTAMP, .limit_offset = 3, .done = on_lookup, .ctx = fx};
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    assert_int_equal(fixture_append_at(fx, 3, 100, -1, 1000), 0);
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
+    sim_disk_latency(fx->node, SIM_READ, (struct sim_latency){50000, 50000, 0, 0});
+    sim_disk_fail(fx->node, 1U << SIM_READ | 1U << SIM_WRITE, ".log", 1, ERR_IO, true);
+    fx->completed = false;
+    log_lookup(fx->log, &lookup);
+    assert_int_equal(fixture_append_at(fx, 1, 100, -1, 1000), 0);
+    assert_true(fixture_wait(fx) && log_failed(fx->log));
+    assert_int_equal(lookup.error, ERR_IO);
+    fixture_free(fx);
+}
+
 static void test_lookup(void **state)
 {
     (void)state;
@@ -232,6 +253,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lookup),
+        cmocka_unit_test(test_lookup_on_failing_disk),
         cmocka_unit_test(test_largest_of_many_segments),
         cmocka_unit_test(test_while_it_is_written),
         cmocka_unit_test(test_failure_where_the_log_begins),
