@@ -243,9 +243,10 @@ static enum err check_passed_damage(struct log *log, struct lookup_task *t)
     for (size_t i = 0; e == ERR_NONE && i < t->reader.findings.count; i++) {
         const struct log_damage *passed = &t->reader.findings.entries[i].range;
         const struct log_damage *listed = log_damage_from(log, passed->first_offset);
-        if (listed != NULL && listed->first_offset < passed->next_offset &&
-            listed->state != LOG_DAMAGE_NO_COPY) {
+        if (listed != NULL && listed->first_offset < passed->next_offset) {
+            /* Only records that are lost for good are skipped. Unreadable ones may return. */
             e = damage_read_error(log, listed, &t->task.text);
+            e = e == ERR_CORRUPT ? ERR_NONE : e;
         }
     }
     return e == ERR_CANCELLED ? ERR_BUSY : e;

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/damage.h"
 #include "tests/unit/log/fixture.h"
 
 static struct log_fixture *open_new_log(uint64_t seed, int32_t segment_bytes)
@@ -57,6 +58,26 @@ static void test_lookup_on_failing_disk(void **state)
     log_lookup(fx->log, &lookup);
     assert_int_equal(fixture_append_at(fx, 1, 100, -1, 1000), 0);
     assert_true(fixture_wait(fx) && log_failed(fx->log));
+    assert_int_equal(lookup.error, ERR_IO);
+    fixture_free(fx);
+}
+
+/* A consumer that was told that no record matches would skip them all. */
+static void test_lookup_in_unreadable_range(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(10);
+    struct log_lookup lookup = {.limit_offset = 3, .done = on_lookup, .ctx = fx};
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    assert_int_equal(fixture_append_at(fx, 3, 100, -1, 1000), 0);
+    assert_true(fixture_wait_durable(fx) && fixture_run(fx, 1000));
+    sim_disk_fail(fx->node, 1U << SIM_READ, ".log", 1, ERR_IO, true);
+    fx->completed = false;
+    log_lookup(fx->log, &lookup);
+    assert_true(fixture_run(fx, 100) && log_damage_count(fx->log) == 1);
+    log_damage_set_state(fx->log, 0, LOG_DAMAGE_NO_COPY);
+    assert_true(fixture_wait(fx) && !log_failed(fx->log));
     assert_int_equal(lookup.error, ERR_IO);
     fixture_free(fx);
 }
@@ -253,6 +274,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lookup),
+        cmocka_unit_test(test_lookup_in_unreadable_range),
         cmocka_unit_test(test_lookup_on_failing_disk),
         cmocka_unit_test(test_largest_of_many_segments),
         cmocka_unit_test(test_while_it_is_written),
