@@ -113,7 +113,7 @@ static enum err compare_extent(const struct extent *extent, struct env_fs *fs,
     uint8_t *stored = mem_alloc(extent->data.size);
     if (env_fs_read(fs, file, stored, extent->data.size, extent->position, &got, NULL) !=
         ERR_NONE) {
-        got = 0; /* The write may mend a bad sector. If it cannot, it reports the error. */
+        got = 0; /* The write may replace a bad sector, and fails otherwise. */
     }
     *missing_bytes += (int64_t)(extent->data.size - got);
     for (size_t i = 0; i < got; i++) {
