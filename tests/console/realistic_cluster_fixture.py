@@ -33,7 +33,8 @@ TOPICS = ['prod.eu-central-1.%s.%s.v2' % (domain, event) for domain, events in E
 PARTITION_COUNTS = dict(zip(TOPICS, [24, 24, 12, 12, 4] * 5 + [12, 12, 6, 6, 6] * 5 + [6] * 10))
 PRODUCERS = ['checkout-api', 'payment-gateway', 'storefront-web', 'billing-batch', 'warehouse-scanner', 'platform-events']
 
-# HOT_CLIENT writes HOT_RATE records per second to HOT_PARTITION, mostly with HOT_KEY. No other partition comes close.
+# HOT_CLIENT writes HOT_RATE records per second to HOT_PARTITION, mostly with HOT_KEY. No other partition of TOPICS comes
+# close, but the groups' commits add about as many to __consumer_offsets-0.
 HOT_PARTITION, HOT_CLIENT, HOT_KEY, HOT_RATE = (TOPICS[10], 7), 'price-crawler', 'customer-4711', 120
 # The other records are spread over the topics by Zipf's law. The last ten topics are idle.
 BACKGROUND_RATE, ACTIVE_TOPICS = 280, TOPICS[:50]

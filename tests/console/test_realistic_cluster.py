@@ -54,7 +54,7 @@ class WholeCluster(unittest.TestCase):
 
     def traffic(self):
         def busiest():
-            return max(replay('partitions'), key=lambda p: p['rate_milli'] or 0)
+            return max((p for p in replay('partitions') if p['topic'] in TOPICS), key=lambda p: p['rate_milli'] or 0)
 
         wait_for('the hot partition has the highest rate', lambda: (lambda p: (p['topic'], p['partition']))(busiest()) == HOT_PARTITION)
         if JARS:
