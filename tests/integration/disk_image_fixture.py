@@ -99,15 +99,19 @@ class DiskImage:
             run('fsfreeze', '--freeze', self.path)
             yield
 
-    def cut_power(self):
+    def cut_power(self, before=lambda: None):
         """Stops all writes to the device, without flushing data or the file system's log. Later I/O fails with EIO.
 
         Unmounting then discards the page cache. Writes that the device has completed survive even without a flush,
         so this does not emulate the loss of a drive's cache.
+
+        `before` is called just ahead of the shutdown, and should stop the program under test: on ext4 (Linux 7.3), an
+        fdatasync that overlaps the shutdown often succeeds although its data is lost.
         """
         assert self.is_mounted and os.path.ismount(self.path), 'the ioctl would shut down the parent file system'
         fd = os.open(self.path, os.O_RDONLY)
         try:
+            before()
             fcntl.ioctl(fd, IOC_SHUTDOWN, struct.pack('I', SHUTDOWN_NOLOGFLUSH))
         finally:
             os.close(fd)

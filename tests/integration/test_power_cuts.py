@@ -1,6 +1,6 @@
 """No acknowledged record is lost when the power fails, on ext4 and on XFS. Needs root and loop devices.
 
-Each node has its own image. A power cut shuts the file system down without flushing its log, kills the broker, and
+Each node has its own image. A power cut kills the broker, shuts the file system down without flushing its log, and
 mounts the image again. The clients of power_cut_workload.py write until then, and check their data after the restart.
 
   CUTS           rounds on one node, each with one or more power cuts (default: one round of each short scenario)
@@ -63,6 +63,12 @@ class Node(cluster_fixture.Broker):
 
     def is_running(self):
         return self.process is not None and self.process.poll() is None
+
+    def cut_power(self):
+        """The signal comes first, because no acknowledgement may rest on a sync that overlaps the shutdown. The shutdown does
+        not wait for the process to end, so it still interrupts the system calls that are in progress.
+        """
+        self.image.cut_power(before=lambda: self.is_running() and self.process.kill())
 
     def journal_laps(self):
         """Returns the bytes that this process has committed to its journal, divided by the size of the file."""
@@ -142,7 +148,7 @@ class Experiment(contextlib.ExitStack):
         self.check_logs(nodes)
         self.failing.set()
         with ThreadPoolExecutor() as pool:  # A shutdown takes long enough for the other nodes to react.
-            list(pool.map(lambda node: node.image.cut_power(), nodes))
+            list(pool.map(Node.cut_power, nodes))
         for node in nodes:
             node.kill9()
         for node in nodes:
