@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "broker/log/damage.h"
+#include "broker/log/log_internal.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
@@ -199,7 +200,12 @@ static void flip_some_batches(struct simulation *run)
                                      .start_offset = log_start(replica_log(replica)),
                                      .end_offset = replicated_end(&choice, replica)};
         batch.flip.server = choice.server;
-        batch.flip.zeroed = random_chance(run, 25);
+        /* Above the checkpoint, recovery takes more than one flipped bit for a torn write. */
+        int64_t checkpointed = replica_log(replica)->entry->checkpointed_high_watermark;
+        batch.flip.zeroed = checkpointed > batch.start_offset && random_chance(run, 40);
+        if (batch.flip.zeroed && checkpointed < batch.end_offset) {
+            batch.end_offset = checkpointed;
+        }
         batch.flip.tracked =
             checker_find_log(run->checker, replica_topic(replica), replica_partition(replica));
         snprintf(path, sizeof path, "%s/%s-%d", server_replica_dir(choice.server, replica),

@@ -181,9 +181,20 @@ static int64_t copied_end(struct simulation *run, const struct server *server)
     return end;
 }
 
+/* Until a sole controller has stored a record of its epoch, only quorum-state has that epoch. */
+static bool has_only_copy_of_epoch(const struct simulation *run, const struct server *server)
+{
+    const struct quorum *quorum = running_quorum(server);
+    return server->is_controller && controller_count(run) == 1 &&
+           (quorum == NULL || quorum_leader_watermark(quorum) < 0);
+}
+
 static void damage_file(struct simulation *run, struct server *server, enum file_kind kind,
                         bool may_overwrite)
 {
+    if (kind == FILE_STATE && has_only_copy_of_epoch(run, server)) {
+        return;
+    }
     struct metadata_damage *damage = run->metadata_damage;
     struct choice choice = {
         .run = run, .flip = {.server = server, .kind = kind}, .below = copied_end(run, server)};

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "broker/log/format/journal_file.h"
-#include "broker/quorum/quorum.h"
+#include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 
 enum { POLL_MS = 50, SAFE_ATTEMPTS = 200, COPY_GAP_MAX_MS = 2000, COPY_AGE_MAX_MS = 3000 };
@@ -137,11 +137,25 @@ static void restore(struct simulation *run)
     after(run, POLL_MS, await_catch_up);
 }
 
+/* A restored voter does not know what it has forgotten, and may vote for any other voter. */
+static bool controllers_have_committed_metadata(struct simulation *run)
+{
+    for (int i = 0; i < run->server_count; i++) {
+        const struct server *server = &run->servers[i];
+        if (server->is_controller &&
+            log_durable_end(quorum_log(server->broker->quorum)) < checker_committed(run->checker)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void restore_when_safe(void *ctx)
 {
     struct simulation *run = ctx;
     struct restores *self = run->restores;
-    if (!run->recovering && faults_may_lose_disk(run, self->server)) {
+    if (!run->recovering && faults_may_lose_disk(run, self->server) &&
+        controllers_have_committed_metadata(run)) {
         restore(run);
     } else if (self->attempts_left-- > 0) {
         after(run, POLL_MS, restore_when_safe);
