@@ -56,6 +56,9 @@ void os_update_clock(struct os *os)
     ASSERT(now >= os->env.now_ms);
     os->env.now_ms = now;
     os->env.wall_ms = clock_ms(CLOCK_REALTIME);
+    if (os->env.on_clock_update != NULL) {
+        os->env.on_clock_update(os->env.clock_ctx);
+    }
 }
 
 static uint64_t os_random(struct env *env)

@@ -58,7 +58,6 @@ void quorum_on_stall(struct quorum *quorum, int64_t stall_ms)
                                                              : quorum_fetch_timeout_ms(quorum));
         int64_t deadline_ms = quorum->deadline_ms + stall_ms;
         quorum->deadline_ms = deadline_ms < latest_ms ? deadline_ms : latest_ms;
-        quorum_poll(quorum);
     }
 }
 

@@ -61,11 +61,12 @@ static int32_t own_timeout_ms(const struct broker *broker)
     return is_registered && timeout_ms > 0 ? allow_for_delays(broker, timeout_ms) : 0;
 }
 
-static void report_stall(struct broker *broker)
+static void report_stall(void *ctx)
 {
+    struct broker *broker = ctx;
     struct failure_detector *self = &broker->failure_detector;
     int64_t stall_ms = env_now_ms(broker->env) - self->due_ms;
-    if (self->timer.fire != NULL && stall_ms >= STALL_MIN_MS) {
+    if (stall_ms >= STALL_MIN_MS) {
         self->due_ms += stall_ms;
         self->leader.response_ms += self->leader.response_ms > 0 ? stall_ms : 0;
         note_delay(broker, stall_ms);
@@ -105,7 +106,6 @@ static void on_response(void *ctx, const struct client_result *reply)
         broker->phase >= BROKER_STOPPING) {
         return; /* The quorum's own requests log why the leader is unreachable. */
     }
-    report_stall(broker);
     if (self->leader.response_ms > 0) {
         note_delay(broker, env_now_ms(broker->env) - self->leader.response_ms -
                                CONTROLLER_PING_INTERVAL_MS);
@@ -182,12 +182,13 @@ static void arm_timer(struct broker *broker)
     self->timer.fire = on_timer;
     self->due_ms = env_now_ms(broker->env) + CONTROLLER_PING_INTERVAL_MS;
     env_timer_set(broker->env, &self->timer, self->due_ms);
+    broker->env->on_clock_update = report_stall;
+    broker->env->clock_ctx = broker;
 }
 
 static void on_timer(struct env_timer *timer)
 {
     struct broker *broker = CONTAINER_OF(timer, struct broker, failure_detector.timer);
-    report_stall(broker);
     note_delay(broker, 0);
     arm_timer(broker);
     (void)follow_leader(broker);
@@ -222,7 +223,6 @@ void failure_detector_on_activated(struct broker *broker)
     disconnect(self);
     self->lease_end_ms = 0;
     if (broker->phase < BROKER_STOPPING && self->leader.response_ms > 0) {
-        report_stall(broker);
         arm_timer(broker);
         controller_watch_predecessor(broker->controller, self->leader.id, self->leader.broker_epoch,
                                      self->leader.timeout_ms,
@@ -245,7 +245,6 @@ void failure_detector_handle_ping(void *ctx, struct request *request)
     struct broker *broker = ctx;
     const struct ping_request *ping = request->body;
     struct ping_response *response = api_response(request);
-    report_stall(broker);
     response->error_code = KAFKA_INCONSISTENT_CLUSTER_ID;
     if (wire_str_is(ping->cluster_id, broker->cluster_id)) {
         response->error_code = quorum_on_ping(broker->quorum, ping->node_id, ping->leader_epoch,
@@ -265,6 +264,6 @@ void failure_detector_stop(struct broker *broker)
 {
     struct failure_detector *self = &broker->failure_detector;
     env_timer_cancel(broker->env, &self->timer);
-    self->timer.fire = NULL;
+    broker->env->on_clock_update = NULL;
     disconnect(self);
 }

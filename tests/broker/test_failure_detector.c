@@ -1,5 +1,6 @@
 /* Tests how soon, and when not, a cluster replaces a silent node. Nodes 1 to 3 are voters, all five
  * are brokers, and each leads one partition of topic "t", which has three replicas. */
+#include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/node_fixture.h"
 
@@ -236,6 +237,27 @@ static void test_pause_of_all_nodes_changes_nothing(void **state)
     }
 }
 
+/* The session timer is not moved by heartbeats, so it may be due before the detector's timer. */
+static void test_stall_is_discounted_before_any_timer_fires(void **state)
+{
+    (void)state;
+    struct nodes *t = nodes_new(5, "1@10.0.0.1:9093");
+    for (int32_t id = 1; id <= NODES; id++) {
+        assert_true(nodes_await(nodes_add(t, id, id == 1 ? "controller" : "broker", NULL)));
+    }
+    const struct broker *active = node(t, 1)->broker;
+    sim_run_for(t->sim, SESSION_MS);
+    int64_t before = image_offset(active->image);
+    for (int round = 0; round < 4; round++) {
+        sim_run_for(t->sim,
+                    active->controller->session_timer.node.key - env_now_ms(active->env) - 1);
+        freeze(t, 1, SESSION_MS + 1000);
+        sim_run_for(t->sim, 2 * SESSION_MS);
+        assert_int_equal(image_offset(active->image), before);
+    }
+    nodes_free(t);
+}
+
 static void test_isolated_controller_replaces_no_broker(void **state)
 {
     (void)state;
@@ -334,6 +356,7 @@ int main(void)
         cmocka_unit_test(test_late_node_gets_longer_timeout),
         cmocka_unit_test(test_outage_does_not_lengthen_timeouts),
         cmocka_unit_test(test_pause_of_all_nodes_changes_nothing),
+        cmocka_unit_test(test_stall_is_discounted_before_any_timer_fires),
         cmocka_unit_test(test_isolated_controller_replaces_no_broker),
         cmocka_unit_test(test_slow_metadata_sync_changes_nothing),
         cmocka_unit_test(test_slow_network_changes_nothing),

@@ -209,6 +209,9 @@ static void set_clocks(struct sim_node *node)
     node->env.now_ms = now_ms;
     /* Simulated wall time starts on 2026-01-01. */
     node->env.wall_ms = SIM_WALL_START_MS + counted / 1000 + node->wall_offset_ms;
+    if (node->env.on_clock_update != NULL && node->up && !sim_node_stalled(node)) {
+        node->env.on_clock_update(node->env.clock_ctx);
+    }
 }
 
 /* Schedules a wakeup for the node's earliest timer or deferred callback. */
