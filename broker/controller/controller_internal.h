@@ -45,6 +45,7 @@ struct session_ping {
     int32_t timeout_ms;   /* the longer of the two nodes' timeouts; 0 before the first ping */
     int64_t last_ms;      /* the last ping, moved forward by this node's stalls */
     bool is_unresponsive; /* the timeout has expired since the last ping */
+    int32_t min_isr;      /* the broker's default min.insync.replicas */
 };
 
 /* A broker's heartbeat session. Sessions exist only in the active controller's memory. */
@@ -132,6 +133,7 @@ struct controller {
     struct session *sessions;
     int64_t isolated_ms; /* when most voters or most brokers were last found silent */
     int64_t longest_ping_gap_ms;
+    int32_t brokers_min_isr; /* the highest session_ping.min_isr of a registered broker */
     struct broker_load *loads;
     struct env_timer session_timer;
     struct env_timer balance_timer;
@@ -310,7 +312,8 @@ struct uuid default_directory(const struct image *image, int32_t broker_id);
 
 /* Returns true if the eligible leader replicas feature (ELR, KIP-966) is enabled. */
 bool elr_enabled(const struct image *image);
-/* Returns the topic's effective min.insync.replicas in `image`. */
+/* Returns the topic's effective min.insync.replicas in `image`. If the metadata has none, as is
+ * possible without ELR, it returns the highest default of this node and the brokers. */
 int32_t elr_min_isr(const struct controller *controller, const struct image *image,
                     const char *topic);
 /* Computes the partition's new eligible leader replicas and stores them in change->elr and

@@ -49,7 +49,11 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
     char *end = NULL;
     long number = value == NULL ? 0 : strtol(value, &end, 10);
     bool is_valid = value != NULL && end != value && number >= 1 && number <= INT32_MAX;
-    return is_valid ? (int32_t)number : controller->config.min_insync_replicas;
+    if (is_valid) {
+        return (int32_t)number;
+    }
+    int32_t own = controller->config.min_insync_replicas;
+    return own > controller->brokers_min_isr ? own : controller->brokers_min_isr;
 }
 
 /* Returns true if the ISR has at least min.insync.replicas members.

@@ -159,13 +159,14 @@ static void send_ping(struct broker *broker)
     if (self->client == NULL || self->is_in_flight) {
         return;
     }
-    self->request =
-        (struct ping_request){.cluster_id = wire_str(broker->cluster_id),
-                              .node_id = broker->node_id,
-                              .leader_epoch = self->leader_epoch,
-                              .broker_epoch = broker->registration.broker_epoch,
-                              .timeout_ms = own_timeout_ms(broker),
-                              .is_waiting_for_disk = quorum_is_waiting_for_disk(broker->quorum)};
+    self->request = (struct ping_request){
+        .cluster_id = wire_str(broker->cluster_id),
+        .min_insync_replicas = settings_int(broker->settings->values, "min.insync.replicas"),
+        .node_id = broker->node_id,
+        .leader_epoch = self->leader_epoch,
+        .broker_epoch = broker->registration.broker_epoch,
+        .timeout_ms = own_timeout_ms(broker),
+        .is_waiting_for_disk = quorum_is_waiting_for_disk(broker->quorum)};
     self->is_in_flight = true;
     self->sent_ms = env_now_ms(broker->env);
     int32_t timeout_ms = allow_for_delays(broker, 2 * PING_TIMEOUT_MS) / 2;
@@ -251,8 +252,7 @@ void failure_detector_handle_ping(void *ctx, struct request *request)
                                               ping->is_waiting_for_disk);
     }
     if (response->error_code == KAFKA_NONE) {
-        response->session_timeout_ms = controller_broker_pinged(
-            broker->controller, ping->node_id, ping->broker_epoch, ping->timeout_ms);
+        response->session_timeout_ms = controller_broker_pinged(broker->controller, ping);
         response->broker_epoch = broker->registration.broker_epoch;
         response->timeout_ms = own_timeout_ms(broker);
         broker->failure_detector.pinged_ms = env_now_ms(broker->env);

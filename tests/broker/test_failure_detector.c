@@ -11,15 +11,16 @@ static struct one_broker *node(struct nodes *t, int32_t id)
     return &t->items[id - 1];
 }
 
-static void create_topic(struct nodes *t, const char *name, int16_t replicas)
+static void create_topic_with(struct nodes *t, const char *name, int16_t replicas, bool has_min_isr)
 {
     struct arena arena = {0};
     struct create_topics_request_config min_isr = {.name = wire_str("min.insync.replicas"),
                                                    .value = wire_str("2")};
-    struct create_topics_request_topic topic = {.name = wire_str(name),
-                                                .num_partitions = NODES,
-                                                .replication_factor = replicas,
-                                                .configs = {.items = &min_isr, .count = 1}};
+    struct create_topics_request_topic topic = {
+        .name = wire_str(name),
+        .num_partitions = NODES,
+        .replication_factor = replicas,
+        .configs = {.items = &min_isr, .count = has_min_isr}};
     struct create_topics_request request = {.topics = {.items = &topic, .count = 1},
                                             .timeout_ms = 5000};
     struct raw_conn *conn = raw_conn_new(node(t, 1));
@@ -28,6 +29,11 @@ static void create_topic(struct nodes *t, const char *name, int16_t replicas)
     assert_int_equal(response->topics.items[0].error_code, KAFKA_NONE);
     raw_conn_free(conn);
     arena_free(&arena);
+}
+
+static void create_topic(struct nodes *t, const char *name, int16_t replicas)
+{
+    create_topic_with(t, name, replicas, true);
 }
 
 /* Each setting is NULL or "KEY=VALUE". */
@@ -146,6 +152,51 @@ static void test_minimum_isr_waits_for_session(void **state)
     assert_int_not_equal(isr_count(t, 1, "pair", NODES), 0);
     sim_run_for(t->sim, HEARTBEAT_MS + 500);
     assert_int_equal(isr_count(t, 1, "pair", NODES), 0);
+    nodes_free(t);
+}
+
+/* Leaves the metadata as in a cluster that was upgraded from Kafka 3. */
+static void remove_cluster_min_isr(struct nodes *t)
+{
+    enum { SAFE_DOWNGRADE = 2, OPERATION_DELETE = 1 };
+    struct arena arena = {0};
+    struct raw_conn *conn = raw_conn_new(node(t, 1));
+    struct update_features_request_feature_update update = {
+        .feature = wire_str("eligible.leader.replicas.version"), .upgrade_type = SAFE_DOWNGRADE};
+    struct update_features_request downgrade = {.timeout_ms = 5000,
+                                                .feature_updates = {.items = &update, .count = 1}};
+    (void)raw_conn_call(conn, WIRE_UPDATE_FEATURES, 2, &downgrade, &arena);
+    struct incremental_alter_configs_request_config config = {
+        .name = wire_str("min.insync.replicas"), .config_operation = OPERATION_DELETE};
+    struct incremental_alter_configs_request_resource cluster = {
+        .resource_type = IMAGE_RESOURCE_BROKER,
+        .resource_name = wire_str(""),
+        .configs = {.items = &config, .count = 1}};
+    struct incremental_alter_configs_request alter = {.resources = {.items = &cluster, .count = 1}};
+    (void)raw_conn_call(conn, WIRE_INCREMENTAL_ALTER_CONFIGS, 1, &alter, &arena);
+    sim_run_for(t->sim, 1000);
+    assert_null(image_config_value(node(t, 1)->broker->image, IMAGE_RESOURCE_BROKER, "",
+                                   "min.insync.replicas"));
+    raw_conn_free(conn);
+    arena_free(&arena);
+}
+
+static void test_minimum_isr_in_brokers_files_is_kept(void **state)
+{
+    (void)state;
+    struct nodes *t = cluster_with(1, NULL, "min.insync.replicas=2");
+    remove_cluster_min_isr(t);
+    create_topic_with(t, "pair", 2, false);
+    sim_run_for(t->sim, 1000);
+    freeze(t, NODES, 60000);
+    sim_run_for(t->sim, SESSION_MS - HEARTBEAT_MS - 100);
+    assert_replaced(t, NODES, true);
+    /* Brokers 1 to 3 have the default of 1, and may shrink the ISRs of their own partitions. */
+    bool keeps_leadership = false;
+    for (int32_t index = 0; index < NODES; index++) {
+        keeps_leadership = keeps_leadership || partition_at(t, 1, "pair", index)->leader == NODES;
+    }
+    assert_true(keeps_leadership);
     nodes_free(t);
 }
 
@@ -351,6 +402,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_silent_node_is_replaced_in_time),
         cmocka_unit_test(test_minimum_isr_waits_for_session),
+        cmocka_unit_test(test_minimum_isr_in_brokers_files_is_kept),
         cmocka_unit_test(test_explicit_session_timeout_is_honoured),
         cmocka_unit_test(test_longer_unresponsive_timeout_applies),
         cmocka_unit_test(test_late_node_gets_longer_timeout),
