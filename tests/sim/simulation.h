@@ -183,7 +183,7 @@ struct broken_path {
     struct sim_path original; /* The latency and bandwidth to restore after the slowdown. */
 };
 
-enum { FLIPS_MAX = 12, FLIP_CONTEXT_BYTES = 16 };
+enum { FLIPS_MAX = 12, FLIP_CONTEXT_MIN_BYTES = 16, FLIP_CONTEXT_MAX_BYTES = 64 };
 
 /* Damage to committed batches of one replica, which has not been repaired yet. */
 struct flipped_bytes {
@@ -193,8 +193,9 @@ struct flipped_bytes {
     int64_t next_offset;
     bool zeroed; /* After a crash, such damage can cost the replica all its later batches. */
     char path[256];
-    int64_t at;                     /* The file position of the first damaged byte. */
-    int stored[FLIP_CONTEXT_BYTES]; /* That byte and the ones before it, after the damage. */
+    int64_t at;                         /* The file position of the first damaged byte. */
+    int stored[FLIP_CONTEXT_MAX_BYTES]; /* That byte and the ones before it, after the damage. */
+    int stored_count;
 };
 
 struct simulation {

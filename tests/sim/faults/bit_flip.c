@@ -173,7 +173,12 @@ static void damage(struct simulation *run, const struct batch_choice *choice)
     if (flip.at < 0) {
         return;
     }
-    for (int i = 0; i < FLIP_CONTEXT_BYTES; i++) {
+    /* For a byte of the header this includes the CRC, because a zeroed record count makes the rest
+     * look like the empty batch that compaction may put there. */
+    int64_t count = flip.at - choice->batch_at + 1;
+    count = count > FLIP_CONTEXT_MIN_BYTES ? count : FLIP_CONTEXT_MIN_BYTES;
+    flip.stored_count = count < FLIP_CONTEXT_MAX_BYTES ? (int)count : FLIP_CONTEXT_MAX_BYTES;
+    for (int i = 0; i < flip.stored_count; i++) {
         flip.stored[i] = sim_disk_stored_byte(node, flip.path, flip.at - i);
     }
     run->flips[run->flip_count++] = flip;
@@ -261,7 +266,7 @@ static bool has_invalid_batch(const struct flipped_bytes *flip)
 /* The repair of another range can move the damaged bytes, or other bytes to their position. */
 static bool remains(const struct flipped_bytes *flip)
 {
-    for (int i = 0; i < FLIP_CONTEXT_BYTES; i++) {
+    for (int i = 0; i < flip->stored_count; i++) {
         if (sim_disk_stored_byte(flip->server->node, flip->path, flip->at - i) != flip->stored[i]) {
             return has_invalid_batch(flip);
         }
