@@ -177,6 +177,8 @@ static void schedule_replay(struct app *app)
     if (app->ui.paused || gap_ms < 0) {
         uv_timer_stop(&app->tick);
     } else {
+        /* Loading the recording may have taken longer than the gap. */
+        uv_update_time(app->tick.loop);
         uv_timer_start(&app->tick, on_tick, (uint64_t)gap_ms, 0);
     }
 }
