@@ -1,5 +1,6 @@
 """Starts and stops broker processes for tests. Remaining brokers are killed when the script exits."""
 import atexit
+import errno
 import json
 import os
 import random
@@ -18,6 +19,9 @@ CONSOLE_DRIVER = os.path.abspath(os.path.join(os.path.dirname(BARNABAS), '../tes
 # Forces num.network.threads, whose default depends on the number of cores, and uses the threads whatever the load.
 NETWORK_THREADS = os.environ.get('NETWORK_THREADS')
 ALWAYS_OFFLOAD = 'network.threads.min.load.percent=0'
+# Setting these defaults explicitly turns off the faster failure detection. A broker that is delayed for a few seconds
+# then keeps its leaderships and stays in its ISRs.
+KAFKA_TIMEOUTS = ('broker.session.timeout.ms=9000', 'replica.lag.time.max.ms=30000')
 LIVE = []
 
 
@@ -76,20 +80,25 @@ def free_ports(count):
     """Returns `count` distinct unused ports below the kernel's ephemeral range.
 
     While a broker is down, the kernel could give a port in that range to an outgoing connection, and the broker
-    could then not restart.
+    could then not restart. Until this process ends, no other call in any test returns these ports, even if they
+    are not bound.
     """
     first_ephemeral = int(read('/proc/sys/net/ipv4/ip_local_port_range').split()[0])
-    held = []
-    while len(held) < count:
-        sock = socket.socket()
+    ports = []
+    while len(ports) < count:
+        port = random.randrange(12000, max(first_ephemeral, 20000))
+        reservation = socket.socket(socket.AF_UNIX)
         try:
-            sock.bind(('127.0.0.1', random.randrange(12000, max(first_ephemeral, 20000))))
-            held.append(sock)
-        except OSError:
-            sock.close()
-    ports = [sock.getsockname()[1] for sock in held]
-    for sock in held:
-        sock.close()
+            reservation.bind('\0barnabas-test-port-%d' % port)
+            with socket.socket() as probe:
+                probe.bind(('127.0.0.1', port))
+        except OSError as error:
+            reservation.close()
+            if error.errno != errno.EADDRINUSE:
+                raise
+        else:
+            reservation.detach()  # The descriptor stays open.
+            ports.append(port)
     return ports
 
 
