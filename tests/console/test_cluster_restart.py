@@ -21,8 +21,9 @@ import cluster_fixture
 from cluster_fixture import wait_for
 
 PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/release/tests/integration/sequence_producer')
+# Setting the session timeout turns off fast failure detection, which would move the leaders of a briefly delayed broker.
 SETTINGS = ['min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'offsets.topic.num.partitions=3',
-            'group.initial.rebalance.delay.ms=0', 'broker.heartbeat.interval.ms=500']
+            'group.initial.rebalance.delay.ms=0', 'broker.heartbeat.interval.ms=500', 'broker.session.timeout.ms=9000']
 THREE_NODES = [(COMBINED, 'a'), (COMBINED, 'b'), (COMBINED, 'c')]
 ASK = 'import socket, sys; s = socket.create_connection((sys.argv[1], int(sys.argv[2]))); s.send(sys.argv[3].encode()); sys.exit(s.recv(1)[0])'
 variant = unittest.skipUnless(FULL, 'needs ALL_VARIANTS=1')

@@ -155,7 +155,7 @@ class Records(RecordsTest):
         leader = self.leader()
         leader.stop()
         self.addCleanup(leader.start)
-        self.assertEqual(self.values('--timeout', '1.5', status=1), ['readable'])
+        self.assertEqual(self.values('--timeout', '5', status=1), ['readable'])
         self.assertRegex(self.stderr, '(?s)INCOMPLETE.*2 of 3 partitions.*%s-0: not read: ' % self.topic)
         terminal = tmux_driver.Terminal('%s -b %s --timeout 60' % (cluster_fixture.BARNABAS, self.servers.bootstrap), 80, 24)
         self.addCleanup(terminal.close)

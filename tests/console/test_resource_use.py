@@ -177,14 +177,16 @@ class ResourceUse(unittest.TestCase):
     def test_blocked_terminal(self):
         with Mock() as mock, Console(mock.bootstrap, '--interval', '0.5', rows=60, columns=200) as console:
             console.expect(b'Records/s')
-            begin = mock.counts()['Metadata']
-            keys = 0
-            while mock.counts()['Metadata'] < begin + 6:
+
+            def repaint():
                 # Each Ctrl-L (0x0c) repaints the whole screen, which fills the terminal's unread output buffer.
                 os.write(console.fd, b'4\x0c1\x0c')
-                keys += 1
                 select.select([], [], [], 0.02)
-            self.assertGreater(keys, 20)
+            for _ in range(21):
+                repaint()
+            begin = mock.counts()['Metadata']
+            while mock.counts()['Metadata'] < begin + 6:
+                repaint()
             os.write(console.fd, b'?')
             console.expect(b'what it does')
             self.assertEqual(console.quit(), 0)

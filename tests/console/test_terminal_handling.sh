@@ -39,8 +39,11 @@ expect() {
 keys() { mux send-keys -t test "$@"; }
 # Prints the pid of the console, which is a child of the shell in the tmux pane.
 pid() { pgrep -P "$(mux display -p -t test '#{pane_pid}')" -x barnabas; }
+# Waits a second for process $1 to exit, or ten if SANITIZED is set, because the leak check delays the exit.
 gone() {
-    for _ in $(seq 1 10); do
+    local attempts=10
+    [ -z "${SANITIZED:-}" ] || attempts=100
+    for _ in $(seq 1 "$attempts"); do
         case $(ps -o stat= -p "$1") in '' | Z*) return 0 ;; esac
         sleep 0.1
     done

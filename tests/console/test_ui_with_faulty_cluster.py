@@ -58,8 +58,10 @@ class Mock:
         self.file.close()
 
 
-def once(mock, view, *more):
-    done = subprocess.run([BARNABAS, '-b', mock.bootstrap, *view_command(view), '--timeout', '2', '--sample', '0', *more], capture_output=True, text=True, timeout=60)
+def once(mock, view, *more, timeout_s=20):
+    """The console reports a response as missing after a quarter of the timeout, so only tests that expect this shorten it."""
+    done = subprocess.run([BARNABAS, '-b', mock.bootstrap, *view_command(view), '--timeout', str(timeout_s), '--sample', '0', *more],
+                          capture_output=True, text=True, timeout=60)
     return done.returncode, done.stdout, done.stderr
 
 
@@ -125,7 +127,7 @@ class ConsoleOnAMock(unittest.TestCase):
         for fault in faults:
             for api in POLLED_APIS:
                 with Mock(faults=[{'api': api, **fault}]) as mock:
-                    status, table, errors = once(mock, 'groups')
+                    status, table, errors = once(mock, 'groups', timeout_s=2)
                     self.assertIn(status, (0, 3), (api, fault, errors))
                     self.assertNotIn('runtime error', errors)
                     if api in ('Metadata', 'ApiVersions') and fault.get('error') is None:
@@ -137,7 +139,7 @@ class ConsoleOnAMock(unittest.TestCase):
         for fault, reason in ({'mute': True}, 'request timed out'), ({'error': 15}, 'COORDINATOR_NOT_AVAILABLE'):
             with Mock(faults=[{'api': 'ListGroups', 'broker': 2, **fault}]) as mock, tempfile.TemporaryDirectory() as folder:
                 for args in ('group', 'readers'), ('groups',):
-                    errors = once(mock, *args)[2]
+                    errors = once(mock, *args, timeout_s=2)[2]
                     self.assertIn(reason, errors, args)
                     self.assertNotIn('not found', errors)
                 for args in ('group', 'reset', 'readers', 'earliest'), ('group', 'delete', 'readers'):
@@ -147,7 +149,7 @@ class ConsoleOnAMock(unittest.TestCase):
         brokers = [{'id': 1}, {'id': 2}, {'id': 3, 'dead': True}]
         offsets = {'name': '__consumer_offsets', 'partitions': 3, 'replicas': 1, 'min_insync': 1}
         with Mock(brokers=brokers, topics=[offsets], groups=[]) as mock:
-            errors = once(mock, 'group', 'readers')[2]
+            errors = once(mock, 'group', 'readers', timeout_s=2)[2]
             self.assertIn('__consumer_offsets-2 is offline', errors)
             self.assertNotIn('not found', errors)
 
@@ -304,17 +306,19 @@ class ConsoleOnAMock(unittest.TestCase):
         for fault, lagging, verdict in ({'error': 42}, [], 'unknown'), ({'error': 42}, out_of_sync, 'unknown'), ({'absent': True}, [], 'ok'):
             with Mock(topics=topics, groups=[], lagging=lagging, faults=[{'api': 'DescribeQuorum', **fault}]) as mock, \
                     tempfile.TemporaryDirectory() as folder:
-                done = command(mock, folder, 'cluster', 'check', '--timeout', '2')
+                timeout = '20' if verdict == 'ok' else '2'  # With a short timeout, a delayed response would make the health unknown.
+                done = command(mock, folder, 'cluster', 'check', '--timeout', timeout)
                 self.assertEqual((done.returncode, done.stdout.split()[0]), (0 if verdict == 'ok' else 3, verdict), done.stdout + done.stderr)
-                done = command(mock, folder, 'cluster', 'check', '--timeout', '2', '--format', 'json')
+                done = command(mock, folder, 'cluster', 'check', '--timeout', timeout, '--format', 'json')
                 self.assertEqual(json.loads(done.stdout)['verdict'], verdict)
-                done = command(mock, folder, 'cluster', 'describe', '--timeout', '2', '--format', 'json')
+                done = command(mock, folder, 'cluster', 'describe', '--timeout', timeout, '--format', 'json')
                 self.assertEqual(json.loads(done.stdout)['verdict'], verdict, fault)
 
     def test_health_is_fresh_on_every_screen(self):
         """Every screen must keep polling the quorum, or the health status would go stale."""
         with Mock() as mock:
             terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, mock.bootstrap))
+            terminal.expect('^ok ')  # The console draws its screens before it has sent any request.
             for key, view in (('4', 'partitions'), ('5', 'groups'), ('9', 'configs'), ('?', 'help')):
                 terminal.keys(key)
                 terminal.expect('^barnabas ' + view)
@@ -557,8 +561,9 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual((done.returncode, done.stderr), (0, ''), done.stdout)
 
     def test_command_fails_when_cluster_is_lost(self):
-        slow = [{'api': 'ListPartitionReassignments', 'delay_ms': 300}]
-        with Mock(faults=slow) as mock, tempfile.TemporaryDirectory(prefix='barnabas-away.') as folder:
+        # The election gets no response, so that the command cannot finish before the mock is killed.
+        faults = [{'api': 'ListPartitionReassignments', 'delay_ms': 300}, {'api': 'ElectLeaders', 'mute': True}]
+        with Mock(faults=faults) as mock, tempfile.TemporaryDirectory(prefix='barnabas-away.') as folder:
             command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '10', 'broker', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
                                        env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
             while mock.counts().get('AlterPartitionReassignments', 0) == 0:

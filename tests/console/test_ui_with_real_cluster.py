@@ -11,6 +11,7 @@ import tempfile
 import threading
 import time
 import unittest
+from pathlib import Path
 
 import apache_kafka_fixture
 import cluster_fixture
@@ -69,6 +70,10 @@ class ThreeBrokers(unittest.TestCase):
         listed = self.servers.kcat('-L', '-t', TOPIC).decode()
         return int(re.search(r'partition 0, leader (-?\d+)', listed).group(1))
 
+    def expect_from_kcat(self, read, expected):
+        """kcat asks any broker, which may learn of a change later than the broker that the console asked."""
+        self.servers.until('kcat reports %s' % expected, lambda: read() == expected, seconds=20)
+
     def address(self, node_id):
         return '%d@%s' % (node_id, self.servers.broker(node_id).address)
 
@@ -118,7 +123,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.expect(r'^%s +0 +%d +[^n]' % (TOPIC, preferred), seconds=3)
         after = self.row()
         self.assertEqual((after['leader'], after['leader_epoch']), (preferred, before['leader_epoch'] + 1))
-        self.assertEqual(self.leader_from_kcat(), preferred)
+        self.expect_from_kcat(self.leader_from_kcat, preferred)
 
         terminal.keys('Enter')
         terminal.expect_gone('Press any key to close')
@@ -233,7 +238,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.keys('y')
         terminal.expect('^Reassignment started: %s-0' % TOPIC)
         terminal.expect('^replicas +%d,%d, leader' % tuple(fewer))
-        self.assertEqual(self.replicas_from_kcat(), fewer)
+        self.expect_from_kcat(self.replicas_from_kcat, fewer)
         terminal.keys('Enter', 'm')
         terminal.expect('^:partition reassign %d,%d' % tuple(fewer))
         terminal.keys(',%d' % gone, 'Enter')
@@ -241,7 +246,7 @@ class ThreeBrokers(unittest.TestCase):
         terminal.keys('y')
         terminal.expect('^replicas +%d,%d,%d, leader %d$' % (*fewer, gone, leader))
         self.servers.wait_in_sync(TOPIC, 1)
-        self.assertEqual(self.replicas_from_kcat(), fewer + [gone])
+        self.expect_from_kcat(self.replicas_from_kcat, fewer + [gone])
 
     def group(self, name):
         return next((g for g in self.servers.brokers[0].console('groups', '--sample', '0') if g['group'] == name), None)
@@ -275,8 +280,14 @@ class ThreeBrokers(unittest.TestCase):
         self.assertEqual((again.returncode, again.stderr), (0, ''))
         names = {p['topic'] for p in json.loads(again.stdout)}
         self.assertIn(TOPIC, names)
-        replay = Terminal('%s --replay last' % cluster_fixture.BARNABAS)
-        replay.expect('PLAYBACK .* 1 of \\d+')
+        # The first poll result is on the screen for only a second, so the test copies all output from the start.
+        output = self.enterContext(tempfile.NamedTemporaryFile())
+        replay = Terminal("sh -c 'read line; exec %s --replay last'" % cluster_fixture.BARNABAS)
+        replay.tmux('pipe-pane', '-t', 'test', 'cat >> ' + output.name)
+        replay.keys('Enter')
+        replay.expect('PLAYBACK ')
+        self.servers.until('playback starts with the first poll result',
+                           lambda: re.search(rb'ago, 1 of \d+', Path(output.name).read_bytes()), seconds=20)
         replay.keys('4')
         replay.expect('^%s +0 +\\d' % TOPIC)
         # Playback must reach a later poll result without a key press.
@@ -433,10 +444,12 @@ class ThreeBrokers(unittest.TestCase):
         self.assertEqual(self.committed(name), [at - 1])
         status, text = self.check('partition', 'reassign', partition, moved)
         self.assertRegex(text, 'Reassignment started: %s-0(.*\n)*Current state: %s, leader %d' % (TOPIC, moved, leader))
-        self.assertEqual((status, self.replicas_from_kcat()), (0, rotated))
+        self.assertEqual(status, 0)
+        self.expect_from_kcat(self.replicas_from_kcat, rotated)
         status, text = self.check('partition', 'elect', partition)
         self.assertRegex(text, 'Elected: broker %d leads %s-0' % (rotated[0], TOPIC))
-        self.assertEqual((status, self.leader_from_kcat()), (0, rotated[0]))
+        self.assertEqual(status, 0)
+        self.expect_from_kcat(self.leader_from_kcat, rotated[0])
         status, text = self.check('partition', 'elect', partition)
         self.assertRegex(text, 'Nothing to do: broker %d is the preferred leader' % rotated[0])
         self.assertEqual(status, 0)

@@ -10,7 +10,7 @@ import struct
 import subprocess
 import unittest
 
-from cluster_fixture import BARNABAS, CONSOLE_DRIVER, Cluster, need, read, wait_for
+from cluster_fixture import BARNABAS, CONSOLE_DRIVER, KAFKA_TIMEOUTS, Cluster, need, read, wait_for
 from damage_fixture import batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
 from kafka_client import Conn, text
 from metrics_fixture import Endpoint
@@ -27,7 +27,7 @@ VALUES = [b'%0199d' % number for number in range(BATCHES * PER_BATCH)]
 class DamageTest(unittest.TestCase):
     def start(self, nodes):
         """Writes several segments to every node, and stops the nodes."""
-        self.cluster = Cluster(nodes)
+        self.cluster = Cluster(nodes, *KAFKA_TIMEOUTS)
         self.addCleanup(self.cluster.close)
         self.endpoints = {broker: Endpoint() for broker in self.cluster.brokers}
         for broker, endpoint in self.endpoints.items():

@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster_fixture import Cluster, read
+from cluster_fixture import KAFKA_TIMEOUTS, Cluster, read
 
 SELECTOR = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector'
 FETCH = re.compile(r'/(\d+): Fetch topic r \[0\] at offset')
@@ -15,7 +15,7 @@ FETCH = re.compile(r'/(\d+): Fetch topic r \[0\] at offset')
 
 class Racks(unittest.TestCase):
     def setUp(self):
-        self.servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=1', 'num.partitions=1', SELECTOR)
+        self.servers = Cluster(3, 'default.replication.factor=3', 'min.insync.replicas=1', 'num.partitions=1', SELECTOR, *KAFKA_TIMEOUTS)
         for broker in self.servers.brokers:
             broker.settings.append('broker.rack=rack-%d' % broker.node_id)
         self.servers.start()

@@ -65,6 +65,9 @@ class GroupFailover(unittest.TestCase):
         groups = [g for g in self.servers.console('groups', '--sample', '0') or [] if g['group'] == 'readers']
         return groups[0] if groups and groups[0]['members'] is not None and groups[0]['offsets'] is not None else None
 
+    def known_group(self):
+        return self.servers.until('the group can be described', self.group)
+
     def balanced_group(self, members=2):
         """Returns the group if it is stable with `members` members and every partition is assigned and committed."""
         group = self.group()
@@ -110,15 +113,15 @@ class GroupFailover(unittest.TestCase):
 
     def test_member_is_killed(self):
         first, second = self.members
-        group = self.balanced_group()
+        group = self.servers.until('the group is balanced', self.balanced_group)
         of_first = {p['partition'] for m in group['members'] if m['client_id'] == 'reader-1' for p in m['partitions']}
         self.wait_beyond(self.committed(group))
         first.kill9()
-        at_kill = self.committed(self.group())
+        at_kill = self.committed(self.known_group())
         started = time.monotonic()
         self.servers.until('one member owns all partitions', lambda: self.balanced_group(members=1))
         print('a member was killed: the other owns all partitions after %.2f s' % (time.monotonic() - started), flush=True)
-        self.wait_beyond(self.committed(self.group()))
+        self.wait_beyond(self.committed(self.known_group()))
         last_of_first = dict(first.read())
         taken = self.takeover_offsets(second, of_first)
         for partition in of_first:
@@ -131,7 +134,7 @@ class GroupFailover(unittest.TestCase):
         """Each step adds a member, or kills, terminates or pauses one. A pause lasts 1.5 session timeouts."""
         random.seed(1)
         end = time.monotonic() + CHURN_S
-        last = self.committed(self.group())
+        last = self.committed(self.known_group())
         stopped = {}  # Maps a paused member to the time at which it resumes.
         generations = changes = 0
         while time.monotonic() < end:
@@ -175,8 +178,8 @@ class GroupFailover(unittest.TestCase):
         self.check_all_consumed()
 
     def kill_coordinator(self):
-        before = self.wait_beyond(self.committed(self.balanced_group()))
-        coordinator = self.servers.broker(self.group()['coordinator'])
+        before = self.wait_beyond(self.committed(self.servers.until('the group is balanced', self.balanced_group)))
+        coordinator = self.servers.broker(self.known_group()['coordinator'])
         coordinator.kill9()
         started = time.monotonic()
         after = self.wait_beyond(before)
@@ -188,7 +191,7 @@ class GroupFailover(unittest.TestCase):
         coordinator.start()
         self.servers.wait_in_sync('__consumer_offsets', 3)
         self.servers.wait_in_sync('n', PARTITIONS)
-        self.wait_beyond(self.committed(self.group()))
+        self.wait_beyond(self.committed(self.known_group()))
 
 
 if __name__ == '__main__':

@@ -21,6 +21,7 @@ INTACT, USAGE, INCOMPLETE_WRITE, REBUILDABLE, DAMAGED, FAILED = 0, 2, 4, 5, 6, 7
 TOPIC = 't' * 249
 PARTITION = TOPIC + '-0'
 RECORDS_PER_BATCH, BATCHES = 2, 60
+JOURNAL_RING_POSITION = 8192
 
 
 def run(*args):
@@ -49,6 +50,12 @@ def positions(path):
     while found[-1] < len(data):
         found.append(found[-1] + 12 + unpack_from('>i', data, found[-1] + 8)[0])
     return found[:-1]
+
+
+def journal_has_commit(path):
+    with open(path, 'rb') as file:
+        file.seek(JOURNAL_RING_POSITION)
+        return any(file.read(4096))
 
 
 def abort_transaction(conn):
@@ -87,11 +94,14 @@ class Inspect(unittest.TestCase):
             conn.request(10, 0, text('g'))
             commit = text('g') + pack('>i', -1) + text('') + pack('>qi', -1, 1) + text(TOPIC) + pack('>iiq', 1, 0, 7) + text('')
             wait_for('a commit', lambda: conn.request(8, 2, commit).data.endswith(b'\0\0'))
-            # These commits follow the creation of the journal, and so go through it.
-            wait_for('the journal', lambda: os.path.exists(os.path.join(broker.data, '.barnabas-journal')))
+            cls.while_running = run('verify', broker.data)
+            journal = os.path.join(broker.data, '.barnabas-journal')
+            wait_for('the journal', lambda: os.path.exists(journal))
+            # The broker uses the file only after it has synced the directory.
+            wait_for('a commit in the journal', lambda: conn.request(8, 2, commit) and journal_has_commit(journal))
+            # A checkpoint releases the journal's entries within five seconds, so the kill must follow these commits at once.
             for _ in range(20):
                 conn.request(8, 2, commit)
-        cls.while_running = run('verify', broker.data)
         broker.kill9()
         cls.crashed = shutil.copytree(broker.data, os.path.join(broker.root, 'crashed'))
         assert broker.start().stop() == 0, broker.log()

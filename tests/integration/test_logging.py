@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-from cluster_fixture import Broker, Cluster, wait_for
+from cluster_fixture import KAFKA_TIMEOUTS, Broker, Cluster, wait_for
 from kafka_client import Conn
 
 
@@ -25,7 +25,8 @@ class JsonCluster(Cluster):
 
 class Logging(unittest.TestCase):
     def test_changes_have_reasons(self):
-        cluster = JsonCluster(3, 'logger.format=json').start()
+        # The faster failure detection could replace the killed broker before it is fenced, and log another reason.
+        cluster = JsonCluster(3, 'logger.format=json', *KAFKA_TIMEOUTS).start()
         self.addCleanup(cluster.close)
 
         def expect(module, pattern):

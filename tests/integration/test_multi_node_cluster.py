@@ -105,7 +105,7 @@ class Forwarding(Nodes):
         self.assertEqual(create(brokers[0], 't', 3), NONE)
         brokers[1].kcat('-P', '-t', 't', data=b'x\n')
         brokers[2].kcat('-G', 'g', '-e', '-c', '1', '-X', 'auto.offset.reset=earliest', 't')
-        offsets = metadata(brokers[0])[1]['__consumer_offsets']
+        offsets = self.servers.until('broker 1 knows the topic', lambda: metadata(brokers[0])[1].get('__consumer_offsets'))
         self.assertEqual([sorted(replicas) for replicas in offsets], [[1, 2, 3]] * 3)
 
     def test_producer_ids_differ(self):

@@ -3,7 +3,7 @@ them on followers, where nothing reads them.
 """
 import unittest
 
-from cluster_fixture import Cluster, wait_for
+from cluster_fixture import KAFKA_TIMEOUTS, Cluster, wait_for
 from damage_fixture import Paused, batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
 from kafka_client import Conn
 from record_batch_builder import batch
@@ -13,7 +13,7 @@ RECORDS = batch(40, 1000)  # This is too large for the batch cache.
 
 class RunningBrokers(unittest.TestCase):
     def setUp(self):
-        self.cluster = Cluster(3, 'log.scrubber.io.max.bytes.per.second=0')
+        self.cluster = Cluster(3, 'log.scrubber.io.max.bytes.per.second=0', *KAFKA_TIMEOUTS)
         self.addCleanup(self.cluster.close)
         self.cluster.start()
         with Conn(self.cluster.broker(1).address) as conn:

@@ -13,7 +13,7 @@ import threading
 import time
 import unittest
 
-from cluster_fixture import BARNABASD, Cluster, LineCounter, need, read, wait_for
+from cluster_fixture import BARNABASD, KAFKA_TIMEOUTS, Cluster, LineCounter, need, read, wait_for
 from damage_fixture import Paused, batches_of, contents_of, files_of, flip, read_file, use_a_real_disk
 from kafka_client import Conn
 
@@ -103,7 +103,7 @@ class Flipper:
 class RandomDamage(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(3, 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1', 'group.initial.rebalance.delay.ms=0',
-                               'log.flush.offset.checkpoint.interval.ms=2000', 'log.scrubber.backoff.ms=3000')
+                               'log.flush.offset.checkpoint.interval.ms=2000', 'log.scrubber.backoff.ms=3000', *KAFKA_TIMEOUTS)
         self.addCleanup(self.cluster.close)
         self.cluster.start()
         for topic in TOPICS:

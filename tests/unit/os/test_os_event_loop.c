@@ -236,9 +236,18 @@ static void a_stop_waits_for_jobs_and_what_they_submit(void **state)
     os_free(the_os);
 }
 
+/* A joined thread can remain in /proc/self/task briefly. */
+static void wait_for_no_workers(void)
+{
+    while (worker_threads() > 0) {
+        sched_yield();
+    }
+}
+
 static void threads_start_with_the_first_job_and_end_with_the_os(void **state)
 {
     (void)state;
+    wait_for_no_workers(); /* The previous test has just joined its workers. */
     the_os = open_os();
     assert_int_equal(worker_threads(), 0);
     struct relay r = {.left = 1, .queue = env_queue_open(os_env(the_os), ENV_WORKER_META)};
@@ -251,9 +260,7 @@ static void threads_start_with_the_first_job_and_end_with_the_os(void **state)
     os_run(the_os);
     env_queue_close(os_env(the_os), r.queue);
     os_free(the_os);
-    while (worker_threads() > 0) {
-        sched_yield(); /* A joined thread can remain in /proc/self/task briefly. */
-    }
+    wait_for_no_workers();
 }
 
 static void stop_in_post(struct env_post *post)

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -347,6 +348,9 @@ static void check_worker_closes(bool is_deleted)
     assert_int_equal(os_run(own), 3);
     assert_int_equal(open_descriptors(), before);
     os_free(own);
+    while (worker_threads() > threads) {
+        sched_yield(); /* A joined thread can remain in /proc/self/task briefly. */
+    }
 }
 
 static void a_deleted_or_written_file_is_closed_by_a_worker(void **state)
@@ -359,6 +363,8 @@ static void a_deleted_or_written_file_is_closed_by_a_worker(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        /* This test counts descriptors, so it precedes those that leave a worker closing files. */
+        cmocka_unit_test(a_deleted_or_written_file_is_closed_by_a_worker),
         cmocka_unit_test(modes_are_private),
         cmocka_unit_test(preallocation_keeps_the_size),
         cmocka_unit_test(preallocation_does_not_fill_the_disk),
@@ -370,7 +376,6 @@ int main(void)
         cmocka_unit_test(a_lock_is_exclusive_until_close),
         cmocka_unit_test(a_list_is_sorted_by_bytes),
         cmocka_unit_test(whole_files_are_replaced),
-        cmocka_unit_test(a_deleted_or_written_file_is_closed_by_a_worker),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }
