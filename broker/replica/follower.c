@@ -12,6 +12,7 @@
  * - After OFFSET_OUT_OF_RANGE, it looks up the leader's offsets with ListOffsets.
  * - Any other error causes a backoff.
  * - A response for an outdated leader epoch or fetch offset is ignored. */
+#include "broker/log/damage.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -109,12 +110,22 @@ static bool loss_is_accepted(const struct replica *replica)
            log_epoch_at(replica->log, replica->high_watermark - 1) < partition->clean_since_epoch;
 }
 
+/* Damage at the end of a log can hide the start of a leader epoch. The log then seems to diverge,
+ * and the other replicas' batches seem not to fit, until it is truncated and fetched again. */
+static bool has_only_unrepairable_damage_from(const struct log *log, int64_t offset)
+{
+    const struct log_damage *range = log_damage_from(log, offset);
+    return range != NULL && range->state == LOG_DAMAGE_NO_COPY && range->first_offset <= offset &&
+           range->next_offset >= log_assigned_end(log);
+}
+
 /* Returns true, and delays the next fetch, if the log must not be truncated to `offset`. */
 static bool refuse_truncation(struct replica *replica, int64_t offset)
 {
     struct following *following = replica->following;
     offset = offset > log_start(replica->log) ? offset : log_start(replica->log);
-    if (offset >= replica->high_watermark || loss_is_accepted(replica)) {
+    if (offset >= replica->high_watermark || loss_is_accepted(replica) ||
+        has_only_unrepairable_damage_from(replica->log, offset)) {
         return false;
     }
     if (following->conflict_offset < 0) {

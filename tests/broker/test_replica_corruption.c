@@ -147,6 +147,37 @@ static void test_corruption_found_at_startup(void **state)
     three_brokers_free(t);
 }
 
+/* The damage hides the start of the last leader epoch, so the log seems to diverge from the
+ * leader's below the high watermark, and no other replica's batch seems to fit. */
+static void test_damaged_tail_hides_leader_epoch(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t first_leader = brokers_leader(t, "t");
+    int64_t batch_bytes = log_bytes(replica_log(brokers_replica(t, first_leader, "t"))) / RECORDS;
+    brokers_kill(t, first_leader);
+    brokers_start(t, first_leader);
+    brokers_run(t, 5000);
+    brokers_produce(t, "t", 1);
+    brokers_run(t, 2 * CHECKPOINT_MS);
+    int32_t victim = other_than(brokers_leader(t, "t"), first_leader);
+    char path[128];
+    struct bytes content = {0};
+    assert_true(brokers_segment(t, victim, "t", path, sizeof path));
+    brokers_kill(t, victim);
+    assert_true(sim_disk_get(brokers_get(t, victim)->node, path, &content));
+    size_t from = (size_t)((RECORDS - 1) * batch_bytes + IN_BODY);
+    memset(content.data + from, 0, content.size - from);
+    sim_disk_put(brokers_get(t, victim)->node, path, content.data, content.size);
+    bytes_free(&content);
+    brokers_start(t, victim);
+    brokers_run(t, 10000);
+    check_fully_replicated(t, "t", RECORDS + 1);
+    three_brokers_free(t);
+}
+
 struct loss_query {
     struct three_brokers *t;
     int32_t victim;
@@ -664,6 +695,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_corruption_found_at_startup),
+        cmocka_unit_test(test_damaged_tail_hides_leader_epoch),
         cmocka_unit_test(test_corruption_on_full_disk),
         cmocka_unit_test(test_foreign_directory),
         cmocka_unit_test(test_crash_after_reporting_corruption),
