@@ -25,7 +25,6 @@
 #include "common/wire/request_response.h"
 
 struct controller;
-struct ping_request;
 
 /* The number of unreachable brokers that one heartbeat can report. */
 enum { CONTROLLER_UNREACHABLE_MAX = 64 };
@@ -183,9 +182,10 @@ bool controller_broker_died(struct controller *controller, int32_t broker_id, in
 /* The interval of pings and of controller_check_pings(). See unresponsive_brokers.c. */
 enum { CONTROLLER_PING_INTERVAL_MS = 250 };
 
-/* Reports a ping from a broker that accepts being replaced after ping->timeout_ms of silence.
- * Returns the timeout that applies to it, or 0 if only its session does or it is fenced. */
-int32_t controller_broker_pinged(struct controller *controller, const struct ping_request *ping);
+/* Reports a ping from a broker that accepts being replaced after `timeout_ms` of silence. Returns
+ * the timeout that applies to it, or 0 if only its session does or it is fenced. */
+int32_t controller_broker_pinged(struct controller *controller, int32_t broker_id,
+                                 int64_t broker_epoch, int32_t timeout_ms);
 /* On a newly active controller, does the same for the broker on the previous leader's node, which
  * last answered a ping `silent_ms` ago. */
 void controller_watch_predecessor(struct controller *controller, int32_t broker_id,

@@ -45,7 +45,6 @@ struct session_ping {
     int32_t timeout_ms;   /* the longer of the two nodes' timeouts; 0 before the first ping */
     int64_t last_ms;      /* the last ping, moved forward by this node's stalls */
     bool is_unresponsive; /* the timeout has expired since the last ping */
-    int32_t min_isr;      /* the broker's default min.insync.replicas */
 };
 
 /* A broker's heartbeat session. Sessions exist only in the active controller's memory. */
@@ -74,6 +73,7 @@ struct session {
     /* The brokers that this one cannot fetch from, according to its latest heartbeat. */
     int32_t unreachable[CONTROLLER_UNREACHABLE_MAX];
     int32_t unreachable_count;
+    int32_t min_isr; /* the broker's default min.insync.replicas, or 0 if it reports none */
     struct session_ping ping;
     UT_hash_handle hh;
 };
@@ -133,7 +133,7 @@ struct controller {
     struct session *sessions;
     int64_t isolated_ms; /* when most voters or most brokers were last found silent */
     int64_t longest_ping_gap_ms;
-    int32_t brokers_min_isr; /* the highest session_ping.min_isr of a registered broker */
+    int32_t brokers_min_isr; /* the highest min_isr in the session of a registered broker */
     struct broker_load *loads;
     struct env_timer session_timer;
     struct env_timer balance_timer;

@@ -56,6 +56,23 @@ static void store_unreachable(struct session *session,
     }
 }
 
+/* The value arrives with the reports that may shrink an ISR, so it is never missing for them. */
+static void store_min_isr(struct controller *controller, struct session *session, int32_t min_isr)
+{
+    session->min_isr = min_isr;
+    if (min_isr == controller->brokers_min_isr) {
+        return;
+    }
+    controller->brokers_min_isr = 0;
+    for (const struct session *other = controller->sessions; other != NULL;
+         other = other->hh.next) {
+        if (other->min_isr > controller->brokers_min_isr &&
+            image_broker(controller->image, other->broker_id) != NULL) {
+            controller->brokers_min_isr = other->min_isr;
+        }
+    }
+}
+
 bool session_outlives(struct controller *controller, const struct image_broker *broker,
                       const struct uuid *incarnation_id)
 {
@@ -491,6 +508,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     session->metadata_offset = request->current_metadata_offset;
     count_heartbeat_for_contender(session, request);
     store_unreachable(session, request);
+    store_min_isr(controller, session, request->min_insync_replicas);
     if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
         enter_state(controller, broker, next, records);
     } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {

@@ -14,7 +14,6 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
-#include "common/wire/messages.h"
 
 /* Twice the longest wait of an idle node's Fetch, in Kafka as in Barnabas. */
 enum { FETCH_SILENCE_MS = 1000 };
@@ -41,14 +40,10 @@ static struct session *begin_watching(struct controller *controller, int32_t bro
     return session;
 }
 
-int32_t controller_broker_pinged(struct controller *controller, const struct ping_request *ping)
+int32_t controller_broker_pinged(struct controller *controller, int32_t broker_id,
+                                 int64_t broker_epoch, int32_t timeout_ms)
 {
-    int32_t broker_id = ping->node_id;
-    struct session *session = session_of(controller, broker_id);
-    if (session != NULL && session->broker_epoch == ping->broker_epoch) {
-        session->ping.min_isr = ping->min_insync_replicas;
-    }
-    session = begin_watching(controller, broker_id, ping->broker_epoch, ping->timeout_ms);
+    struct session *session = begin_watching(controller, broker_id, broker_epoch, timeout_ms);
     if (session == NULL) {
         return 0;
     }
@@ -170,24 +165,11 @@ static bool replace_broker(struct controller *controller, struct session *sessio
     return ok;
 }
 
-static void update_brokers_min_isr(struct controller *controller)
-{
-    controller->brokers_min_isr = 0;
-    for (const struct session *session = controller->sessions; session != NULL;
-         session = session->hh.next) {
-        if (session->ping.min_isr > controller->brokers_min_isr &&
-            image_broker(controller->image, session->broker_id) != NULL) {
-            controller->brokers_min_isr = session->ping.min_isr;
-        }
-    }
-}
-
 void controller_check_pings(struct controller *controller)
 {
     if (controller->epoch == -1) {
         return;
     }
-    update_brokers_min_isr(controller);
     if (!hears_most_voters(controller) || !hears_half_of_brokers(controller)) {
         controller->isolated_ms = env_now_ms(controller->env);
     }

@@ -493,6 +493,8 @@ void node_send_heartbeat(struct broker *broker)
     self->metadata_stalled = is_metadata_stalled(broker);
     request->want_fence = opening || self->metadata_stalled;
     request->want_shut_down = self->shutting_down;
+    int32_t min_isr = settings_int(broker->settings->values, "min.insync.replicas");
+    request->min_insync_replicas = min_isr > 1 ? min_isr : 0;
     hung_disks_fill_heartbeat(broker, request);
     node_controller_request(broker, &self->call, &self->arena, WIRE_BROKER_HEARTBEAT, request,
                             on_heartbeat);

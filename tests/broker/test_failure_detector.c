@@ -187,7 +187,7 @@ static void test_minimum_isr_in_brokers_files_is_kept(void **state)
     struct nodes *t = cluster_with(1, NULL, "min.insync.replicas=2");
     remove_cluster_min_isr(t);
     create_topic_with(t, "pair", 2, false);
-    sim_run_for(t->sim, 1000);
+    sim_run_for(t->sim, HEARTBEAT_MS);
     freeze(t, NODES, 60000);
     sim_run_for(t->sim, SESSION_MS - HEARTBEAT_MS - 100);
     assert_replaced(t, NODES, true);

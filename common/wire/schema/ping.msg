@@ -7,7 +7,6 @@ request ping_request versions 0 flexible 0- key 20002
   broker_epoch int64 0- default -1
   timeout_ms int32 0-  # The silence after which the sender's broker may be replaced; 0 for a whole session.
   is_waiting_for_disk bool 0-  # The sender cannot fetch metadata until its own write is synced.
-  min_insync_replicas int32 0-  # The sender's broker applies this to topics that do not set it.
 response ping_response versions 0 flexible 0- key 20002
   error_code int16 0-
   session_timeout_ms int32 0-  # The silence that the controller now allows the sender's broker; 0 for a whole session.
