@@ -416,9 +416,9 @@ struct env {
     struct scheduler *scheduler;    /* See scheduler.h. The implementation owns it. */
     struct memory_budget *memory;   /* See memory/budget.h. NULL if memory is not limited. */
     int64_t usable_memory_bytes;    /* The machine's memory or the process's limit; 0 if unknown. */
-    /* Runs whenever the clock has advanced, before the callback that sees the new time, so that a
-     * stall of this process is accounted for before any deadline is compared with it. It may only
-     * adjust times. May be NULL. */
+    /* Runs after each update of now_ms, before the callback that sees the new time, so that a stall
+     * of this process is accounted for before any deadline is compared with it. It may only adjust
+     * times. May be NULL. */
     void (*on_clock_update)(void *ctx);
     void *clock_ctx;
     struct heap timers;

@@ -55,7 +55,6 @@ struct quorum {
     int64_t high_watermark; /* -1 if unknown */
     int64_t deadline_ms;    /* when the current role times out; INT64_MAX for never */
     struct env_timer timer;
-    int64_t timer_due_ms;
     int32_t min_timeout_ms; /* see quorum_set_min_timeout() */
     struct quorum_candidate candidate;
     struct quorum_leader leader;

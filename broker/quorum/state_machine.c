@@ -222,9 +222,7 @@ static void timer_fired(struct env_timer *timer)
         quorum_wake_listener(quorum);
     }
     quorum_poll_delayed_fetches(quorum);
-    /* After a stall, timers fire in order. One that was due earlier may still call
-     * quorum_on_stall(), so the deadline has to wait for its own turn. */
-    if (quorum->timer_due_ms >= quorum->deadline_ms) {
+    if (env_now_ms(quorum->env) >= quorum->deadline_ms) {
         deadline_passed(quorum);
     }
     quorum_poll(quorum);
@@ -255,6 +253,5 @@ void quorum_poll(struct quorum *quorum)
         return;
     }
     quorum->timer.fire = timer_fired;
-    quorum->timer_due_ms = due_ms;
     env_timer_set(quorum->env, &quorum->timer, due_ms);
 }

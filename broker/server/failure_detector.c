@@ -65,11 +65,12 @@ static void report_stall(void *ctx)
 {
     struct broker *broker = ctx;
     struct failure_detector *self = &broker->failure_detector;
-    int64_t stall_ms = env_now_ms(broker->env) - self->due_ms;
+    int64_t late_ms = env_now_ms(broker->env) - self->due_ms;
+    int64_t stall_ms = late_ms - self->reported_stall_ms;
     if (stall_ms >= STALL_MIN_MS) {
-        self->due_ms += stall_ms;
+        self->reported_stall_ms = late_ms;
         self->leader.response_ms += self->leader.response_ms > 0 ? stall_ms : 0;
-        note_delay(broker, stall_ms);
+        note_delay(broker, late_ms);
         quorum_on_stall(broker->quorum, stall_ms);
         controller_on_stall(broker->controller, stall_ms);
     }
@@ -159,14 +160,13 @@ static void send_ping(struct broker *broker)
     if (self->client == NULL || self->is_in_flight) {
         return;
     }
-    self->request = (struct ping_request){
-        .cluster_id = wire_str(broker->cluster_id),
-        .min_insync_replicas = settings_int(broker->settings->values, "min.insync.replicas"),
-        .node_id = broker->node_id,
-        .leader_epoch = self->leader_epoch,
-        .broker_epoch = broker->registration.broker_epoch,
-        .timeout_ms = own_timeout_ms(broker),
-        .is_waiting_for_disk = quorum_is_waiting_for_disk(broker->quorum)};
+    self->request =
+        (struct ping_request){.cluster_id = wire_str(broker->cluster_id),
+                              .node_id = broker->node_id,
+                              .leader_epoch = self->leader_epoch,
+                              .broker_epoch = broker->registration.broker_epoch,
+                              .timeout_ms = own_timeout_ms(broker),
+                              .is_waiting_for_disk = quorum_is_waiting_for_disk(broker->quorum)};
     self->is_in_flight = true;
     self->sent_ms = env_now_ms(broker->env);
     int32_t timeout_ms = allow_for_delays(broker, 2 * PING_TIMEOUT_MS) / 2;
@@ -182,6 +182,7 @@ static void arm_timer(struct broker *broker)
     struct failure_detector *self = &broker->failure_detector;
     self->timer.fire = on_timer;
     self->due_ms = env_now_ms(broker->env) + CONTROLLER_PING_INTERVAL_MS;
+    self->reported_stall_ms = 0;
     env_timer_set(broker->env, &self->timer, self->due_ms);
     broker->env->on_clock_update = report_stall;
     broker->env->clock_ctx = broker;
@@ -252,7 +253,8 @@ void failure_detector_handle_ping(void *ctx, struct request *request)
                                               ping->is_waiting_for_disk);
     }
     if (response->error_code == KAFKA_NONE) {
-        response->session_timeout_ms = controller_broker_pinged(broker->controller, ping);
+        response->session_timeout_ms = controller_broker_pinged(
+            broker->controller, ping->node_id, ping->broker_epoch, ping->timeout_ms);
         response->broker_epoch = broker->registration.broker_epoch;
         response->timeout_ms = own_timeout_ms(broker);
         broker->failure_detector.pinged_ms = env_now_ms(broker->env);

@@ -16,7 +16,8 @@ struct settings;
 /* Embedded in struct broker, and zero-initialized. Times are monotonic. */
 struct failure_detector {
     struct env_timer timer;
-    int64_t due_ms;             /* When the timer should fire, less any stall already reported. */
+    int64_t due_ms;             /* When the timer should fire. */
+    int64_t reported_stall_ms;  /* The part of the time since then that has been reported. */
     struct node_client *client; /* The connection to the leader, or NULL. */
     int32_t leader_epoch;       /* The quorum epoch that `client` belongs to. */
     bool is_unsupported;        /* The leader of that epoch lacks the Ping API. */
