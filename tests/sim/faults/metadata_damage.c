@@ -192,9 +192,6 @@ static bool has_only_copy_of_epoch(const struct simulation *run, const struct se
 static void damage_file(struct simulation *run, struct server *server, enum file_kind kind,
                         bool may_overwrite)
 {
-    if (kind == FILE_STATE && has_only_copy_of_epoch(run, server)) {
-        return;
-    }
     struct metadata_damage *damage = run->metadata_damage;
     struct choice choice = {
         .run = run, .flip = {.server = server, .kind = kind}, .below = copied_end(run, server)};
@@ -209,7 +206,8 @@ static void damage_file(struct simulation *run, struct server *server, enum file
     size_t size = 0;
     *flip = choice.flip;
     (void)sim_disk_peek(server->node, flip->path, &data, &size);
-    if (kind == FILE_STATE && may_overwrite && random_chance(run, 50)) {
+    if (kind == FILE_STATE && may_overwrite && !has_only_copy_of_epoch(run, server) &&
+        random_chance(run, 50)) {
         for (size_t at = 0; at < size; at++) {
             (void)sim_disk_flip(server->node, flip->path, (int64_t)at, 0x80);
         }
