@@ -65,7 +65,11 @@ void node_write_snapshot(void *ctx)
         !metadata_supports_features(broker->image, NULL)) {
         return;
     }
-    ASSERT(image_offset(broker->image) + 1 == quorum_delivered_offset(broker->quorum));
+    if (image_offset(broker->image) + 1 != quorum_delivered_offset(broker->quorum)) {
+        /* The node is stopping while it applies a batch in slices. */
+        ASSERT(broker->publication != NULL);
+        return;
+    }
     struct quorum_snapshot_source source = {
         .write = write_image,
         .release = release_image,

@@ -1,5 +1,6 @@
 /* Tests the limits on the work that one request can give the controller. */
 #include "broker/controller/controller_internal.h"
+#include "broker/quorum/quorum_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
@@ -281,6 +282,31 @@ static void test_a_batch_becomes_visible_at_once(void **state)
     raw_conn_free(c);
 }
 
+/* The image then lacks delivered records, so it must not become the shutdown's snapshot. */
+static void test_stop_while_a_batch_is_applied(void **state)
+{
+    enum { TOPICS = 200 };
+    struct fixture *f = *state;
+    /* A broker without records reaches the quorum's shutdown without waiting for its disk. */
+    static const char *const settings[] = {"metadata.slice.max.items=1", NULL};
+    struct one_broker *node = one_broker_new(1, settings);
+    struct quorum *quorum = node->broker->quorum;
+    struct raw_conn *c = raw_conn_new(node);
+    raw_conn_send(c, WIRE_CREATE_TOPICS, 7,
+                  generate(f, WIRE_CREATE_TOPICS, "topics", VARY_EXISTING, TOPICS));
+    while (quorum_delivered_offset(quorum) < image_offset(node->broker->image) + TOPICS) {
+        assert_true(sim_step(node->sim));
+    }
+    quorum->config.snapshot_bytes = 2 * quorum->generator.new_bytes;
+    broker_stop(node->broker);
+    broker_stop(node->broker);
+    one_broker_run(node, 5000);
+    assert_true(node->stopped);
+    assert_int_equal(node->code, BROKER_EXIT_OK);
+    raw_conn_free(c);
+    one_broker_free(node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -294,6 +320,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_cordoned_dirs, setup, teardown),
         cmocka_unit_test_setup_teardown(test_slices_change_no_result, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_batch_becomes_visible_at_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_stop_while_a_batch_is_applied, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
