@@ -1,0 +1,13 @@
+request delete_share_group_offsets_request versions 0-0 flexible 0- key 92
+  group_id string 0-
+  topics []topic 0-
+    topic_name string 0-
+response delete_share_group_offsets_response versions 0-0 flexible 0- key 92
+  throttle_time_ms int32 0-
+  error_code int16 0-
+  error_message string 0- null 0- default null
+  responses []topic 0-
+    topic_name string 0-
+    topic_id uuid 0-
+    error_code int16 0-
+    error_message string 0- null 0- default null

@@ -1,0 +1,21 @@
+request read_share_group_state_request versions 0-0 flexible 0- key 84
+  group_id string 0-
+  topics []topic 0-
+    topic_id uuid 0-
+    partitions []partition 0-
+      partition int32 0-
+      leader_epoch int32 0-
+response read_share_group_state_response versions 0-0 flexible 0- key 84
+  results []result 0-
+    topic_id uuid 0-
+    partitions []partition 0-
+      partition int32 0-
+      error_code int16 0-
+      error_message string 0- null 0- default null
+      state_epoch int32 0-
+      start_offset int64 0-
+      state_batches []state_batch 0-
+        first_offset int64 0-
+        last_offset int64 0-
+        delivery_state int8 0-
+        delivery_count int16 0-

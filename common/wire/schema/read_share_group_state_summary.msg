@@ -1,0 +1,18 @@
+request read_share_group_state_summary_request versions 0-1 flexible 0- key 87
+  group_id string 0-
+  topics []topic 0-
+    topic_id uuid 0-
+    partitions []partition 0-
+      partition int32 0-
+      leader_epoch int32 0-
+response read_share_group_state_summary_response versions 0-1 flexible 0- key 87
+  results []result 0-
+    topic_id uuid 0-
+    partitions []partition 0-
+      partition int32 0-
+      error_code int16 0-
+      error_message string 0- null 0- default null
+      state_epoch int32 0-
+      leader_epoch int32 0-
+      start_offset int64 0-
+      delivery_complete_count int32 1- default -1 ignorable

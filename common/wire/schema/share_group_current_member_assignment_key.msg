@@ -1,0 +1,3 @@
+coordinator-key share_group_current_member_assignment_key versions 0-0 flexible none key 14
+  group_id string 0
+  member_id string 0
