@@ -88,6 +88,8 @@ struct api_context {
     struct replica_manager *replicas;
     struct groups *groups;
     struct transactions *transactions;
+    struct share_coordinator *share_coordinator;
+    struct persister *persister;
     struct log_dir **dirs;
     int dir_count;
     /* Sends a request to the active controller. `call` must stay valid until its `done` callback

@@ -48,6 +48,9 @@ static const struct use_spec {
     [MEMORY_MEMBERS] = {"members", "group members", POOL_STATE},
     [MEMORY_OFFSETS] = {"offsets", "committed offsets", POOL_STATE},
     [MEMORY_TRANSACTIONAL_IDS] = {"transactional_ids", "transactional ids", POOL_STATE},
+    [MEMORY_SHARE_SESSIONS] = {"share_sessions", "share sessions", POOL_STATE},
+    [MEMORY_SHARE_PARTITIONS] = {"share_partitions", "share partitions", POOL_STATE},
+    [MEMORY_SHARE_STATE] = {"share_state", "share-group state", POOL_STATE},
     [MEMORY_PRODUCER_STATE] = {"producer_state", "producer state", POOL_STATE},
     [MEMORY_ACCOUNTS] = {"accounts", "accounts", POOL_STATE},
 };
