@@ -11,32 +11,25 @@
  * cancelled, and the next request in the fetch session checks the remaining partitions. */
 #include "broker/api/fetch.h"
 
+#include "broker/api/long_poll.h"
 #include "broker/api/throttling.h"
 #include "broker/log/batch_cache.h"
-#include "broker/api/request_metrics.h"
 #include "broker/log/range_check.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/memory/budget.h"
-#include "broker/replica/statistics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
 /* Sending records with zero-copy keeps their segment file open and takes several system calls.
  * Small reads are therefore copied instead: up to COPY_MAX_BYTES per read and COPIED_MAX_BYTES per
- * response.
- *
- * A Fetch request looks at the clock after every CHECKS_PER_CLOCK_READ partitions. */
-enum {
-    COPY_MAX_BYTES = BATCH_CACHE_READ_MAX_BYTES,
-    COPIED_MAX_BYTES = 4 << 20,
-    CHECKS_PER_CLOCK_READ = 16
-};
+ * response. */
+enum { COPY_MAX_BYTES = BATCH_CACHE_READ_MAX_BYTES, COPIED_MAX_BYTES = 4 << 20 };
 
 /* Kafka's replica id for tools that compare replicas. They see the log as a follower does. */
 enum { DEBUGGING_REPLICA_ID = -2 };
 
 struct fetch {
-    struct request *request;
+    struct long_poll poll;
     struct fetch_set *set;
     bool incremental;    /* The response includes only the partitions that changed. */
     struct list touched; /* The partitions checked for this request. */
@@ -53,24 +46,13 @@ struct fetch {
     int64_t counted_bytes;
     bool behind;     /* True if some partition has more records in a later log segment. */
     int32_t unknown; /* The number of requested partitions that do not exist. */
-    bool late;       /* max_wait_ms expired while the partitions were being read. */
     /* Respond once all partitions have been checked, even if min_bytes is not reached. */
     bool urgent;
-    bool in_pass;
-    /* A partition changed while the partitions were being read, so they must be checked again. */
-    bool changed;
     struct log_read read;
     struct log *log; /* The log that `read` refers to. */
     int64_t read_started_ms;
     bool reading;
-    struct env_timer timer; /* Fires at wait_until_ms. */
-    struct turn turn;       /* Starts another pass, or continues the current one. */
-    int64_t wait_until_ms;
-    int64_t deadline_ms; /* The end of max_wait_ms or of the SASL session. */
-    bool wait_expired;
 };
-
-static void run_pass(struct fetch *fetch);
 
 static void drop_range(struct fetch_part *part)
 {
@@ -82,7 +64,7 @@ static void drop_range(struct fetch_part *part)
 struct request *fetch_part_request(const struct fetch_part *part)
 {
     ASSERT(part->set->fetch != NULL);
-    return part->set->fetch->request;
+    return part->set->fetch->poll.request;
 }
 
 int32_t fetch_replica_id(const struct request *request)
@@ -102,7 +84,6 @@ bool fetch_reads_committed(const struct request *request)
 static void detach(struct fetch *fetch)
 {
     struct fetch_set *set = fetch->set;
-    struct env *env = fetch->request->api->env;
     ASSERT(set->fetch == fetch);
     if (fetch->current != NULL && list_empty(&fetch->current->due)) {
         list_push(&fetch->todo, &fetch->current->due);
@@ -115,8 +96,7 @@ static void detach(struct fetch *fetch)
         drop_range(CONTAINER_OF(node, struct fetch_part, touched));
     }
     set->fetch = NULL;
-    env_timer_cancel(env, &fetch->timer);
-    scheduler_cancel_turn(&fetch->turn);
+    long_poll_stop(&fetch->poll);
     if (fetch->reading) {
         log_read_cancel(&fetch->read);
     }
@@ -147,145 +127,20 @@ static void respond_error(struct request *request, int16_t error)
 
 void fetch_abort(struct fetch *fetch, int16_t error)
 {
-    struct request *request = fetch->request;
+    struct request *request = fetch->poll.request;
     ASSERT(fetch->set->session != NULL);
     detach(fetch);
     respond_error(request, error);
 }
 
-static int32_t select_partitions(struct fetch *fetch, struct fetch_part **chosen)
-{
-    int32_t count = 0;
-    if (!fetch->incremental) {
-        struct fetch_part *part = NULL;
-        struct fetch_part *next = NULL;
-        HASH_ITER(hh, fetch->set->parts, part, next)
-        {
-            chosen[count++] = part;
-        }
-        return count;
-    }
-    LIST_FOREACH(node, &fetch->touched) {
-        struct fetch_part *part = CONTAINER_OF(node, struct fetch_part, touched);
-        if (fetch_part_changed(part)) {
-            chosen[count++] = part;
-        }
-    }
-    return count;
-}
-
-/* Adds the current leader and its address to the response for partitions with a leadership error
- * (KIP-951). The strings point into the metadata image, so the response must be encoded before
- * control returns to the event loop. */
-static void add_leader_hints(struct request *request, struct fetch_response *response,
-                             struct fetch_part **parts, int32_t part_count)
-{
-    struct api_leader *leaders = arena_array(&request->arena, (size_t)part_count, sizeof *leaders);
-    struct api_leader_endpoint *nodes = NULL;
-    for (int32_t i = 0; i < part_count; i++) {
-        struct fetch_part *part = parts[i];
-        leaders[i] = api_leader_hint(request, &part->topic_id, part->requested.partition,
-                                     part->out.error_code);
-        part->out.current_leader.leader_id = leaders[i].id;
-        part->out.current_leader.leader_epoch = leaders[i].epoch;
-    }
-    int32_t count = api_leader_endpoints(request, leaders, part_count, &nodes);
-    API_ARRAY(request, response->node_endpoints, count);
-    for (int32_t i = 0; i < count; i++) {
-        response->node_endpoints.items[i] = (struct fetch_response_node_endpoint){
-            nodes[i].id, nodes[i].host, nodes[i].port, nodes[i].rack};
-    }
-}
-
-static void count_consumed(const struct request *request, const struct fetch_part *part)
-{
-    struct replica *replica =
-        list_empty(&part->watch.node)
-            ? replicas_find(request->api->replicas, &part->topic_id, part->requested.partition)
-            : part->replica;
-    if (replica != NULL) {
-        replica_count_consumed(replica, part->range.size, part->record_count);
-    }
-}
-
-static void count_for_client(struct request *request, const struct fetch_part *part)
-{
-    if (part->out.error_code != KAFKA_NONE) {
-        request->last_error = part->out.error_code;
-    } else if (part->range.size > 0) {
-        struct client_transfer transfer = {.bytes_out = part->range.size,
-                                           .records_out = part->record_count};
-        client_count_transfer(&request->counted_as, &part->topic_id, part->requested.partition,
-                              transfer, env_now_ms(request->api->env));
-    }
-}
-
-/* Returns the response entry for one partition. Ownership of the records moves to the response,
- * because `part` may belong to a fetch session and outlive the request. */
-static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
-{
-    request_metrics_fetched(request, &part->topic_id, part->out.error_code, part->range.size);
-    count_for_client(request, part);
-    fetch_part_mark_sent(part);
-    if (part->range.size > 0 && part->follower.throttled) {
-        replicas_charge_leader_quota(request->api->replicas, part->range.size);
-    }
-    if (part->range.size > 0 && fetch_replica_id(request) >= 0) {
-        replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
-                             &part->follower);
-    } else if (part->range.size > 0) {
-        count_consumed(request, part);
-    }
-    if (part->range.size > 0) {
-        struct api_range *range = arena_alloc(&request->arena, sizeof *range);
-        *range = part->range;
-        part->range = (struct api_range){0};
-        part->out.records.size = (int32_t)range->size;
-        part->out.records.splice = range;
-    }
-    return part->out;
-}
-
-static void put_parts(struct request *request, struct fetch_response *response,
-                      struct fetch_part **parts, int32_t count)
-{
-    int32_t topics = 0;
-    for (int32_t i = 0; i < count; i++) {
-        topics += i == 0 || !fetch_part_same_topic(parts[i], parts[i - 1]);
-    }
-    API_ARRAY(request, response->responses, topics);
-    int32_t topic = 0;
-    for (int32_t i = 0; i < count; topic++) {
-        struct fetch_response_response *out = &response->responses.items[topic];
-        int32_t end = i + 1;
-        while (end < count && fetch_part_same_topic(parts[end], parts[i])) {
-            end++;
-        }
-        out->topic = fetch_part_topic_name(parts[i]);
-        out->topic_id = fetch_part_topic_id(parts[i]);
-        API_ARRAY(request, out->partitions, end - i);
-        for (int32_t k = 0; i < end; i++, k++) {
-            out->partitions.items[k] = put_part(request, parts[i]);
-        }
-    }
-    ASSERT(topic == topics);
-}
-
 static void respond(struct fetch *fetch)
 {
-    struct request *request = fetch->request;
+    struct request *request = fetch->poll.request;
     struct fetch_set *set = fetch->set;
-    struct fetch_response *response = api_response(request);
     ASSERT(!fetch->reading && list_empty(&fetch->todo));
-    struct fetch_part **parts =
-        arena_array(&request->arena, (size_t)fetch_set_count(set), sizeof(struct fetch_part *));
-    int32_t count = select_partitions(fetch, parts);
-    if (fetch->urgent && request->header.api_version >= 16) {
-        add_leader_hints(request, response, parts, count);
-    }
     throttling_charge(request, QUOTA_FETCH, (double)fetch->bytes);
-    put_parts(request, response, parts, count);
-    response->session_id = set->session != NULL ? fetch_session_id(set->session) : 0;
+    struct fetch_response *response = fetch_response_build(
+        request, set, fetch->incremental ? &fetch->touched : NULL, fetch->urgent);
     detach(fetch);
     request_respond(request, response);
     release(set);
@@ -298,12 +153,7 @@ void fetch_respond_now(struct fetch_part *part)
 
 void fetch_respond_within(struct fetch_part *part, int32_t delay_ms)
 {
-    struct fetch *fetch = part->set->fetch;
-    struct env *env = fetch->request->api->env;
-    if (!fetch->wait_expired && env_now_ms(env) + delay_ms < fetch->wait_until_ms) {
-        fetch->wait_until_ms = env_now_ms(env) + delay_ms;
-        env_timer_set(env, &fetch->timer, fetch->wait_until_ms);
-    }
+    long_poll_shorten(&part->set->fetch->poll, delay_ms);
 }
 
 void fetch_error(struct fetch_part *part, int16_t error)
@@ -361,7 +211,7 @@ static bool is_authorized(const struct fetch_part *part, const struct image_topi
  * otherwise NULL. */
 static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
 {
-    struct request *request = fetch->request;
+    struct request *request = fetch->poll.request;
     int16_t error = KAFKA_NONE;
     bool existed = list_empty(&part->touched) ? part->sent_high_watermark >= 0
                                               : part->out.error_code == KAFKA_NONE;
@@ -432,7 +282,7 @@ static void list_aborted_transactions(struct fetch_part *part, const struct fetc
 static void apply_damage(const struct fetch *fetch, struct fetch_part *part)
 {
     const struct log_read *read = &fetch->read;
-    if (fetch_is_repair(fetch->request) && read->damage_end_offset >= 0) {
+    if (fetch_is_repair(fetch->poll.request) && read->damage_end_offset >= 0) {
         fetch_error(part, KAFKA_CORRUPT_MESSAGE);
         part->out.damage_end_offset = read->damage_end_offset;
     } else if (read->error != ERR_BUSY) {
@@ -470,7 +320,7 @@ static void apply_read_result(struct fetch *fetch)
         /* The log was deleted or truncated during the read, so make the client retry. */
         fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
     } else {
-        logger_warn(env_logger(fetch->request->api->env),
+        logger_warn(env_logger(fetch->poll.request->api->env),
                     "cannot read records for a Fetch request: %s (%s)", read->text.text,
                     err_name(read->error));
         fetch_error(part, KAFKA_KAFKA_STORAGE_ERROR);
@@ -491,18 +341,13 @@ static void requeue_current(struct fetch *fetch, bool more)
     }
 }
 
-static void request_turn(struct fetch *fetch)
-{
-    scheduler_request_turn(fetch->request->api->env, fetch->request->client, &fetch->turn);
-}
-
 static void on_read(struct log_read *read)
 {
     struct fetch *fetch = read->ctx;
     fetch->reading = false;
     apply_read_result(fetch);
     requeue_current(fetch, true);
-    request_turn(fetch);
+    long_poll_resume(&fetch->poll);
 }
 
 /* Starts reading a partition. Returns true if the read completed synchronously. */
@@ -522,15 +367,15 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
                            : copies > 0            ? (uint32_t)copies
                                                    : 1;
     /* A request that waits for a lot of data discards the results of many passes. */
-    const struct fetch_request *body = fetch->request->body;
-    read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && !fetch->wait_expired;
-    int32_t replica_id = fetch_replica_id(fetch->request);
+    const struct fetch_request *body = fetch->poll.request->body;
+    read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && !fetch->poll.wait_expired;
+    int32_t replica_id = fetch_replica_id(fetch->poll.request);
     read->for_consumer = replica_id < 0 && replica_id != DEBUGGING_REPLICA_ID;
     read->recheck = part->follower.repeated;
     read->done = on_read;
     read->ctx = fetch;
     fetch->log = log;
-    fetch->read_started_ms = env_now_ms(fetch->request->api->env);
+    fetch->read_started_ms = env_now_ms(fetch->poll.request->api->env);
     if (log_read(log, read)) {
         return true;
     }
@@ -540,14 +385,11 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
 
 static void wait_for_more(struct fetch *fetch)
 {
-    fetch->in_pass = false;
     LIST_FOREACH(node, &fetch->served) {
         drop_range(CONTAINER_OF(node, struct fetch_part, due));
     }
     list_splice(&fetch->set->due, &fetch->served);
-    if (fetch->changed) {
-        request_turn(fetch);
-    }
+    long_poll_wait(&fetch->poll);
 }
 
 /* Returns the size limit of the Fetch response: the request's max_bytes, capped by the broker's
@@ -555,8 +397,8 @@ static void wait_for_more(struct fetch *fetch)
  * counts as full. */
 static int64_t byte_limit(const struct fetch *fetch)
 {
-    int64_t wanted = ((const struct fetch_request *)fetch->request->body)->max_bytes;
-    int64_t limit = fetch->request->api->fetch_max_bytes;
+    int64_t wanted = ((const struct fetch_request *)fetch->poll.request->body)->max_bytes;
+    int64_t limit = fetch->poll.request->api->fetch_max_bytes;
     wanted = wanted < fetch->quota_bytes ? wanted : fetch->quota_bytes;
     return wanted < 1 ? 1 : wanted < limit ? wanted : limit;
 }
@@ -566,7 +408,7 @@ static int64_t byte_limit(const struct fetch *fetch)
  * segment, so waiting would not enlarge it. */
 static bool has_enough(const struct fetch *fetch)
 {
-    const struct fetch_request *body = fetch->request->body;
+    const struct fetch_request *body = fetch->poll.request->body;
     int64_t limit = byte_limit(fetch);
     return fetch->behind ||
            fetch->counted_bytes >= (body->min_bytes < limit ? body->min_bytes : limit);
@@ -575,14 +417,13 @@ static bool has_enough(const struct fetch *fetch)
 static void end_pass(struct fetch *fetch)
 {
     bool all_unknown = !fetch->incremental && fetch->unknown == fetch_set_count(fetch->set);
-    if (!fetch->urgent && !fetch->wait_expired && !all_unknown && !has_enough(fetch)) {
+    if (!fetch->urgent && !fetch->poll.wait_expired && !all_unknown && !has_enough(fetch)) {
         wait_for_more(fetch);
     } else if (fetch->bytes > 0 && fetch->quota_bytes != INT32_MAX &&
-               throttling_fetch_allowance(fetch->request) == 0) {
+               throttling_fetch_allowance(fetch->poll.request) == 0) {
         /* Other connections have used up the quota meanwhile. The next pass reads no records. */
         fetch->quota_bytes = 0;
-        fetch->wait_expired = true;
-        fetch->changed = true;
+        long_poll_expire(&fetch->poll);
         wait_for_more(fetch);
     } else {
         respond(fetch);
@@ -592,19 +433,19 @@ static void end_pass(struct fetch *fetch)
 /* Returns the number of bytes that can still be added to the response. */
 static int64_t remaining_bytes(const struct fetch *fetch)
 {
-    if (fetch->late && has_enough(fetch)) {
+    if (fetch->poll.late && has_enough(fetch)) {
         return 0; /* max_wait_ms has expired, so skip the remaining disk reads. */
     }
     return byte_limit(fetch) - fetch->bytes;
 }
 
-static void continue_pass(struct fetch *fetch)
+static void continue_pass(struct long_poll *poll)
 {
+    struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
+    ASSERT(!fetch->reading);
     int checks = 0;
     while (!list_empty(&fetch->todo)) {
-        if (++checks % CHECKS_PER_CLOCK_READ == 0 &&
-            scheduler_turn_is_over(fetch->request->api->env)) {
-            request_turn(fetch);
+        if (long_poll_yields(poll, ++checks)) {
             return;
         }
         fetch->current = CONTAINER_OF(fetch->todo.next, struct fetch_part, due);
@@ -623,54 +464,22 @@ static void continue_pass(struct fetch *fetch)
     end_pass(fetch);
 }
 
-static void run_pass(struct fetch *fetch)
+static void begin_pass(struct long_poll *poll)
 {
-    ASSERT(!fetch->in_pass && !fetch->reading);
+    struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
     ASSERT(list_empty(&fetch->todo) && list_empty(&fetch->served));
     list_splice(&fetch->todo, &fetch->set->due);
-    fetch->in_pass = true;
-    fetch->changed = false;
     fetch->bytes = 0;
     fetch->copied = 0;
     fetch->counted_bytes = 0;
     fetch->unknown = 0;
     fetch->behind = false;
-    fetch->late = false;
     fetch->urgent = false;
-    continue_pass(fetch);
 }
 
 void fetch_wake(struct fetch *fetch)
 {
-    fetch->changed = true;
-    if (!fetch->in_pass) {
-        request_turn(fetch);
-    }
-}
-
-static void on_turn(struct turn *turn)
-{
-    struct fetch *fetch = CONTAINER_OF(turn, struct fetch, turn);
-    ASSERT(!fetch->reading);
-    if (fetch->in_pass) {
-        continue_pass(fetch);
-    } else {
-        run_pass(fetch);
-    }
-}
-
-static void on_timer(struct env_timer *timer)
-{
-    struct fetch *fetch = CONTAINER_OF(timer, struct fetch, timer);
-    fetch->wait_expired = true;
-    fetch->late = fetch->wait_until_ms >= fetch->deadline_ms;
-    if (!fetch->late) { /* Disk reads may still take until the deadline. */
-        fetch->wait_until_ms = fetch->deadline_ms;
-        env_timer_set(fetch->request->api->env, timer, fetch->deadline_ms);
-    }
-    if (!fetch->in_pass) {
-        request_turn(fetch);
-    }
+    long_poll_wake(&fetch->poll);
 }
 
 static struct fetch_set *new_sessionless_set(struct request *request)
@@ -736,29 +545,20 @@ void api_fetch(struct request *request)
         return;
     }
     struct fetch *fetch = arena_alloc(&request->arena, sizeof *fetch);
-    *fetch = (struct fetch){.request = request, .quota_bytes = throttling_fetch_allowance(request)};
+    *fetch = (struct fetch){.quota_bytes = throttling_fetch_allowance(request)};
     fetch->incremental = set != NULL && body->session_epoch > 0;
     fetch->set = set != NULL ? set : new_sessionless_set(request);
     fetch->set->fetch = fetch;
-    fetch->timer.fire = on_timer;
     list_init(&fetch->touched);
     list_init(&fetch->todo);
     list_init(&fetch->served);
-    fetch->turn = (struct turn){.run = on_turn, .activity = "Fetch"};
     request->state = fetch;
     request->cancel = on_cancel;
     /* Respond immediately to a request without partitions, such as one that closes a fetch
      * session. */
     bool has_partitions = fetch_set_count(fetch->set) > 0;
-    if (body->max_wait_ms > 0 && has_partitions && fetch->quota_bytes > 0) {
-        fetch->deadline_ms = request->arrived_ms + body->max_wait_ms;
-        if (fetch->deadline_ms > request->session_end_ms) {
-            fetch->deadline_ms = request->session_end_ms;
-        }
-        fetch->wait_until_ms = fetch->deadline_ms;
-        env_timer_set(request->api->env, &fetch->timer, fetch->wait_until_ms);
-    } else {
-        fetch->wait_expired = true;
-    }
-    run_pass(fetch);
+    static const struct long_poll_ops ops = {"Fetch", begin_pass, continue_pass};
+    long_poll_init(&fetch->poll, request, &ops,
+                   has_partitions && fetch->quota_bytes > 0 ? body->max_wait_ms : 0);
+    long_poll_run(&fetch->poll);
 }

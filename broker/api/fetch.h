@@ -6,7 +6,8 @@
  * checked on every request. Idle partitions in a session therefore cost nothing.
  *
  * fetch_partitions.c manages sets and fetch_session.c manages sessions. fetch_consumer.c and
- * fetch_follower.c decide which offsets a consumer or a follower may read. */
+ * fetch_follower.c decide which offsets a consumer or a follower may read.
+ * fetch_response.c builds the response. */
 #ifndef BROKER_API_FETCH_H
 #define BROKER_API_FETCH_H
 
@@ -106,6 +107,12 @@ void fetch_respond_within(struct fetch_part *part, int32_t delay_ms);
 void fetch_wake(struct fetch *fetch);
 /* Completes the fetch with a top-level error and no partitions. */
 void fetch_abort(struct fetch *fetch, int16_t error);
+
+/* Returns the response, in the request's arena, and moves the partitions' records into it. For an
+ * incremental fetch, `checked` links the partitions that may have changed through `touched`.
+ * Otherwise it is NULL. */
+struct fetch_response *fetch_response_build(struct request *request, struct fetch_set *set,
+                                            struct list *checked, bool may_have_errors);
 
 /* Returns the replica id in the request, which is negative for a consumer. */
 int32_t fetch_replica_id(const struct request *request);

@@ -1,0 +1,140 @@
+/* Builds a Fetch response from the results of the last pass, and counts its records. */
+#include "broker/api/fetch.h"
+
+#include "broker/api/request_metrics.h"
+#include "broker/replica/statistics.h"
+#include "common/base/assert.h"
+
+static int32_t select_partitions(struct fetch_set *set, struct list *checked,
+                                 struct fetch_part **chosen)
+{
+    int32_t count = 0;
+    if (checked == NULL) {
+        struct fetch_part *part = NULL;
+        struct fetch_part *next = NULL;
+        HASH_ITER(hh, set->parts, part, next)
+        {
+            chosen[count++] = part;
+        }
+        return count;
+    }
+    LIST_FOREACH(node, checked) {
+        struct fetch_part *part = CONTAINER_OF(node, struct fetch_part, touched);
+        if (fetch_part_changed(part)) {
+            chosen[count++] = part;
+        }
+    }
+    return count;
+}
+
+/* Adds the current leader and its address to the response for partitions with a leadership error
+ * (KIP-951). The strings point into the metadata image, so the response must be encoded before
+ * control returns to the event loop. */
+static void add_leader_hints(struct request *request, struct fetch_response *response,
+                             struct fetch_part **parts, int32_t part_count)
+{
+    struct api_leader *leaders = arena_array(&request->arena, (size_t)part_count, sizeof *leaders);
+    struct api_leader_endpoint *nodes = NULL;
+    for (int32_t i = 0; i < part_count; i++) {
+        struct fetch_part *part = parts[i];
+        leaders[i] = api_leader_hint(request, &part->topic_id, part->requested.partition,
+                                     part->out.error_code);
+        part->out.current_leader.leader_id = leaders[i].id;
+        part->out.current_leader.leader_epoch = leaders[i].epoch;
+    }
+    int32_t count = api_leader_endpoints(request, leaders, part_count, &nodes);
+    API_ARRAY(request, response->node_endpoints, count);
+    for (int32_t i = 0; i < count; i++) {
+        response->node_endpoints.items[i] = (struct fetch_response_node_endpoint){
+            nodes[i].id, nodes[i].host, nodes[i].port, nodes[i].rack};
+    }
+}
+
+static void count_consumed(const struct request *request, const struct fetch_part *part)
+{
+    struct replica *replica =
+        list_empty(&part->watch.node)
+            ? replicas_find(request->api->replicas, &part->topic_id, part->requested.partition)
+            : part->replica;
+    if (replica != NULL) {
+        replica_count_consumed(replica, part->range.size, part->record_count);
+    }
+}
+
+static void count_for_client(struct request *request, const struct fetch_part *part)
+{
+    if (part->out.error_code != KAFKA_NONE) {
+        request->last_error = part->out.error_code;
+    } else if (part->range.size > 0) {
+        struct client_transfer transfer = {.bytes_out = part->range.size,
+                                           .records_out = part->record_count};
+        client_count_transfer(&request->counted_as, &part->topic_id, part->requested.partition,
+                              transfer, env_now_ms(request->api->env));
+    }
+}
+
+/* Returns the response entry for one partition. Ownership of the records moves to the response,
+ * because `part` may belong to a fetch session and outlive the request. */
+static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
+{
+    request_metrics_fetched(request, &part->topic_id, part->out.error_code, part->range.size);
+    count_for_client(request, part);
+    fetch_part_mark_sent(part);
+    if (part->range.size > 0 && part->follower.throttled) {
+        replicas_charge_leader_quota(request->api->replicas, part->range.size);
+    }
+    if (part->range.size > 0 && fetch_replica_id(request) >= 0) {
+        replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
+                             &part->follower);
+    } else if (part->range.size > 0) {
+        count_consumed(request, part);
+    }
+    if (part->range.size > 0) {
+        struct api_range *range = arena_alloc(&request->arena, sizeof *range);
+        *range = part->range;
+        part->range = (struct api_range){0};
+        part->out.records.size = (int32_t)range->size;
+        part->out.records.splice = range;
+    }
+    return part->out;
+}
+
+static void put_parts(struct request *request, struct fetch_response *response,
+                      struct fetch_part **parts, int32_t count)
+{
+    int32_t topics = 0;
+    for (int32_t i = 0; i < count; i++) {
+        topics += i == 0 || !fetch_part_same_topic(parts[i], parts[i - 1]);
+    }
+    API_ARRAY(request, response->responses, topics);
+    int32_t topic = 0;
+    for (int32_t i = 0; i < count; topic++) {
+        struct fetch_response_response *out = &response->responses.items[topic];
+        int32_t end = i + 1;
+        while (end < count && fetch_part_same_topic(parts[end], parts[i])) {
+            end++;
+        }
+        out->topic = fetch_part_topic_name(parts[i]);
+        out->topic_id = fetch_part_topic_id(parts[i]);
+        API_ARRAY(request, out->partitions, end - i);
+        for (int32_t k = 0; i < end; i++, k++) {
+            out->partitions.items[k] = put_part(request, parts[i]);
+        }
+    }
+    ASSERT(topic == topics);
+}
+
+struct fetch_response *fetch_response_build(struct request *request, struct fetch_set *set,
+                                            struct list *checked, bool may_have_errors)
+{
+    struct fetch_response *response = api_response(request);
+    struct fetch_part **parts =
+        arena_array(&request->arena, (size_t)fetch_set_count(set), sizeof(struct fetch_part *));
+    int32_t count = select_partitions(set, checked, parts);
+    if (may_have_errors && request->header.api_version >= 16) {
+        add_leader_hints(request, response, parts, count);
+    }
+    put_parts(request, response, parts, count);
+    response->session_id = set->session != NULL ? fetch_session_id(set->session) : 0;
+    return response;
+}
