@@ -90,6 +90,7 @@ struct api_context {
     struct transactions *transactions;
     struct share_coordinator *share_coordinator;
     struct persister *persister;
+    struct shares *shares;
     struct log_dir **dirs;
     int dir_count;
     /* Sends a request to the active controller. `call` must stay valid until its `done` callback
@@ -188,6 +189,7 @@ struct request {
     uint64_t quota_ticket;        /* The order among requests that have waited for a quota, or 0. */
     const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */
     void *conn;                   /* The connection; private to the server. */
+    struct list *share_sessions;  /* The share sessions that end with the connection. */
     struct list node;             /* Entry in the connection's request queue. */
     struct env_send_part *pieces; /* The encoded response. The array is in the arena. */
     int piece_count;
