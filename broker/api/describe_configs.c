@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "broker/api/handlers.h"
+#include "broker/config/group_config.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
 

@@ -71,6 +71,7 @@ struct broker_settings {
     /* The remaining fields are private to the config module. */
     struct settings_table *broker_table;
     struct settings_table *group_table;
+    struct settings_table *subscription_table; /* Of client metrics subscriptions. */
     struct settings_table *topic_table;
     char *jaas_file;       /* The contents of the static JAAS file, or NULL. */
     char **topic_defaults; /* The default of each topic setting, in the order of topic_table. */
@@ -128,7 +129,9 @@ enum config_source {
     CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER = 3,
     CONFIG_SOURCE_STATIC_BROKER = 4,
     CONFIG_SOURCE_DEFAULT = 5,
-    CONFIG_SOURCE_GROUP = 8, /* Has the same precedence as CONFIG_SOURCE_TOPIC. */
+    /* These two have the same precedence as CONFIG_SOURCE_TOPIC. */
+    CONFIG_SOURCE_CLIENT_METRICS = 7,
+    CONFIG_SOURCE_GROUP = 8,
 };
 
 enum { CONFIG_SYNONYMS_MAX = 12 };
@@ -249,28 +252,5 @@ enum err topic_settings_check(const struct topic_settings *settings, struct err_
  * default. The string is valid until the next broker_settings_check() or
  * broker_settings_refresh(). */
 const char *topic_setting_default(const struct broker_settings *bs, const char *name);
-bool topic_setting_is_list(const struct broker_settings *bs, const char *name);
-bool topic_setting_is_ignored(const struct broker_settings *bs, const char *name);
-bool broker_setting_is_list(const struct broker_settings *bs, const char *name);
-
-/* A consumer group's effective settings (KIP-848). */
-struct group_settings {
-    int32_t assignment_interval_ms;
-    int32_t heartbeat_interval_ms;
-    int32_t session_timeout_ms;
-};
-
-/* These four functions work like their counterparts for topics. A stored override that is outside
- * this broker's group.consumer.min.* and max.* limits takes effect as the nearest limit. */
-struct group_settings group_settings_resolve(const struct broker_settings *bs,
-                                             config_override_of override_of, void *ctx);
-enum err group_setting_check(const struct broker_settings *bs, const char *name, const char *value,
-                             struct err_text *text);
-enum err group_settings_check(const struct group_settings *settings, struct err_text *text);
-void group_configs_describe(const struct broker_settings *bs, config_override_of override_of,
-                            void *ctx, const struct config_visitor *visitor);
-/* Returns the static short name for an item of group.consumer.assignors, or NULL if it is unknown.
- */
-const char *group_assignor_name(const char *configured);
 
 #endif

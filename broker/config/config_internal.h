@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/config/config_loader.h"
+#include "broker/config/group_config.h"
 
 #define JAAS_FILE_SETTING "java.security.auth.login.config"
 
@@ -48,13 +49,15 @@ void sasl_check_settings(const struct broker_settings *bs, struct config_report 
 const char *broker_settings_check_authorizer(const struct broker_settings *bs,
                                              struct err_text *text);
 
-/* Returns the name of an invalid group.consumer.* setting, with a message in `text`, or else NULL.
- */
+/* Returns the name of an invalid group.* setting, with a message in `text`, or else NULL. */
 const char *broker_settings_check_groups(const struct broker_settings *bs, struct err_text *text);
-/* Checks a group's or broker's setting against its group.consumer.min.* and max.* limits, if any.
- */
-enum err group_timing_check(const struct broker_settings *bs, const char *name, const char *value,
+/* Checks a group's or broker's setting against its group.*.min.* and max.* limits, if any. */
+enum err group_limits_check(const struct broker_settings *bs, const char *name, const char *value,
                             struct err_text *text);
+/* Returns the broker setting that provides the default of the group setting `name`, or NULL. */
+const char *group_broker_synonym(const struct broker_settings *bs, const char *name);
+/* Stores a value of share.auto.offset.reset in `out`. An invalid one is stored as "latest". */
+bool share_offset_reset_parse(const char *text, struct share_group_settings *out);
 
 /* Returns the config value `text` in normalized form, allocated from `arena`. Returns `text`
  * unchanged if it cannot be parsed. */

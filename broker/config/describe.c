@@ -200,12 +200,15 @@ void group_configs_describe(const struct broker_settings *bs, config_override_of
 {
     for (size_t i = 0; i < settings_table_count(bs->group_table); i++) {
         const struct setting_def *def = settings_table_at(bs->group_table, i);
-        const struct topic_synonym defaults[] = {
-            {arena_printf(visitor->arena, "group.%s", def->name), 1}, {NULL, 0}};
+        const struct topic_synonym defaults[] = {{group_broker_synonym(bs, def->name), 1},
+                                                 {NULL, 0}};
         const char *override = override_of(ctx, def->name);
         struct config_view view = {.def = def, .name = def->name, .type = kafka_type(def->type)};
         if (override != NULL) {
             add_synonym(&view, def->name, override, CONFIG_SOURCE_GROUP);
+        }
+        if (defaults[0].name == NULL) {
+            add_synonym(&view, def->name, def->default_text, CONFIG_SOURCE_DEFAULT);
         }
         add_broker_synonyms(bs, defaults, CONFIG_SOURCE_DYNAMIC_BROKER, CONFIG_SOURCE_DEFAULT,
                             &view);

@@ -92,137 +92,144 @@ const struct setting_def table_group[] = {
     NUMBER("group.min.session.timeout.ms", INT, "6000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The smallest session timeout that a consumer may request when it joins a classic "
            "consumer group."),
-    NUMBER("group.share.assignment.interval.ms", INT, "1000", 0, INT32_MAX, "ms", IGNORED, CLUSTER,
+    NUMBER("group.share.assignment.interval.ms", INT, "1000", 0, INT32_MAX, "ms", IMPLEMENTED,
+           CLUSTER,
            "The minimum time that the group coordinator waits before it recomputes the target "
            "assignment of a share group."),
     TEXT("group.share.assignor.offload.enable", BOOL, "true", IGNORED, CLUSTER | HIDDEN,
          "Controls whether the group coordinator computes the assignments of share groups on a "
          "background thread."),
-    TEXT("group.share.assignors", LIST, "simple", IGNORED, 0,
+    TEXT("group.share.assignors", LIST, "simple", IMPLEMENTED, 0,
          "The server-side partition assignors that share groups may use."),
-    NUMBER("group.share.delivery.count.limit", INT, "5", 2, 10, "", IGNORED, 0,
+    NUMBER("group.share.delivery.count.limit", INT, "5", 2, 10, "", IMPLEMENTED, 0,
            "The maximum number of times that a record is delivered to the consumers of a share "
            "group."),
     TEXT("group.share.dlq.manager.class.name", STRING,
          "org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager", IGNORED, HIDDEN,
          "The Java class that writes a share group's undeliverable records to its dead-letter "
          "topic."),
-    NUMBER("group.share.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.share.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The interval at which the members of a share group must send heartbeats to the group "
            "coordinator."),
     NUMBER("group.share.initialize.retry.interval.ms", INT, "30000", 1, INT32_MAX, "ms", IGNORED,
            HIDDEN,
            "Specifies how long the group coordinator waits before it retries initializing the "
            "state of a share partition."),
-    NUMBER("group.share.max.assignment.interval.ms", INT, "15000", 0, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.share.max.assignment.interval.ms", INT, "15000", 0, INT32_MAX, "ms", IMPLEMENTED,
+           0,
            "The maximum interval between assignment computations that may be configured for an "
            "individual share group."),
     NUMBER(
-        "group.share.max.delivery.count.limit", INT, "10", 5, 25, "", IGNORED, 0,
+        "group.share.max.delivery.count.limit", INT, "10", 5, 25, "", IMPLEMENTED, 0,
         "The maximum delivery count limit that may be configured for an individual share group."),
-    NUMBER("group.share.max.heartbeat.interval.ms", INT, "15000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.share.max.heartbeat.interval.ms", INT, "15000", 1, INT32_MAX, "ms", IMPLEMENTED,
+           0,
            "The maximum heartbeat interval that may be configured for an individual share group."),
-    NUMBER("group.share.max.partition.max.record.locks", INT, "4000", 2000, 10000, "", IGNORED, 0,
+    NUMBER("group.share.max.partition.max.record.locks", INT, "4000", 2000, 10000, "", IMPLEMENTED,
+           0,
            "The highest record lock limit per partition that may be configured for an individual "
            "share group."),
     NUMBER(
-        "group.share.max.record.lock.duration.ms", INT, "60000", 30000, 3600000, "ms", IGNORED, 0,
+        "group.share.max.record.lock.duration.ms", INT, "60000", 30000, 3600000, "ms", IMPLEMENTED,
+        0,
         "The maximum record lock duration that may be configured for an individual share group."),
-    NUMBER("group.share.max.session.timeout.ms", INT, "60000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.share.max.session.timeout.ms", INT, "60000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The maximum session timeout that may be configured for an individual share group."),
     NUMBER("group.share.max.share.sessions", INT, "2000", 1, INT32_MAX, "", IGNORED, 0,
            "The maximum number of share sessions that one broker keeps for share consumers."),
     NUMBER("group.share.max.size", INT, "200", 1, 1000, "", IGNORED, 0,
            "The maximum number of members that one share group may have."),
-    NUMBER("group.share.min.assignment.interval.ms", INT, "0", 0, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.share.min.assignment.interval.ms", INT, "0", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The minimum interval between assignment computations that may be configured for an "
            "individual share group."),
     NUMBER(
-        "group.share.min.delivery.count.limit", INT, "2", 2, 5, "", IGNORED, 0,
+        "group.share.min.delivery.count.limit", INT, "2", 2, 5, "", IMPLEMENTED, 0,
         "The minimum delivery count limit that may be configured for an individual share group."),
-    NUMBER("group.share.min.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.share.min.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The minimum heartbeat interval that may be configured for an individual share group."),
-    NUMBER("group.share.min.partition.max.record.locks", INT, "100", 100, 2000, "", IGNORED, 0,
+    NUMBER("group.share.min.partition.max.record.locks", INT, "100", 100, 2000, "", IMPLEMENTED, 0,
            "The lowest record lock limit per partition that may be configured for an individual "
            "share group."),
     NUMBER(
-        "group.share.min.record.lock.duration.ms", INT, "15000", 1000, 30000, "ms", IGNORED, 0,
+        "group.share.min.record.lock.duration.ms", INT, "15000", 1000, 30000, "ms", IMPLEMENTED, 0,
         "The minimum record lock duration that may be configured for an individual share group."),
-    NUMBER("group.share.min.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.share.min.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The minimum session timeout that may be configured for an individual share group."),
-    NUMBER("group.share.partition.max.record.locks", INT, "2000", 100, 10000, "", IGNORED, 0,
+    NUMBER("group.share.partition.max.record.locks", INT, "2000", 100, 10000, "", IMPLEMENTED, 0,
            "The maximum number of records in one partition that the consumers of a share group may "
            "have acquired at the same time."),
     TEXT("group.share.persister.class.name", STRING,
          "org.apache.kafka.server.share.persister.DefaultStatePersister", IGNORED, HIDDEN,
          "The Java class that persists the delivery state of share groups."),
-    NUMBER("group.share.record.lock.duration.ms", INT, "30000", 1000, 3600000, "ms", IGNORED, 0,
+    NUMBER("group.share.record.lock.duration.ms", INT, "30000", 1000, 3600000, "ms", IMPLEMENTED, 0,
            "Specifies how long a share consumer holds the acquisition lock on a record before the "
            "record can be delivered to another consumer."),
-    NUMBER("group.share.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.share.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long the group coordinator waits for a heartbeat before it removes a "
            "member from a share group."),
-    NUMBER("group.streams.acceptable.recovery.lag", LONG, "10000", 0, INT64_MAX, "", IGNORED,
+    NUMBER("group.streams.acceptable.recovery.lag", LONG, "10000", 0, INT64_MAX, "", IMPLEMENTED,
            HIDDEN,
            "The maximum changelog lag, in offsets, at which a member of a streams group counts as "
            "caught up and may be assigned an active task."),
-    NUMBER("group.streams.assignment.interval.ms", INT, "1000", 0, INT32_MAX, "ms", IGNORED,
+    NUMBER("group.streams.assignment.interval.ms", INT, "1000", 0, INT32_MAX, "ms", IMPLEMENTED,
            CLUSTER,
            "The minimum time that the group coordinator waits before it recomputes the target "
            "assignment of a streams group."),
     TEXT("group.streams.assignor.offload.enable", BOOL, "true", IGNORED, CLUSTER | HIDDEN,
          "Controls whether the group coordinator computes the assignments of streams groups on a "
          "background thread."),
-    TEXT("group.streams.assignors", LIST, "sticky", IGNORED, 0,
+    TEXT("group.streams.assignors", LIST, "sticky", IMPLEMENTED, 0,
          "The server-side task assignors that streams groups may use. The first one in the list is "
          "the default."),
-    NUMBER("group.streams.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.streams.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The interval at which the members of a streams group must send heartbeats to the group "
            "coordinator (KIP-1071)."),
-    NUMBER("group.streams.initial.rebalance.delay.ms", INT, "3000", 0, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.streams.initial.rebalance.delay.ms", INT, "3000", 0, INT32_MAX, "ms", IMPLEMENTED,
+           0,
            "Specifies how long the group coordinator waits for more members to join a new streams "
            "group before it runs the first rebalance."),
-    NUMBER("group.streams.max.assignment.interval.ms", INT, "15000", 0, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.streams.max.assignment.interval.ms", INT, "15000", 0, INT32_MAX, "ms",
+           IMPLEMENTED, 0,
            "The maximum interval between assignment computations that may be configured for an "
            "individual streams group."),
     NUMBER(
-        "group.streams.max.heartbeat.interval.ms", INT, "15000", 1, INT32_MAX, "ms", IGNORED, 0,
+        "group.streams.max.heartbeat.interval.ms", INT, "15000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
         "The maximum heartbeat interval that may be configured for an individual streams group."),
-    NUMBER("group.streams.max.session.timeout.ms", INT, "60000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.streams.max.session.timeout.ms", INT, "60000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The maximum session timeout that may be configured for an individual streams group."),
     NUMBER("group.streams.max.size", INT, "2147483647", 1, INT32_MAX, "", IGNORED, 0,
            "The maximum number of members that one streams group may have."),
-    NUMBER("group.streams.max.standby.replicas", INT, "2", 0, INT32_MAX, "", IGNORED, 0,
+    NUMBER("group.streams.max.standby.replicas", INT, "2", 0, INT32_MAX, "", IMPLEMENTED, 0,
            "The maximum number of standby replicas that may be configured for an individual "
            "streams group."),
     NUMBER("group.streams.max.warmup.replicas", INT, "20", 0, INT32_MAX, "", IGNORED, HIDDEN,
            "The maximum number of warm-up replicas that may be configured for an individual "
            "streams group."),
-    NUMBER("group.streams.min.assignment.interval.ms", INT, "0", 0, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.streams.min.assignment.interval.ms", INT, "0", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The minimum interval between assignment computations that may be configured for an "
            "individual streams group."),
     NUMBER(
-        "group.streams.min.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IGNORED, 0,
+        "group.streams.min.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
         "The minimum heartbeat interval that may be configured for an individual streams group."),
-    NUMBER("group.streams.min.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.streams.min.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The minimum session timeout that may be configured for an individual streams group."),
-    NUMBER("group.streams.min.task.offset.interval.ms", INT, "15000", 1, INT32_MAX, "ms", IGNORED,
-           HIDDEN,
+    NUMBER("group.streams.min.task.offset.interval.ms", INT, "15000", 1, INT32_MAX, "ms",
+           IMPLEMENTED, HIDDEN,
            "Members of a streams group periodically report their changelog offsets. This is the "
            "shortest reporting interval that a group may configure."),
     NUMBER(
-        "group.streams.num.standby.replicas", INT, "0", 0, INT32_MAX, "", IGNORED, 0,
+        "group.streams.num.standby.replicas", INT, "0", 0, INT32_MAX, "", IMPLEMENTED, 0,
         "The number of standby replicas that are kept for each stateful task of a streams group."),
     NUMBER("group.streams.num.warmup.replicas", INT, "2", 0, INT32_MAX, "", IGNORED, HIDDEN,
            "The maximum number of warm-up task replicas that a streams group may have at the same "
            "time."),
-    TEXT("group.streams.rack.aware.assignment.tags", LIST, "", IGNORED, 0,
+    TEXT("group.streams.rack.aware.assignment.tags", LIST, "", IMPLEMENTED, 0,
          "The client tags, such as a rack or zone, that are used to spread the standby tasks of a "
          "streams group across its members."),
-    NUMBER("group.streams.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("group.streams.session.timeout.ms", INT, "45000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long the group coordinator waits for a heartbeat before it removes a "
            "member from a streams group."),
-    NUMBER("group.streams.task.offset.interval.ms", INT, "60000", 1, INT32_MAX, "ms", IGNORED,
+    NUMBER("group.streams.task.offset.interval.ms", INT, "60000", 1, INT32_MAX, "ms", IMPLEMENTED,
            HIDDEN, "Specifies how often streams group members report their changelog offsets."),
     TEXT("group.streams.topology.description.plugin.class", CLASS, NULL, IGNORED, 0,
          "The Java class that stores topology descriptions of streams groups."),

@@ -115,7 +115,8 @@ static const char TOPIC_INTRO[] =
     "alter-config. A topic that does not override a setting uses the value of the corresponding "
     "broker setting.";
 static const char GROUP_INTRO[] =
-    "Group settings apply to consumer groups that use the KIP-848 protocol, and are changed with "
+    "Group settings apply to KIP-848 consumer groups, share groups and streams groups, and are "
+    "changed with "
     "barnabas group alter-config. A group that does not override a setting uses the broker setting "
     "whose name has the prefix group.";
 

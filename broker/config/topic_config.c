@@ -241,28 +241,6 @@ enum err topic_settings_check(const struct topic_settings *settings, struct err_
     return ERR_NONE;
 }
 
-static bool is_list(const struct settings_table *table, const char *name)
-{
-    const struct setting_def *def = settings_table_find(table, name);
-    return def != NULL && def->type == SETTING_LIST;
-}
-
-bool topic_setting_is_list(const struct broker_settings *bs, const char *name)
-{
-    return is_list(bs->topic_table, name);
-}
-
-bool topic_setting_is_ignored(const struct broker_settings *bs, const char *name)
-{
-    const struct setting_def *def = settings_table_find(bs->topic_table, name);
-    return def != NULL && def->effect == EFFECT_IGNORED;
-}
-
-bool broker_setting_is_list(const struct broker_settings *bs, const char *name)
-{
-    return is_list(bs->broker_table, name);
-}
-
 const char *topic_setting_default(const struct broker_settings *bs, const char *name)
 {
     size_t index;

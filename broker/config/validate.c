@@ -44,15 +44,31 @@ static bool includes_classic(const struct setting_value *value)
     return false;
 }
 
-static bool is_assignor_list(const struct setting_value *value)
+static bool is_offset_reset(const struct setting_value *value)
 {
-    for (size_t i = 0; i < value->list.count; i++) {
-        if (group_assignor_name(value->list.items[i]) == NULL) {
-            return false;
+    struct share_group_settings unused;
+    return share_offset_reset_parse(value->string, &unused);
+}
+
+static bool is_not_internal(const struct setting_value *value)
+{
+    return !starts_with(value->string, "__");
+}
+
+static bool has_distinct_items(const struct setting_value *value)
+{
+    enum { ITEMS_MAX = 1000 };
+    bool distinct = value->list.count <= ITEMS_MAX;
+    for (size_t i = 0; i < value->list.count && distinct; i++) {
+        distinct = value->list.items[i][0] != '\0';
+        for (size_t k = 0; k < i && distinct; k++) {
+            distinct = strcmp(value->list.items[i], value->list.items[k]) != 0;
         }
     }
-    return value->list.count == 1 || value->list.count == 2;
+    return distinct;
 }
+
+#define DISTINCT_ITEMS "up to 1000 different items, none of them empty"
 
 static bool is_nonzero(const struct setting_value *value)
 {
@@ -84,11 +100,11 @@ static const struct {
     bool (*is_valid)(const struct setting_value *value);
     const char *expected;
 } CONSTRAINTS[] = {
+    {"errors.deadletterqueue.topic.name", is_not_internal, "a name that does not start with __"},
     {"follower.replication.throttled.replicas", is_replica_list, "PARTITION:BROKER,... or *"},
-    {"group.consumer.assignors", is_assignor_list,
-     "uniform, range or both; Java plug-ins cannot be loaded"},
     {"group.coordinator.rebalance.protocols", includes_classic,
      "a list of protocols that includes 'classic'"},
+    {"group.streams.rack.aware.assignment.tags", has_distinct_items, DISTINCT_ITEMS},
     {"leader.replication.throttled.replicas", is_replica_list, "PARTITION:BROKER,... or *"},
     {"log.cleaner.io.max.bytes.per.second", is_positive_real, "a rate above 0"},
     {"log.retention.hours", is_nonzero, "1 or more, or -1 for no limit"},
@@ -97,6 +113,9 @@ static const struct {
     {"max.connections.per.ip.overrides", is_address_limit_list,
      "ADDRESS:COUNT,... with IP addresses, not host names"},
     {"metrics.listener", is_address_or_empty, "HOST:PORT, such as 127.0.0.1:9404"},
+    {"share.auto.offset.reset", is_offset_reset,
+     "latest, earliest, or by_duration: and an ISO 8601 duration such as PT2H"},
+    {"streams.rack.aware.assignment.tags", has_distinct_items, DISTINCT_ITEMS},
 };
 
 /* Returns true if `value` is the setting's default or is empty. Unsupported settings may be empty,
@@ -178,17 +197,8 @@ enum err topic_setting_check(const struct broker_settings *bs, const char *name,
 enum err group_setting_check(const struct broker_settings *bs, const char *name, const char *value,
                              struct err_text *text)
 {
-    static const char *const OTHER_TYPES[] = {"share.", "streams.", "errors.deadletterqueue."};
-    for (size_t i = 0; i < sizeof OTHER_TYPES / sizeof OTHER_TYPES[0]; i++) {
-        if (strncmp(name, OTHER_TYPES[i], strlen(OTHER_TYPES[i])) == 0) {
-            err_set(text,
-                    "%.100s is not supported, because Barnabas has no share or streams groups",
-                    name);
-            return ERR_UNSUPPORTED;
-        }
-    }
     enum err error = check_in_table(bs->group_table, "group", name, value, text);
-    return error != ERR_NONE ? error : group_timing_check(bs, name, value, text);
+    return error != ERR_NONE ? error : group_limits_check(bs, name, value, text);
 }
 
 enum err broker_settings_override_check(const struct broker_settings *bs, const char *name,
@@ -228,7 +238,7 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
         err_set(text, "%.150s cannot be set cluster-wide: specify a broker id", name);
         return ERR_INVALID;
     }
-    return group_timing_check(bs, name, value, text);
+    return group_limits_check(bs, name, value, text);
 }
 
 enum err broker_settings_check_values(const struct broker_settings *bs,

@@ -6,8 +6,7 @@
 #include "broker/metadata/image_slices.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
- * eligible leader replicas (KIP-966) and cordoned directories. Kafka's other features (share groups
- * and streams groups) are not implemented, so they are not advertised. */
+ * eligible leader replicas (KIP-966) and cordoned directories. */
 static const struct controller_feature default_features[] = {
     {"metadata.version", METADATA_VERSION_3_7_IV2, METADATA_VERSION_4_4_IV2,
      METADATA_VERSION_4_4_IV2, 0},
@@ -17,6 +16,8 @@ static const struct controller_feature default_features[] = {
     /* The remaining features affect only brokers. */
     {"group.version", 0, 1, 1, 0},
     {"transaction.version", 0, 2, 2, 0},
+    {"share.version", 0, 2, 2, 0},
+    {"streams.version", 0, 1, 1, 0},
 };
 
 const struct controller_feature *controller_default_features(size_t *count)

@@ -196,22 +196,6 @@ static void upgrade_quorum(struct update *update, bool validate_only)
     }
 }
 
-/* Returns true if Kafka 4.4.0 defines this feature. A client may set such a feature to level 0
- * (disabled) even if Barnabas does not implement it. */
-static bool is_kafka_feature(const char *name)
-{
-    static const char *const names[] = {
-        "metadata.version", "kraft.version",       "eligible.leader.replicas.version",
-        "group.version",    "transaction.version", "share.version",
-        "streams.version"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcmp(name, names[i]) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void update_one(struct update *update)
 {
     const struct image *image = update->controller->image;
@@ -222,7 +206,7 @@ static void update_one(struct update *update)
     } else if (update->level < 0) {
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
                       "the feature level must not be negative");
-    } else if (feature == NULL && current == 0 && !is_kafka_feature(update->name)) {
+    } else if (feature == NULL && current == 0) {
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION,
                       "there is no such feature; check its spelling");
     } else if (feature == NULL && update->level > 0) {

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/config/resource_config.h"
 #include "broker/server/network_offload.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
@@ -16,28 +17,24 @@
 static void warn_not_applied(const struct broker *broker, const struct image_configs *configs,
                              const char *key, const struct err_text *text)
 {
+    const struct resource_config *resource = resource_config_of(configs->type);
     logger_warn(env_logger(broker->env),
                 "settings: cannot apply a dynamic config: %s. To remove it, run: barnabas %s "
                 "alter-config %s%s%s",
                 text->text,
-                configs->type == IMAGE_RESOURCE_TOPIC   ? "topic"
-                : configs->type == IMAGE_RESOURCE_GROUP ? "group"
-                : configs->name[0] == '\0'              ? "cluster"
-                                                        : "broker",
+                resource != NULL           ? resource->noun
+                : configs->name[0] == '\0' ? "cluster"
+                                           : "broker",
                 configs->name, configs->name[0] == '\0' ? "" : " ", key);
 }
 
 void node_check_overrides(const struct broker *broker, const struct image_configs *configs)
 {
-    enum image_resource type = configs->type;
-    for (int32_t i = 0; i < configs->count; i++) {
+    const struct resource_config *resource = resource_config_of(configs->type);
+    for (int32_t i = 0; resource != NULL && i < configs->count; i++) {
         const struct image_config *config = &configs->items[i];
         struct err_text text = {""};
-        enum err error =
-            type == IMAGE_RESOURCE_TOPIC
-                ? topic_setting_check(broker->settings, config->key, config->value, &text)
-                : group_setting_check(broker->settings, config->key, config->value, &text);
-        if (error != ERR_NONE) {
+        if (resource->check(broker->settings, config->key, config->value, &text) != ERR_NONE) {
             warn_not_applied(broker, configs, config->key, &text);
         }
     }

@@ -126,8 +126,7 @@ static enum outcome check_overrides(struct publication *p)
     for (; p->position < p->delta->configs_count && p->items_left > 0; p->position++) {
         const struct image_delta_configs *changed = p->delta->configs[p->position];
         const struct image_configs *configs = image_configs(image, changed->type, changed->name);
-        if (configs != NULL &&
-            (changed->type == IMAGE_RESOURCE_TOPIC || changed->type == IMAGE_RESOURCE_GROUP)) {
+        if (configs != NULL && changed->type != IMAGE_RESOURCE_BROKER) {
             node_check_overrides(p->broker, configs);
             for (int32_t i = 0; i < configs->count; i++) {
                 p->items_left -= image_slice_items(strlen(configs->items[i].value));

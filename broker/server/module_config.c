@@ -1,6 +1,8 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
 
 #include "broker/config/cordoned_dirs.h"
+#include "broker/config/group_config.h"
+#include "broker/config/resource_config.h"
 #include "broker/server/replica_client.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/memory/budget.h"
@@ -216,7 +218,8 @@ static struct consumer_timing consumer_timing_of(void *ctx, const char *group_id
 {
     const struct broker *broker = ctx;
     struct override from = {image_configs(broker->image, IMAGE_RESOURCE_GROUP, group_id)};
-    struct group_settings group = group_settings_resolve(broker->settings, override_of, &from);
+    struct group_timing group =
+        group_timing_resolve(broker->settings, HEARTBEAT_PROTOCOL_CONSUMER, override_of, &from);
     return (struct consumer_timing){.session_timeout_ms = group.session_timeout_ms,
                                     .heartbeat_interval_ms = group.heartbeat_interval_ms,
                                     .assignment_interval_ms = group.assignment_interval_ms};
@@ -242,7 +245,7 @@ static struct consumer_groups_config consumer_groups_config(struct broker *broke
     }
     struct setting_list assignors = settings_list(values, "group.consumer.assignors");
     for (size_t i = 0; i < assignors.count && i < CONSUMER_ASSIGNORS_MAX; i++) {
-        config.assignors[i] = group_assignor_name(assignors.items[i]);
+        config.assignors[i] = group_assignor_name(HEARTBEAT_PROTOCOL_CONSUMER, assignors.items[i]);
     }
     return config;
 }
@@ -278,17 +281,13 @@ static int16_t check_config(void *ctx, enum image_resource type, const char *nam
                    ? KAFKA_NONE
                    : KAFKA_INVALID_REQUEST;
     }
-    if (type == IMAGE_RESOURCE_GROUP) {
-        return group_setting_check(broker->settings, key, value, text) == ERR_NONE
-                   ? KAFKA_NONE
-                   : KAFKA_INVALID_CONFIG;
-    }
-    if (topic_setting_check(broker->settings, key, value, text) != ERR_NONE) {
+    const struct resource_config *resource = resource_config_of(type);
+    if (resource->check(broker->settings, key, value, text) != ERR_NONE) {
         return KAFKA_INVALID_CONFIG;
     }
-    if (topic_setting_is_ignored(broker->settings, key)) {
-        logger_info(env_logger(broker->env), "settings: topic %s: %s is ignored by Barnabas", name,
-                    key);
+    if (settings_table_find(resource->table(broker->settings), key)->effect == EFFECT_IGNORED) {
+        logger_info(env_logger(broker->env), "settings: %s %s: %s is ignored by Barnabas",
+                    resource->noun, name, key);
     }
     return KAFKA_NONE;
 }
@@ -297,28 +296,32 @@ static int16_t check_combination(void *ctx, const struct image *image, enum imag
                                  const char *name, struct err_text *text)
 {
     const struct broker *broker = ctx;
+    const struct resource_config *resource = resource_config_of(type);
     struct override from = {image_configs(image, type, name)};
-    if (type == IMAGE_RESOURCE_GROUP) {
-        struct group_settings group = group_settings_resolve(broker->settings, override_of, &from);
-        return group_settings_check(&group, text) == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
-    }
-    struct topic_settings resolved = topic_settings_resolve(broker->settings, override_of, &from);
-    return topic_settings_check(&resolved, text) == ERR_NONE ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
+    bool valid =
+        resource == NULL || resource->check_combination == NULL ||
+        resource->check_combination(broker->settings, override_of, &from, text) == ERR_NONE;
+    return valid ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
 }
 
 static bool is_list(void *ctx, enum image_resource type, const char *key)
 {
     const struct broker *broker = ctx;
-    return type == IMAGE_RESOURCE_TOPIC ? topic_setting_is_list(broker->settings, key)
-                                        : broker_setting_is_list(broker->settings, key);
+    const struct resource_config *resource = resource_config_of(type);
+    const struct setting_def *def =
+        settings_table_resolve(resource != NULL ? resource->table(broker->settings)
+                                                : settings_table_of(broker->settings->values),
+                               key);
+    return def != NULL && def->type == SETTING_LIST;
 }
 
 static const char *default_value(void *ctx, enum image_resource type, const char *key)
 {
     const struct broker *broker = ctx;
+    const struct resource_config *resource = resource_config_of(type);
     struct setting_info info;
-    if (type == IMAGE_RESOURCE_TOPIC) {
-        return topic_setting_default(broker->settings, key);
+    if (resource != NULL) {
+        return resource->default_value(broker->settings, key);
     }
     return settings_info_of(broker->settings->values, key, &info) ? info.effective_text : NULL;
 }

@@ -22,11 +22,10 @@ void migration_check_feature(struct migration_report *report, const char *name, 
     static const struct {
         const char *name;
         int min, max;
-    } supported[] = {{"metadata.version", 17, 33},
-                     {"eligible.leader.replicas.version", 0, 1},
-                     {"kraft.version", 0, 1},
-                     {"group.version", 0, 1},
-                     {"transaction.version", 0, 2}};
+    } supported[] = {{"metadata.version", 17, 33},  {"eligible.leader.replicas.version", 0, 1},
+                     {"kraft.version", 0, 1},       {"group.version", 0, 1},
+                     {"transaction.version", 0, 2}, {"share.version", 0, 2},
+                     {"streams.version", 0, 1}};
     int min = 0;
     int max = 0;
     for (size_t i = 0; i < sizeof supported / sizeof *supported; i++) {
@@ -89,10 +88,6 @@ static const struct limitation tiered = {
 static const struct limitation two_phase = {
     MIGRATION_BLOCKER, "there is no two-phase commit",
     "Complete the prepared transactions, and remove the setting."};
-static const struct limitation other_groups = {
-    MIGRATION_WARNING, "it applies only to share or streams groups",
-    "Delete the config with the alter-config command of its broker or group, unless you need it "
-    "for a return to Kafka."};
 static const struct limitation static_only = {
     MIGRATION_BLOCKER, "it cannot be set dynamically",
     "Put the value in server.properties, and delete the dynamic config with `barnabas broker "
@@ -118,6 +113,10 @@ static const struct rule {
     {"group.consumer.assignors", &plugins,
      "uniform,range," KAFKA "coordinator.group.assignor.UniformAssignor," KAFKA
      "coordinator.group.assignor.RangeAssignor"},
+    {"group.share.assignors", &plugins,
+     "simple," KAFKA "coordinator.group.assignor.SimpleAssignor"},
+    {"group.streams.assignors", &plugins,
+     "sticky," KAFKA "coordinator.group.streams.assignor.StickyTaskAssignor"},
     {"principal.builder.class", &plugins,
      KAFKA "common.security.authenticator.DefaultKafkaPrincipalBuilder"},
     {"replica.selector.class", &plugins,
@@ -218,7 +217,7 @@ find_limitation(struct arena *arena, const char *name,
         config->config_source == SOURCE_BROKER || config->config_source == SOURCE_CLUSTER;
     const struct rule *rule = find_rule(name);
     if (config->config_source == SOURCE_GROUP) {
-        return fnmatch("consumer.*", name, 0) == 0 ? NULL : &other_groups;
+        return NULL;
     }
     if (dynamic && strcmp(name, "config.providers") == 0 && value[0] != '\0') {
         return &static_only;

@@ -4,32 +4,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/base/iso_duration.h"
 #include "console/model/model.h"
 #include "console/model/units.h"
-
-/* Parses an ISO 8601 duration, "PnDTnHnMn.nS", as kafka-consumer-groups.sh --by-duration does. */
-static bool parse_iso_duration(const char *word, int64_t *out_ms)
-{
-    char plain[TEXT_MAX] = "";
-    const char *units = "D"; /* Before the T, M would mean months. */
-    bool has_time = false;
-    if (toupper((unsigned char)word[0]) != 'P' || strlen(word) >= TEXT_MAX) {
-        return false;
-    }
-    for (word++; *word != '\0'; word++) {
-        int c = toupper((unsigned char)*word);
-        if (c == 'T' && !has_time && word[1] != '\0' && !isdigit((unsigned char)word[-1])) {
-            has_time = true;
-            units = "HMS";
-        } else if (isdigit(c) || c == '.' ||
-                   (strchr(units, c) != NULL && isdigit((unsigned char)word[-1]))) {
-            text_add(plain, "%c", tolower(c));
-        } else {
-            return false;
-        }
-    }
-    return text_parse_duration(plain, out_ms);
-}
 
 /* Reads a number of `min_digits` to `max_digits` digits that is at most `max`, and advances. */
 static bool read_number(const char **text, int min_digits, int max_digits, int max, int *out)
@@ -152,7 +129,7 @@ bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms)
 {
     struct typed_time t = {0};
     int64_t ago_ms = 0;
-    if (text_parse_duration(word, &ago_ms) || parse_iso_duration(word, &ago_ms)) {
+    if (text_parse_duration(word, &ago_ms) || iso_duration_parse(word, &ago_ms)) {
         /* ListOffsets gives negative timestamps other meanings, such as "latest". */
         *at_ms = ago_ms < now_ms ? now_ms - ago_ms : 0;
         return true;

@@ -214,7 +214,7 @@ void test_configs_validation(void **state)
     assert_int_equal(alter(c, TOPIC, "t", "", NULL, NULL), 0);
     assert_int_equal(alter(c, 16, "m", "interval.ms", "3", "configs for client metrics"),
                      KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(c, 32, "g", "consumer.session.timeout.ms", "3", "must be between"),
+    assert_int_equal(alter(c, 32, "g", "consumer.session.timeout.ms", "3", "must be at least"),
                      KAFKA_INVALID_CONFIG);
     expect_config(c, BROKER, "1", "num.partitions", "1@5 1@5");
     /* Values that are valid individually can be invalid in combination. */

@@ -410,8 +410,8 @@ static void test_group_configs(void **state)
     assert_int_equal(set_config(f, "consumer.heartbeat.interval.ms", "8000"), KAFKA_INVALID_CONFIG);
     assert_int_equal(set_config(f, "consumer.heartbeat.interval.ms", "7000"), KAFKA_NONE);
     assert_int_equal(set_config(f, "consumer.assignment.interval.ms", "0"), KAFKA_NONE);
-    assert_int_equal(set_config(f, "share.auto.offset.reset", "earliest"), KAFKA_INVALID_CONFIG);
-    assert_int_equal(set_config(f, "streams.num.standby.replicas", "1"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(set_config(f, "share.auto.offset.reset", "none"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(set_config(f, "streams.num.standby.replicas", "3"), KAFKA_INVALID_CONFIG);
     assert_int_equal(JOIN(f, "a").interval_ms, 7000);
     EXPECT(JOIN(f, "b"), 3, 0);
     wait_ms(f, 9000);

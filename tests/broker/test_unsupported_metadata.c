@@ -19,7 +19,7 @@
         (const uint8_t *)(text), sizeof(text) - 1                                                  \
     }
 
-static const struct wire_bytes share_on = RECORD("\1\14\0\16share.version\0\1\0");
+static const struct wire_bytes share_on = RECORD("\1\14\0\16share.version\0\3\0");
 static const struct wire_bytes share_off = RECORD("\1\14\0\16share.version\0\0\0");
 static const struct wire_bytes level_25 = RECORD("\1\14\0\21metadata.version\0\31\0");
 static const struct wire_bytes level_34 = RECORD("\1\14\0\21metadata.version\0\42\0");
@@ -41,7 +41,7 @@ static const struct {
     const struct wire_bytes *record;
     const char *message;
 } cases[] = {
-    {&share_on, "share.version=1 (supported: 0)"},
+    {&share_on, "share.version=3 (supported: 0 to 2)"},
     {&level_34, "metadata.version=34 (supported: 17 to 33)"},
     {&delegation_token, "record type 10 (DelegationTokenRecord)"},
     {&topic_v9, "TopicRecord version 9"},
@@ -162,7 +162,7 @@ static void the_error_names_the_commands(void **state)
     struct three_brokers *t = killed_node();
     append_to_log(brokers_get(t, 1), share_on);
     append_to_log(brokers_get(t, 1), level_34);
-    assert_start_rejected(t, 1, "downgrade-feature share.version=0`");
+    assert_start_rejected(t, 1, "downgrade-feature share.version=2`");
     assert_start_rejected(t, 1, "downgrade-feature metadata.version=33`");
     three_brokers_free(t);
 }

@@ -6,6 +6,7 @@ from source_tree import Finding
 
 MODULE = "broker/config/"
 SYNONYMS = MODULE + "topic_config.c"
+GROUP_SYNONYMS = MODULE + "group_config.c"
 NOT_READERS = (MODULE + "settings_", MODULE + "validate.c")
 ROW = re.compile(r"^    (?:TEXT|CHOICE|NUMBER|REAL)\(\"([a-zA-Z0-9._]+)\"")
 STRING_LITERAL = re.compile(r'"(?:[^"\\]|\\.)*"')
@@ -49,6 +50,8 @@ def keys_read(tree):
                 pairs = PAIR.findall(text)
                 text = PAIR.sub("", text)
             read.update(KEY.findall(text))
+    # A group's setting is read together with the broker setting that provides its default.
+    read.update(key.removeprefix("group.") for key in KEY.findall(text_of(tree, GROUP_SYNONYMS)))
     for topic, brokers in pairs:
         if topic in read:
             read.update(KEY.findall(brokers))

@@ -40,7 +40,7 @@ KAFKA_SETTINGS = [
     'controller.quorum.append.linger.ms=0', 'group.coordinator.append.linger.ms=0', 'log.initial.task.delay.ms=%d' % NEVER_MS,
     'log.cleaner.dedupe.buffer.size=4194304', 'group.consumer.assignor.offload.enable=false']
 # Kafka is formatted with the same feature levels as a new Barnabas cluster.
-KAFKA_FEATURES = ['metadata.version=33', 'group.version=1', 'transaction.version=2', 'share.version=0', 'streams.version=0']
+KAFKA_FEATURES = ['metadata.version=33', 'group.version=1', 'transaction.version=2', 'share.version=2', 'streams.version=1']
 
 
 class NodeError(Exception):

@@ -5,3 +5,4 @@ unit_test(test_unsupported_settings SOURCES test_unsupported_settings.c USES con
 unit_test(test_sasl_config SOURCES test_sasl_config.c USES config)
 unit_test(test_listener_rules SOURCES test_listener_rules.c USES security config)
 unit_test(test_config_loader SOURCES test_config_loader.c USES config)
+unit_test(test_group_config SOURCES test_group_config.c USES config)

@@ -135,9 +135,6 @@ static void validates_overrides(void **state)
     assert_int_equal(
         broker_settings_override_check(bs, "log.roll.ms", SETTING_LAYER_BROKER, "0", &text),
         ERR_INVALID);
-    assert_true(topic_setting_is_list(bs, "cleanup.policy"));
-    assert_false(topic_setting_is_list(bs, "retention.ms"));
-    assert_true(broker_setting_is_list(bs, "listeners"));
     assert_null(topic_setting_default(bs, "no.such"));
     struct topic_settings t = topic_settings_resolve(bs, NULL, NULL);
     assert_int_equal(topic_settings_check(&t, &text), ERR_NONE);

@@ -48,6 +48,8 @@ static void expect_blocker(int8_t type, int8_t source, const char *prefix, const
 static const char *const partly_supported[][3] = {
     {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "a.B"},
     {"group.consumer.assignors", "range,uniform", "range,a.B"},
+    {"group.share.assignors", "simple", "a.B"},
+    {"group.streams.assignors", "sticky", "a.B"},
     {"max.connections.per.ip.overrides", "10.0.0.1:5,[::1]:5", "10.0.0.1:5,localhost:5"},
     {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector", "a.B"},
     {"sasl.server.callback.handler.class",

@@ -145,7 +145,6 @@ static void unsupported_levels_are_rejected(void **state)
     assert_int_equal(UPDATE_FEATURE(&fixture, .to = 21, .type = 9), KAFKA_INVALID_UPDATE_VERSION);
     assert_int_equal(UPDATE_FEATURE(&fixture, .name = "group.version", .to = 1, .type = UP),
                      KAFKA_INVALID_UPDATE_VERSION);
-    assert_int_equal(UPDATE_FEATURE(&fixture, .name = "group.version", .to = 0, .type = DOWN), 0);
     /* A misspelled feature name is rejected with the same error as in Kafka 4.4.0. */
     assert_int_equal(UPDATE_FEATURE(&fixture, .name = "gruop.version", .to = 0, .type = DOWN),
                      KAFKA_INVALID_UPDATE_VERSION);

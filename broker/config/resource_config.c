@@ -1,0 +1,39 @@
+#include "broker/config/resource_config.h"
+
+#include "broker/config/group_config.h"
+
+enum { TOPIC = 2, GROUP = 32 };
+
+static const struct settings_table *topic_table(const struct broker_settings *bs)
+{
+    return bs->topic_table;
+}
+
+static const struct settings_table *group_table(const struct broker_settings *bs)
+{
+    return bs->group_table;
+}
+
+static enum err check_topic(const struct broker_settings *bs, config_override_of override_of,
+                            void *ctx, struct err_text *text)
+{
+    struct topic_settings resolved = topic_settings_resolve(bs, override_of, ctx);
+    return topic_settings_check(&resolved, text);
+}
+
+const struct resource_config *resource_config_of(int type)
+{
+    static const struct resource_config topic = {.noun = "topic",
+                                                 .table = topic_table,
+                                                 .check = topic_setting_check,
+                                                 .check_combination = check_topic,
+                                                 .default_value = topic_setting_default,
+                                                 .describe = topic_configs_describe};
+    static const struct resource_config group = {.noun = "group",
+                                                 .table = group_table,
+                                                 .check = group_setting_check,
+                                                 .check_combination = group_settings_check,
+                                                 .default_value = group_setting_default,
+                                                 .describe = group_configs_describe};
+    return type == TOPIC ? &topic : type == GROUP ? &group : NULL;
+}
