@@ -34,9 +34,6 @@ struct placer {
     int32_t *in_rack;             /* the current partition's replica count in each rack */
     int32_t count;
     int32_t active_count;
-    /* the random index at which the search of `candidates` starts, so that ties are broken
-     * randomly */
-    int32_t first;
 };
 
 static struct broker_load *find_load(struct controller *controller, int32_t broker_id)
@@ -195,45 +192,63 @@ static int compare_followers(const struct placer *placer, const struct candidate
     return order != 0 ? order : COMPARE(distance(placer, a, last), distance(placer, b, last));
 }
 
-static struct candidate *choose_replica(struct placer *placer, const struct candidate *leader,
-                                        int32_t last)
+static void count_replica(struct candidate *candidate)
+{
+    candidate->replica_count++;
+    if (candidate->active) {
+        candidate->load->replica_count++;
+    }
+}
+
+/* The search starts at a random broker, to break ties. */
+static int32_t choose_leader(struct placer *placer)
+{
+    int32_t first = (int32_t)(env_random(placer->controller->env) % (uint64_t)placer->count);
+    struct candidate *best = NULL;
+    for (int32_t i = 0; i < placer->count; i++) {
+        struct candidate *candidate = &placer->candidates[(first + i) % placer->count];
+        if (candidate->active && (best == NULL || compare_leaders(candidate, best) < 0)) {
+            best = candidate;
+        }
+    }
+    ASSERT(best != NULL);
+    best->leader_count++;
+    best->load->leader_count++;
+    count_replica(best);
+    return best->id;
+}
+
+static struct candidate *choose_follower(struct placer *placer, int32_t last)
 {
     struct candidate *best = NULL;
     for (int32_t i = 0; i < placer->count; i++) {
-        struct candidate *candidate = &placer->candidates[(placer->first + i) % placer->count];
-        if (candidate->taken || (leader == NULL && !candidate->active)) {
-            continue;
-        }
-        if (best == NULL ||
-            (leader == NULL ? compare_leaders(candidate, best)
-                            : compare_followers(placer, candidate, best, last)) < 0) {
+        struct candidate *candidate = &placer->candidates[i];
+        if (!candidate->taken &&
+            (best == NULL || compare_followers(placer, candidate, best, last) < 0)) {
             best = candidate;
         }
     }
     ASSERT(best != NULL);
     best->taken = true;
-    best->replica_count++;
     placer->in_rack[best->rack]++;
-    if (best->active) {
-        best->load->replica_count++;
-    }
+    count_replica(best);
     return best;
 }
 
-static void place_partition(struct placer *placer, int32_t *replicas, int32_t count)
+/* Fills replicas[1..count) for the leader in replicas[0]. */
+static void place_followers(struct placer *placer, int32_t *replicas, int32_t count)
 {
     ASSERT(count > 0 && count <= placer->count && placer->active_count > 0);
     memset(placer->in_rack, 0, (size_t)placer->count * sizeof *placer->in_rack);
     for (int32_t i = 0; i < placer->count; i++) {
         placer->candidates[i].taken = false;
     }
-    struct candidate *leader = choose_replica(placer, NULL, 0);
-    leader->leader_count++;
-    leader->load->leader_count++;
-    replicas[0] = leader->id;
+    struct candidate *leader = find_candidate(placer, replicas[0]);
+    leader->taken = true;
+    placer->in_rack[leader->rack]++;
     int32_t last = leader->second;
     for (int32_t i = 1; i < count; i++) {
-        const struct candidate *follower = choose_replica(placer, leader, last);
+        const struct candidate *follower = choose_follower(placer, last);
         last = (int32_t)(follower - placer->candidates);
         leader->second = i == 1 ? last : leader->second;
         replicas[i] = follower->id;
@@ -272,9 +287,12 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
     out->replication_factor = replication_factor;
     out->replicas = arena_array(arena, (size_t)partition_count * (size_t)replication_factor,
                                 sizeof *out->replicas);
+    /* All leaders are chosen first, so that the followers can even out the replica counts. */
     for (int32_t i = 0; i < partition_count; i++) {
-        placer.first = (int32_t)(env_random(controller->env) % (uint64_t)usable);
-        place_partition(&placer, &out->replicas[(size_t)i * (size_t)replication_factor],
+        out->replicas[(size_t)i * (size_t)replication_factor] = choose_leader(&placer);
+    }
+    for (int32_t i = 0; i < partition_count; i++) {
+        place_followers(&placer, &out->replicas[(size_t)i * (size_t)replication_factor],
                         replication_factor);
     }
     return true;

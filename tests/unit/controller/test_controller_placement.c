@@ -76,6 +76,23 @@ static void a_topic_is_spread_evenly_and_over_racks(void **state)
     }
 }
 
+/* Kafka 4.3.1's RackAwareAutoTopicCreationTest demands equal counts, and Kafka 4.4.0 gives them. */
+static void one_replica_per_rack_gives_equal_counts(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    start(&fixture, 6, 3);
+    for (int i = 0; i < 300; i++) {
+        struct spread spread = {0};
+        char name[32];
+        snprintf(name, sizeof name, "even-%d", i);
+        assert_int_equal(fixture_create_topic(&fixture, name, i % 2 == 0 ? 6 : 18, 3), 0);
+        count_topic(&fixture, name, 0, 6, 3, &spread);
+        assert_int_equal(range(spread.replicas, 0, 6), 0);
+    }
+    fixture_stop(&fixture);
+}
+
 /* When a leader fails, its partitions must be spread over all the other brokers. */
 static void second_replica_rotates(void **state)
 {
@@ -168,6 +185,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_topic_is_spread_evenly_and_over_racks),
+        cmocka_unit_test(one_replica_per_rack_gives_equal_counts),
         cmocka_unit_test(second_replica_rotates),
         cmocka_unit_test(many_small_topics_are_spread_as_one_large_one),
         cmocka_unit_test(added_partitions_balance_with_existing_ones),
