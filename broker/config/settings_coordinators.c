@@ -89,7 +89,7 @@ const struct setting_def table_group[] = {
            "consumer group."),
     NUMBER("group.max.size", INT, "2147483647", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The maximum number of members that one classic consumer group may have."),
-    NUMBER("group.min.session.timeout.ms", INT, "6000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
+    NUMBER("group.min.session.timeout.ms", INT, "6000", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The smallest session timeout that a consumer may request when it joins a classic "
            "consumer group."),
     NUMBER("group.share.assignment.interval.ms", INT, "1000", 0, INT32_MAX, "ms", IMPLEMENTED,
@@ -256,8 +256,10 @@ const struct setting_def table_group[] = {
            "gets 3 replicas, or 1 if a single node is the only broker and the only controller."),
     NUMBER("offsets.topic.segment.bytes", INT, "104857600", 1048576, INT32_MAX, "bytes",
            IMPLEMENTED, 0, "The segment size with which the __consumer_offsets topic is created."),
-    NUMBER("producer.id.expiration.check.interval.ms", INT, "600000", 1, INT32_MAX, "ms", IGNORED,
-           HIDDEN, "Specifies how often the broker checks for expired producer ids."),
+    NUMBER("producer.id.expiration.check.interval.ms", INT, "600000", 1, INT32_MAX, "ms",
+           IMPLEMENTED, HIDDEN,
+           "Specifies how often the broker checks for expired producer ids. Each retention check "
+           "does so too."),
     NUMBER("producer.id.expiration.ms", INT, "86400000", 1, INT32_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long a partition keeps the state of an inactive idempotent producer."),
     NUMBER("share.coordinator.append.linger.ms", INT, "-1", -1, INT32_MAX, "ms", IGNORED, 0,

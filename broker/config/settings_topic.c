@@ -38,7 +38,7 @@ const struct setting_def table_topic[] = {
     NUMBER("index.interval.bytes", INT, "4096", 0, INT32_MAX, "bytes", IMPLEMENTED, 0,
            "The number of bytes that are appended to a log segment before the next entry is added "
            "to its offset index."),
-    NUMBER("internal.segment.bytes", INT, NULL, 1024, INT32_MAX, "bytes", IMPLEMENTED, HIDDEN,
+    NUMBER("internal.segment.bytes", INT, NULL, 1, INT32_MAX, "bytes", IMPLEMENTED, HIDDEN,
            "Overrides segment.bytes and permits values below its minimum. This setting is intended "
            "for tests."),
     TEXT("leader.replication.throttled.replicas", LIST, "", IMPLEMENTED, 0,

@@ -421,5 +421,8 @@ void log_roll(struct log *log);
 /* Applies retention.ms and retention.bytes below `high_watermark`, rolls the active segment after
  * segment.ms and expires idle producers. The owner calls this periodically. */
 void log_apply_retention(struct log *log, int64_t high_watermark);
+/* Removes the producers that have been idle for producer.id.expiration.ms. If there are many, the
+ * work continues in the background. */
+void log_expire_producers(struct log *log);
 
 #endif

@@ -410,7 +410,6 @@ void producer_memory_append(struct log *log, const struct producer_append *appen
 void producer_memory_recount(struct log *log);
 
 /* Starts removing the producers that have been idle for producer.id.expiration.ms. */
-void producer_expiry_start(struct log *log);
 void producer_expiry_cancel(struct log *log);
 
 /* Starts deleting the segments below the log start offset, once that offset has been

@@ -1,6 +1,7 @@
 /* Expires idle producers. The logs of a directory that have many producers take turns, in steps
  * that keep the event loop for about a millisecond at most. */
 #include "broker/log/log_internal.h"
+#include "common/base/assert.h"
 
 enum { STEP_PAGES = 32, STEP_INTERVAL_MS = 1 };
 
@@ -28,8 +29,12 @@ static void run_step(struct env_timer *timer)
     }
 }
 
-void producer_expiry_start(struct log *log)
+void log_expire_producers(struct log *log)
 {
+    ASSERT(log->state == LOG_OPEN);
+    if (log->failed || log_is_truncating(log) || log_is_paused(log)) {
+        return;
+    }
     struct dir_expiry *expiry = &log->dir->expiry;
     if (producers_count(log->producers) <= FEW_PRODUCERS) {
         (void)expire_pages(log, &(int64_t){0}, &(size_t){SIZE_MAX});

@@ -267,7 +267,7 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
     if (log->failed || log_is_truncating(log) || log_is_paused(log)) {
         return;
     }
-    producer_expiry_start(log);
+    log_expire_producers(log);
     position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
     roll_by_age(log);
     if (log->activity->retention.checkpoint == 0) {

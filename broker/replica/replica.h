@@ -76,6 +76,7 @@ struct replicas_config {
     const struct replica_transport *transport;
     struct replication_settings replication;
     int64_t retention_check_ms; /* Interval between retention checks; 0 means 30 seconds. */
+    int64_t producer_check_ms;  /* Likewise for the expiry of idle producers. */
 };
 
 /* Creates a replica manager with no replicas. `config` is copied. The log directories must be open

@@ -204,6 +204,7 @@ struct replica_manager {
     void *closed_ctx;
     struct env_timer maintenance;
     int64_t retention_checked_ms; /* Time of the last retention check, or 0. */
+    int64_t producers_checked_ms; /* Time of the last check for idle producers, or 0. */
     struct list misplaced;
     struct dir_preference *dir_preferences; /* A hash table keyed by topic ID and partition. */
     struct env_post misplaced_post;

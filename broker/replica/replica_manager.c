@@ -117,12 +117,24 @@ static void apply_retention(struct replica *replica)
     env_post(replica->manager->env, &replica->advance_post);
 }
 
+static int64_t shorten_to(int64_t delay_ms, int64_t interval_ms)
+{
+    return interval_ms > 0 && interval_ms < delay_ms ? interval_ms : delay_ms;
+}
+
 static void schedule_maintenance(struct replica_manager *manager)
 {
-    int64_t check_ms = manager->config.retention_check_ms;
+    int64_t delay_ms = shorten_to(MAINTENANCE_INTERVAL_MS, manager->config.retention_check_ms);
     env_timer_after(manager->env, &manager->maintenance,
-                    check_ms > 0 && check_ms < MAINTENANCE_INTERVAL_MS ? check_ms
-                                                                       : MAINTENANCE_INTERVAL_MS);
+                    shorten_to(delay_ms, manager->config.producer_check_ms));
+}
+
+/* Returns true, and starts the next interval, if a periodic check is due. */
+static bool begin_check(int64_t *checked_ms, int64_t interval_ms, int64_t now_ms)
+{
+    bool due = *checked_ms == 0 || now_ms - *checked_ms >= interval_ms;
+    *checked_ms = due ? now_ms : *checked_ms;
+    return due;
 }
 
 /* Tries again to open a log that failed for lack of disk space or file descriptors. If the failed
@@ -144,12 +156,15 @@ static void on_maintenance(struct env_timer *timer)
 {
     struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, maintenance);
     int64_t now_ms = env_now_ms(manager->env);
-    bool check = manager->retention_checked_ms == 0 ||
-                 now_ms - manager->retention_checked_ms >= manager->config.retention_check_ms;
-    manager->retention_checked_ms = check ? now_ms : manager->retention_checked_ms;
+    bool retention =
+        begin_check(&manager->retention_checked_ms, manager->config.retention_check_ms, now_ms);
+    bool producers =
+        begin_check(&manager->producers_checked_ms, manager->config.producer_check_ms, now_ms);
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
-        if (check && replica->state == REPLICA_ONLINE) {
+        if (retention && replica->state == REPLICA_ONLINE) {
             apply_retention(replica);
+        } else if (producers && replica->state == REPLICA_ONLINE) {
+            log_expire_producers(replica->log);
         } else if (replica->state == REPLICA_FAILED && replica->failure == FAILURE_NO_RESOURCES &&
                    replica->log == NULL && manager->closed == NULL) {
             retry_open(replica);

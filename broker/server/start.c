@@ -574,6 +574,8 @@ static void open_quorum(struct broker *broker)
                                        .replication = node_replication_settings(broker)};
     replicas.retention_check_ms =
         settings_long(broker->settings->values, "log.retention.check.interval.ms");
+    replicas.producer_check_ms =
+        settings_int(broker->settings->values, "producer.id.expiration.check.interval.ms");
     struct groups_config groups = node_groups_config(broker);
     struct controller_config controller = node_controller_config(broker);
     controller.bootstrap = broker->bootstrap;

@@ -468,6 +468,35 @@ static void test_producers_are_described(void **state)
     one_broker_free(b);
 }
 
+/* Kafka 4.3.1's integration tests use these settings, and Kafka 4.4.0 accepts them. */
+static void test_producers_expire_at_their_own_interval(void **state)
+{
+    (void)state;
+    static const char *const settings[] = {"producer.id.expiration.ms=5000",
+                                           "producer.id.expiration.check.interval.ms=500",
+                                           "group.min.session.timeout.ms=0", NULL};
+    struct one_broker *b = one_broker_new(7, settings);
+    struct raw_conn *c = raw_conn_new(b);
+    struct arena arena = {0};
+    int64_t now_ms = env_now_ms(sim_node_env(b->node));
+    assert_int_equal(produce(c, (struct batch_spec){.producer_id = 8, .timestamp = now_ms}), 0);
+    struct describe_producers_request *r = request_new(WIRE_DESCRIBE_PRODUCERS, &arena);
+    r->topics.items = arena_array(&arena, 1, sizeof *r->topics.items);
+    r->topics.count = 1;
+    r->topics.items[0].name = wire_str("t");
+    r->topics.items[0].partition_indexes.items = &(int32_t){0};
+    r->topics.items[0].partition_indexes.count = 1;
+    for (int expected = 1; expected >= 0; expected--) {
+        one_broker_run(b, 3000);
+        const struct describe_producers_response *out =
+            raw_conn_call(c, WIRE_DESCRIBE_PRODUCERS, 0, r, &arena);
+        assert_int_equal(out->topics.items[0].partitions.items[0].active_producers.count, expected);
+    }
+    arena_free(&arena);
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -483,6 +512,7 @@ int main(void)
         cmocka_unit_test(test_broker_compression_type),
         cmocka_unit_test(test_new_producer_ids),
         cmocka_unit_test(test_producers_are_described),
+        cmocka_unit_test(test_producers_expire_at_their_own_interval),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

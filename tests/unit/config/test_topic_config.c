@@ -72,9 +72,9 @@ static void topic_overrides_broker(void **state)
     assert_int_equal(t.flush_messages, INT64_MAX);
     assert_string_equal(topic_setting_default(bs, "retention.ms"), "7200000");
     struct pair small[] = {
-        {"internal.segment.bytes", "4096"}, {"compression.type", "lz4"}, {NULL, NULL}};
+        {"internal.segment.bytes", "1000"}, {"compression.type", "lz4"}, {NULL, NULL}};
     t = topic_settings_resolve(bs, find_pair, small);
-    assert_int_equal(t.segment_bytes, 4096);
+    assert_int_equal(t.segment_bytes, 1000);
     assert_int_equal(t.compression_type, TOPIC_COMPRESSION_LZ4);
     /* log.retention.ms takes precedence over log.retention.minutes, which takes precedence over
      * log.retention.hours. The value -1 (unlimited) is not converted to milliseconds. */
