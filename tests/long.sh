@@ -15,6 +15,7 @@
 #   maintenance  the console's rolling restart under traffic, and its what-if against killed nodes
 #   upgrade      a rolling upgrade from an older commit, under traffic
 #   interop      all tests with other clients and Apache Kafka, including migrations
+#   kafka-tests  Apache Kafka's own clients and Streams integration tests
 #   full         full and hung disks
 #   overload     20 CPU hogs and busy disks, which must cause no failover
 #   soak         mixed load with random faults, checking for resource leaks
@@ -192,6 +193,12 @@ run_interop() {
     record_result $? "interoperability"
 }
 
+run_kafka_tests() {
+    build release
+    tests/interop/kafka_tests/run.py --barnabasd build/release/broker/barnabasd
+    record_result $? "Kafka's integration tests"
+}
+
 run_full() {
     build release
     echo "Filling a broker's disk for a minute, twice"
@@ -205,7 +212,7 @@ run_full() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
-[ $# -gt 0 ] || set -- fuzz sim exhaustive power power-cuts damage namespaces kills restarts maintenance upgrade interop full overload soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive power power-cuts damage namespaces kills restarts maintenance upgrade interop kafka-tests full overload soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
@@ -221,10 +228,11 @@ for suite in "$@"; do
     maintenance) run_maintenance ;;
     upgrade) run_upgrade ;;
     interop) run_interop ;;
+    kafka-tests) run_kafka_tests ;;
     full) run_full ;;
     namespaces) run_namespaces ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, power-cuts, damage, namespaces, kills, restarts, maintenance, upgrade, interop, full, overload, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, power-cuts, damage, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, overload, soak" >&2
         exit 2
         ;;
     esac

@@ -145,7 +145,7 @@ HAVE_JAVA=
 java_client() {
     if ! have java || ! have javac || ! have mvn; then
         skip kafka-tools "java, javac and mvn are needed"
-        for name in java-client kafka-dump-log barnabasd-dump-log schemas differential sasl-with-kafka secure-clients cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka migration console-vs-tools console-security console-incidents data-dir-swap journal-and-kafka; do skip $name 'Java is needed'; done
+        for name in java-client kafka-dump-log barnabasd-dump-log schemas differential sasl-with-kafka secure-clients kafka-tests cluster-tools reassignment replication-throttle log-dir-moves kafka-joins-barnabas barnabas-joins-kafka migration console-vs-tools console-security console-incidents data-dir-swap journal-and-kafka; do skip $name 'Java is needed'; done
         return
     fi
     download_kafka_jars || { FAILED=$((FAILED + 1)); return; }
@@ -340,6 +340,7 @@ fi
 [ -z "$HAVE_JAVA" ] || try differential differential
 [ -z "$HAVE_JAVA" ] || try sasl-with-kafka "$CACHE/python/bin/python" -B -m tests.interop.differential.sasl
 [ -z "$HAVE_JAVA" ] || secure_clients
+[ -z "$HAVE_JAVA" ] || TIME_LIMIT=600 try kafka-tests python3 -B $HERE/kafka_tests/run.py --quiet -j 2 --output "$BUILD/kafka-tests" @$HERE/kafka_tests/short.txt
 cluster_tests
 [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || long_tests
 if [ "${#SKIPPED[@]}" -gt 0 ]; then

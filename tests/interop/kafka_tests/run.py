@@ -1,0 +1,355 @@
+#!/usr/bin/env python3
+"""Runs Apache Kafka's own integration tests against barnabasd processes (see ../README.md).
+
+A TEST is a suite (clients, streams), Class, Class.method or Class.method#INVOCATION, and may contain wildcards. @FILE reads arguments
+from a file. Without a TEST, both suites run. The data directories are created in $TMPDIR.
+
+Exit status: 0 if no test failed, 1 if a test failed or a node crashed, 2 if the tests could not be run.
+"""
+
+import argparse
+import collections
+import concurrent.futures
+import fnmatch
+import hashlib
+import json
+import os
+import queue
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+SUITES = ("clients", "streams")
+OPENED_PACKAGES = ("io", "lang", "nio", "nio.file", "util", "util.concurrent", "util.regex", "util.stream", "text", "time")
+JVM_OPTIONS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-XX:-PrintWarnings"]
+JAVA = ["java", "-ea", "-Xmx2g", "-Xss4m", *JVM_OPTIONS, *(f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in OPENED_PACKAGES)]
+
+# name: Class.method; unique_id: JUnit's id of the method.
+Method = collections.namedtuple("Method", "suite name unique_id")
+
+
+def give_up(message):
+    print(f"run.py: {message}", file=sys.stderr)
+    sys.exit(2)
+
+
+def matches(name, pattern):
+    """Returns whether the pattern selects this test, its method or its class."""
+    return any(fnmatch.fnmatchcase(part, pattern) for part in (name, name.partition("#")[0], name.partition(".")[0]))
+
+
+def may_match(method, pattern):
+    """Returns whether the pattern can select an invocation of the method."""
+    return pattern == method.suite or matches(method.name, pattern.partition("#")[0])
+
+
+def prepare():
+    """Downloads the jars, compiles the Java sources and lists the tests, unless that is cached. Returns the class path entries."""
+    download = subprocess.run(["bash", "-c", '. tests/interop/kafka_jars.sh && download_kafka_jars kafka_tests >&2 && echo "$CACHE"'],
+                              cwd=ROOT, stdout=subprocess.PIPE, text=True)
+    if download.returncode != 0:
+        give_up("cannot download Kafka's test jars; Maven and access to Maven Central are needed")
+    cache = Path(download.stdout.strip(), "kafka_tests")
+    jars = cache / "jars"
+
+    def compiled(part):
+        sources = sorted(path for path in (HERE / part).rglob("*") if path.is_file())
+        digest = hashlib.sha256(b"".join(path.read_bytes() for path in [HERE / "pom.xml", *sources])).hexdigest()
+        target = cache / f"{part}-{digest[:16]}"
+        if target.exists():
+            return target
+        with tempfile.TemporaryDirectory(dir=cache) as temporary:
+            classes = shutil.copytree(HERE / part, Path(temporary, part))
+            subprocess.run(["javac", *(f"-J{option}" for option in JVM_OPTIONS), "-proc:none", "-cp", f"{jars}/*", "-d", classes,
+                            *classes.glob("*.java")], check=True)
+            for suite in SUITES if part == "runner" else ():
+                with open(classes / f"{suite}.tests", "w") as out:
+                    subprocess.run([*JAVA, "-cp", f"{classes}:{jars}/*", "Worker", *jars.glob(f"kafka-{suite}-integration-tests-*.jar")],
+                                   stdout=out, check=True)
+            if not target.exists():
+                classes.rename(target)
+        return target
+
+    return compiled("adapter"), compiled("runner"), jars
+
+
+def read_exclusions(methods):
+    """Returns the reason for each pattern in exclusions.txt."""
+    reasons, reason = {}, None
+    for line in (HERE / "exclusions.txt").read_text().splitlines():
+        if line.startswith(" "):
+            reasons[line.strip()] = reason
+        elif line and not line.startswith("#"):
+            reason = line
+    for pattern in reasons:
+        if not any(may_match(method, pattern) for method in methods):
+            give_up(f"the exclusion {pattern} matches no test; remove it from exclusions.txt")
+    return reasons
+
+
+class Results:
+    """The latest result of each test, which is also appended to results.jsonl."""
+
+    def __init__(self, directory, resume):
+        self.lock = threading.Lock()
+        self.tests, self.finished, self.costs = {}, set(), collections.defaultdict(collections.Counter)
+        path = directory / "results.jsonl"
+        if resume and path.exists():
+            for line in path.read_text().splitlines():
+                self.apply(json.loads(line))
+        self.file = open(path, "a" if resume else "w", buffering=1)
+
+    def apply(self, record):
+        if "status" in record:
+            self.tests[record["name"]] = record
+        elif "forget" in record:
+            self.tests.pop(record["forget"], None)
+        else:
+            self.finished.update(record["finished"])
+            self.costs[record["class"]].update(wall=record["wall"], cpu=record["cpu"])
+
+    def add(self, **record):
+        with self.lock:
+            self.apply(record)
+            self.file.write(json.dumps(record) + "\n")
+
+    def status(self, name):
+        return self.tests.get(name, {}).get("status")
+
+
+class Worker:
+    """A JVM that runs runner/Worker.java, in a process group of its own with the nodes that it starts."""
+
+    def __init__(self, command):
+        self.temporary = tempfile.mkdtemp(prefix="barnabas-kafka-tests.")
+        self.process = subprocess.Popen([*command, f"-Djava.io.tmpdir={self.temporary}", "Worker"], cwd=self.temporary, text=True,
+                                        errors="replace", stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+
+    def send(self, *fields):
+        try:
+            print(*fields, sep="\t", file=self.process.stdin, flush=True)
+        except BrokenPipeError:
+            pass  # The next receive() reports it.
+
+    def receive(self, timeout):
+        """Returns the fields of the next message, or None if the JVM has exited or has been silent for `timeout` seconds."""
+        timer = threading.Timer(timeout, self.kill)
+        timer.start()
+        try:
+            for line in self.process.stdout:
+                if line.count("\t") == 2:
+                    return line.rstrip("\n").split("\t")
+            return None
+        finally:
+            timer.cancel()
+
+    def cpu_seconds(self):
+        """Returns the CPU time of the JVM and of the nodes that have exited."""
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+    def kill(self):
+        if self.process.returncode is None:
+            os.killpg(self.process.pid, signal.SIGKILL)
+
+    def close(self):
+        self.kill()
+        self.process.wait()
+        shutil.rmtree(self.temporary, ignore_errors=True)
+
+
+class Run:
+    def __init__(self, options, command, exclusions, results):
+        self.options, self.command, self.exclusions, self.results = options, command, exclusions, results
+        self.batches, self.batch_count, self.batches_done = queue.SimpleQueue(), 0, 0
+        self.workers, self.interrupted = set(), False
+
+    def exclusion(self, name):
+        return next((reason for pattern, reason in self.exclusions.items() if matches(name, pattern)), None)
+
+    def report(self, status, name, message="", seconds=0.0):
+        self.results.add(name=name, status=status, message=message, seconds=round(seconds, 1))
+        if status == "failed" or (status == "passed" and not self.options.quiet):
+            label = "FAILED" if status == "failed" else "ok"
+            print(f"[{self.batches_done}/{self.batch_count}] {label:6} {seconds:5.1f} s  {name}  {message[:300]}".rstrip() + "\n", end="", flush=True)
+
+    def plan(self, methods):
+        """Queues the methods in batches. The tests of a Streams class share a cluster; any other test has its own."""
+        batches = collections.defaultdict(list)
+        for method in methods:
+            reason = self.exclusion(method.name)
+            failed = any(record["status"] == "failed" and (matches(name, method.name) or matches(method.name, name))
+                         for name, record in self.results.tests.items())
+            if reason:
+                for name in [name for name in self.results.tests if matches(name, method.name)]:
+                    self.results.add(forget=name)
+                self.report("excluded", method.name, reason)
+            elif (self.options.failed and failed) or (method.name not in self.results.finished and self.options.resume) or not (
+                    self.options.failed or self.options.resume):
+                batches[method.name if method.suite == "clients" else method.name.partition(".")[0]].append(method)
+        for batch in batches.items():
+            self.batches.put(batch)
+        self.batch_count = len(batches)
+
+    def is_selected(self, suite, name, description):
+        return (any(pattern == suite or matches(name, pattern) for pattern in self.options.tests) and
+                re.search(self.options.variant, description) is not None)
+
+    def admit(self, name):
+        if self.exclusion(name):
+            self.report("excluded", name, self.exclusion(name))
+            return False
+        return self.results.status(name) != "passed" and (self.options.failed or self.results.status(name) != "failed")
+
+    def run_batch(self, worker, title, methods):
+        """Returns whether the batch ran without a failure."""
+        logs = self.options.output / title
+        shutil.rmtree(logs, ignore_errors=True)
+        logs.mkdir()
+        # A failure outside a test, such as in the class's setup, has the name of the class or method.
+        for name in {title, *(method.name for method in methods)}:
+            if self.options.failed and self.results.status(name) == "failed":
+                self.results.add(forget=name)
+        start = test_start = time.monotonic()
+        cpu_before, current, clean, complete = worker.cpu_seconds(), title, True, True
+        worker.send(logs, *(method.unique_id for method in methods))
+        while (message := worker.receive(self.options.timeout)) and message[0] != "done":
+            kind, name, text = message
+            if kind == "ask":
+                current, test_start = name, time.monotonic()
+                selected = self.is_selected(methods[0].suite, name, text)
+                complete &= selected
+                worker.send("yes" if selected and self.admit(name) else "no")
+            else:
+                self.report(kind, name if matches(name, title) else title, text, time.monotonic() - test_start)
+                clean &= kind != "failed"
+        if self.interrupted:
+            return False
+        if message is None:
+            self.report("failed", current, f"the JVM exited, or the test took more than {self.options.timeout} s")
+        elif clean and (logs / "crashed").exists():
+            self.report("failed", title, (logs / "crashed").read_text())
+        elif clean:
+            shutil.rmtree(logs)
+        self.results.add(**{"class": title.partition(".")[0]}, finished=[method.name for method in methods if message and complete],
+                         wall=round(time.monotonic() - start, 1), cpu=round(worker.cpu_seconds() - cpu_before, 1))
+        self.batches_done += 1
+        return not logs.exists()
+
+    def work(self):
+        """Runs batches until none is left. A failed test may leave threads or nodes running, so its JVM is replaced."""
+        while not self.interrupted and not self.batches.empty():
+            worker = Worker(self.command)
+            self.workers.add(worker)
+            try:
+                while not self.interrupted and self.run_batch(worker, *self.batches.get_nowait()):
+                    pass
+            except queue.Empty:
+                pass
+            finally:
+                self.workers.remove(worker)
+                worker.close()
+
+    def interrupt(self, *_):
+        self.interrupted = True
+        for worker in list(self.workers):
+            worker.kill()
+
+    def execute(self):
+        signal.signal(signal.SIGINT, self.interrupt)
+        signal.signal(signal.SIGTERM, self.interrupt)
+        with concurrent.futures.ThreadPoolExecutor(self.options.jobs) as pool:
+            for future in [pool.submit(self.work) for _ in range(min(self.options.jobs, self.batch_count))]:
+                future.result()
+
+
+def summarize(results, methods, output):
+    """Prints the counts of each suite, and writes those of each class with its wall and CPU time. Returns the total counts."""
+    suite_of = {method.name.partition(".")[0]: method.suite for method in methods}
+    counts = collections.defaultdict(collections.Counter)
+    for name, record in sorted(results.tests.items()):
+        test_class = name.partition(".")[0]
+        for group in (test_class, suite_of[test_class], "total"):
+            counts[group][record["status"]] += 1
+        if record["status"] == "failed":
+            print(f"FAILED {name}: {record['message'][:200]}")
+
+    def line(group):
+        classes = [name for name, suite in suite_of.items() if group in (name, suite)]
+        wall, cpu = (sum(results.costs[name][kind] for name in classes) for kind in ("wall", "cpu"))
+        count = counts[group]
+        return (f"{group}: {count['passed']} passed, {count['failed']} failed, {count['excluded']} excluded, "
+                f"{count['disabled']} disabled by Kafka; {wall:.0f} s in tests, {cpu:.0f} s of CPU time")
+
+    (output / "classes.txt").write_text("".join(line(name) + "\n" for name in sorted(suite_of) if name in counts))
+    print(*(line(suite) for suite in SUITES if suite in counts), sep="\n")
+    return counts["total"]
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, fromfile_prefix_chars="@")
+    parser.convert_arg_line_to_args = lambda line: [] if line.startswith("#") else line.split()
+    parser.add_argument("tests", nargs="*", metavar="TEST", default=SUITES)
+    parser.add_argument("--barnabasd", type=Path, default=os.environ.get("BARNABASD", ROOT / "build/dev/broker/barnabasd"),
+                        help="the program to test (default: $BARNABASD, or the dev build)")
+    parser.add_argument("--kafka", action="store_true", help="test the Kafka broker of the test jars instead, without exclusions")
+    parser.add_argument("--without", metavar="TEST", action="append", default=[], help="leave out a class or method; may be repeated")
+    parser.add_argument("--variant", metavar="REGEX", default="", help="run only invocations whose parameters match, such as Isolated")
+    parser.add_argument("-j", "--jobs", type=int, default=2 * len(os.sched_getaffinity(0)), help="JVMs to run at once (default: two per core)")
+    parser.add_argument("--output", type=Path, default=ROOT / "build/kafka-tests", help="directory for the results and the logs of failed tests")
+    parser.add_argument("--resume", action="store_true", help="keep the results in that directory, and run the tests that have none")
+    parser.add_argument("--failed", action="store_true", help="keep the results in that directory, and run the failed tests again")
+    parser.add_argument("--timeout", type=int, default=900, metavar="SECONDS", help="time limit of one test (default: 900)")
+    parser.add_argument("--list", action="store_true", help="print the selected methods")
+    parser.add_argument("--quiet", action="store_true", help="do not print the tests that pass")
+    options = parser.parse_args()
+    options.output, options.barnabasd = options.output.resolve(), options.barnabasd.resolve()
+    return options
+
+
+def main():
+    options = parse_options()
+    adapter, runner, jars = prepare()
+    methods = [Method(suite, *line.split("\t")) for suite in SUITES
+               for line in (runner / f"{suite}.tests").read_text().splitlines() if "\t[engine:" in line]
+    exclusions = {} if options.kafka else read_exclusions(methods)
+    for pattern in options.tests:
+        if not any(may_match(method, pattern) for method in methods):
+            give_up(f"{pattern} matches no test; --list prints the names")
+    selected = [method for method in methods if any(may_match(method, pattern) for pattern in options.tests) and
+                not any(matches(method.name, pattern) for pattern in options.without)]
+    if options.list:
+        print(*(method.name for method in selected), sep="\n")
+        return 0
+    if not options.kafka and not os.access(options.barnabasd, os.X_OK):
+        give_up(f"{options.barnabasd} is not a program; build it, or use --barnabasd")
+
+    class_path = f"{runner}:{jars}/*" if options.kafka else f"{adapter}:{runner}:{jars}/*"
+    options.output.mkdir(parents=True, exist_ok=True)
+    results = Results(options.output, options.resume or options.failed)
+    run = Run(options, [*JAVA, f"-Dbarnabasd={options.barnabasd}", "-cp", class_path], exclusions, results)
+    run.plan(selected)
+    run.execute()
+    for pattern in exclusions:
+        ran_fully = [method for method in selected if may_match(method, pattern) and method.name in results.finished]
+        if ran_fully and not any(matches(name, pattern) for name in results.tests):
+            give_up(f"the exclusion {pattern} matches no invocation; remove it from exclusions.txt")
+    total = summarize(results, methods, options.output)
+    print(f"The results and the logs of failed tests are in {options.output}")
+    if run.interrupted:
+        give_up("interrupted; --resume continues the run")
+    if not total:
+        give_up("no test was selected")
+    return 1 if total["failed"] else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
