@@ -214,15 +214,12 @@ struct transactions_config node_transactions_config(struct broker *broker)
     };
 }
 
-static struct consumer_timing consumer_timing_of(void *ctx, const char *group_id)
+static struct group_timing group_timing_of(void *ctx, enum heartbeat_protocol protocol,
+                                           const char *group_id)
 {
     const struct broker *broker = ctx;
     struct override from = {image_configs(broker->image, IMAGE_RESOURCE_GROUP, group_id)};
-    struct group_timing group =
-        group_timing_resolve(broker->settings, HEARTBEAT_PROTOCOL_CONSUMER, override_of, &from);
-    return (struct consumer_timing){.session_timeout_ms = group.session_timeout_ms,
-                                    .heartbeat_interval_ms = group.heartbeat_interval_ms,
-                                    .assignment_interval_ms = group.assignment_interval_ms};
+    return group_timing_resolve(broker->settings, protocol, override_of, &from);
 }
 
 static struct consumer_groups_config consumer_groups_config(struct broker *broker)
@@ -235,10 +232,7 @@ static struct consumer_groups_config consumer_groups_config(struct broker *broke
         .allows_downgrade = bidirectional || strcasecmp(policy, "downgrade") == 0,
         .max_size = settings_int(values, "group.consumer.max.size"),
         .regex_refresh_interval_ms =
-            settings_int(values, "group.consumer.regex.refresh.interval.ms"),
-        .inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost"),
-        .timing_of = consumer_timing_of,
-        .ctx = broker};
+            settings_int(values, "group.consumer.regex.refresh.interval.ms")};
     struct setting_list protocols = settings_list(values, "group.coordinator.rebalance.protocols");
     for (size_t i = 0; i < protocols.count; i++) {
         config.enabled |= strcmp(protocols.items[i], "consumer") == 0;
@@ -264,7 +258,10 @@ struct groups_config node_groups_config(struct broker *broker)
     config.offsets_check_interval_ms = settings_long(values, "offsets.retention.check.interval.ms");
     config.commit_timeout_ms = settings_int(values, "offsets.commit.timeout.ms");
     config.load_buffer_bytes = settings_int(values, "offsets.load.buffer.size");
+    config.inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost");
     config.consumer = consumer_groups_config(broker);
+    config.timing_of = group_timing_of;
+    config.ctx = broker;
     return config;
 }
 

@@ -5,16 +5,18 @@
 
 #include "common/base/assert.h"
 
+/* In the order of the enum. No request sees a dead group. */
+static const char *const state_names[] = {"Empty", "PreparingRebalance", "CompletingRebalance",
+                                          "Stable", NULL};
+
 static struct group_summary summarize(const struct group *base)
 {
-    static const char *const names[] = {"Empty", "PreparingRebalance", "CompletingRebalance",
-                                        "Stable", "Dead"};
     const struct classic_group *group = base->membership;
     bool empty = group->state == GROUP_EMPTY;
     ASSERT(group->state != GROUP_DEAD && (!empty || group->member_count == 0));
     bool idle = empty && group->pending_members == NULL;
     return (struct group_summary){
-        .state = names[group->state],
+        .state = state_names[group->state],
         .protocol_type = group->protocol_type != NULL ? group->protocol_type : "",
         .member_count = group->member_count,
         .empty = empty,
@@ -123,10 +125,64 @@ static void free_membership(struct group *base, int16_t error)
     mem_free(group);
 }
 
+static struct wire_bytes copy_bytes(struct arena *arena, const uint8_t *data, int32_t size)
+{
+    return (struct wire_bytes){arena_dup(arena, data, (size_t)size), size};
+}
+
+static void describe_members(const struct group *base, struct coordinator_call *call,
+                             struct describe_groups_response_group *out)
+{
+    const struct classic_group *group = base->membership;
+    bool stable = group->state == GROUP_STABLE;
+    if (stable) {
+        out->protocol_data = coordinator_call_str(call, group->protocol_name);
+    }
+    out->members.count = group->member_count;
+    out->members.items =
+        arena_array(call->arena, (size_t)group->member_count, sizeof *out->members.items);
+    int32_t i = 0;
+    LIST_FOREACH(node, &group->members) {
+        const struct member *member = CONTAINER_OF(node, struct member, node);
+        __typeof__(&out->members.items[0]) to = &out->members.items[i++];
+        to->member_id = coordinator_call_str(call, member->id);
+        to->group_instance_id = coordinator_call_str(call, member->instance_id);
+        to->client_id = coordinator_call_str(call, member->client_id);
+        to->client_host = coordinator_call_str(call, member->client_host);
+        const struct member_protocol *protocol =
+            stable ? member_protocol(member, group->protocol_name) : NULL;
+        if (protocol != NULL) {
+            to->member_metadata =
+                copy_bytes(call->arena, protocol->metadata, protocol->metadata_size);
+        }
+        to->member_assignment =
+            copy_bytes(call->arena, member->assignment, member->assignment_size);
+    }
+}
+
+/* Only the subscriptions of consumers say which offsets are in use. */
+static int16_t check_offset_delete(const struct group *base)
+{
+    struct group_summary summary = summarize(base);
+    return summary.empty || strcmp(summary.protocol_type, "consumer") == 0 ? KAFKA_NONE
+                                                                           : KAFKA_NON_EMPTY_GROUP;
+}
+
+static bool replay(const struct group_type *type, struct group_shard *shard,
+                   struct coordinator_record *record)
+{
+    (void)type;
+    return record->type != RECORD_GROUP_METADATA || classic_record_replay(shard, record);
+}
+
 const struct group_type classic_group_type = {.name = "classic",
+                                              .states = state_names,
                                               .summarize = summarize,
                                               .check_commit = check_commit,
                                               .add_tombstones = group_add_metadata_tombstone,
+                                              .replay = replay,
+                                              .describe_members = describe_members,
+                                              .check_offset_delete = check_offset_delete,
                                               .list_subscriptions = list_subscriptions,
                                               .loaded = on_loaded,
                                               .free = free_membership};

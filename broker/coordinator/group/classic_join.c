@@ -594,13 +594,15 @@ static int16_t create_group(struct group_shard *shard, const struct coordinator_
                             struct classic_group **group)
 {
     const struct join_group_request *request = call->request;
-    const struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
     struct group *pinned = group_pin(group_find(shard, request->group_id));
     int16_t error;
-    if (consumers != NULL) { /* An empty group changes its type under any migration policy. */
+    if (pinned != NULL && pinned->type->replay != NULL) {
+        bool yields = pinned->type->yields_to_classic && pinned->type->summarize(pinned).empty;
         struct coordinator_batch batch = coordinator_batch_of(&shard->base);
-        consumer_write_group_tombstones(consumers->base, &batch);
-        error = coordinator_append(&batch);
+        if (yields) { /* An empty group changes its type under any migration policy. */
+            pinned->type->add_tombstones(pinned, &batch);
+        }
+        error = yields ? coordinator_append(&batch) : KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     } else {
         error = imported_group_release(shard, request->group_id);
     }
@@ -639,7 +641,7 @@ void group_join(struct groups *service, struct coordinator_call *call)
         reject_join(call, error);
         return;
     }
-    struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    struct modern_group *consumers = consumer_group_find(shard, request->group_id);
     if (consumers != NULL && consumers->members != NULL) {
         consumer_group_classic_join(consumers, call);
         return;

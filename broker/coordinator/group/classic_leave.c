@@ -79,7 +79,7 @@ void group_leave(struct groups *service, struct coordinator_call *call)
         coordinator_call_done(call);
         return;
     }
-    struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    struct modern_group *consumers = consumer_group_find(shard, request->group_id);
     if (consumers != NULL) {
         consumer_group_classic_leave(consumers, call);
         return;

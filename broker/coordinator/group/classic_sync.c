@@ -161,7 +161,7 @@ void group_sync(struct groups *service, struct coordinator_call *call)
                                                                       : error);
         return;
     }
-    struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    struct modern_group *consumers = consumer_group_find(shard, request->group_id);
     if (consumers != NULL) {
         consumer_group_classic_sync(consumers, call);
         return;
@@ -212,7 +212,7 @@ void group_heartbeat(struct groups *service, struct coordinator_call *call)
         coordinator_call_done(call);
         return;
     }
-    struct consumer_group *consumers = consumer_group_find(shard, request->group_id);
+    struct modern_group *consumers = consumer_group_find(shard, request->group_id);
     if (consumers != NULL) {
         consumer_group_classic_heartbeat(consumers, call);
         return;

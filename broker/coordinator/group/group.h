@@ -12,16 +12,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "broker/config/group_config.h"
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/metadata/image.h"
 
 struct groups;
-
-struct consumer_timing {
-    int32_t session_timeout_ms;
-    int32_t heartbeat_interval_ms;
-    int32_t assignment_interval_ms;
-};
 
 enum { CONSUMER_ASSIGNORS_MAX = 2 };
 
@@ -32,12 +27,8 @@ struct consumer_groups_config {
     bool allows_downgrade;
     int32_t max_size;
     int32_t regex_refresh_interval_ms;
-    int32_t inline_cost_max; /* group.consumer.assignor.inline.max.cost */
     /* Static strings "uniform" or "range", followed by NULL. The first is the default. */
     const char *assignors[CONSUMER_ASSIGNORS_MAX + 1];
-    /* Returns the settings that can change at run time and for each group. */
-    struct consumer_timing (*timing_of)(void *ctx, const char *group_id);
-    void *ctx;
 };
 
 struct groups_config {
@@ -50,7 +41,12 @@ struct groups_config {
     int64_t offsets_check_interval_ms;  /* offsets.retention.check.interval.ms */
     int32_t commit_timeout_ms;          /* offsets.commit.timeout.ms */
     int32_t load_buffer_bytes;          /* offsets.load.buffer.size */
+    int32_t inline_cost_max; /* group.consumer.assignor.inline.max.cost, for all protocols */
     struct consumer_groups_config consumer;
+    /* Returns the settings that can change at run time and for each group. */
+    struct group_timing (*timing_of)(void *ctx, enum heartbeat_protocol protocol,
+                                     const char *group_id);
+    void *ctx;
 };
 
 struct groups_config groups_config_default(void);

@@ -2,7 +2,7 @@
  * the entries of a response can be from different moments. */
 #include <string.h>
 
-#include "broker/coordinator/group/classic_group.h"
+#include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -24,21 +24,25 @@ static struct wire_str trim(struct wire_str text)
     return text;
 }
 
-/* Returns the bit of a group state or type, ignoring case, or 0 if no group can have it. */
-static unsigned filter_bit(struct wire_str name)
+static bool equals_ignoring_case(struct wire_str text, const char *name)
 {
-    static const char *const names[] = {"classic",
-                                        "consumer",
-                                        "Empty",
-                                        "Stable",
-                                        "Assigning",
-                                        "Reconciling",
-                                        "PreparingRebalance",
-                                        "CompletingRebalance"};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (name.size == (int32_t)strlen(names[i]) &&
-            strncasecmp(name.data, names[i], (size_t)name.size) == 0) {
-            return 1U << i;
+    return text.size == (int32_t)strlen(name) &&
+           strncasecmp(text.data, name, (size_t)text.size) == 0;
+}
+
+/* Returns a bit for the first group type or state with this name, ignoring case, or else 0. */
+static uint64_t filter_bit(struct wire_str name)
+{
+    uint64_t bit = 1;
+    for (const struct group_type *const *type = group_types; *type != NULL; type++, bit <<= 1) {
+        if (equals_ignoring_case(name, (*type)->name)) {
+            return bit;
+        }
+        for (const char *const *state = (*type)->states; *state != NULL; state++) {
+            bit <<= 1;
+            if (equals_ignoring_case(name, *state)) {
+                return bit;
+            }
         }
     }
     return 0;
@@ -49,7 +53,7 @@ struct filter {
     const struct wire_str *entries;
     int32_t count;
     int32_t read_count;
-    unsigned bits;
+    uint64_t bits;
 };
 
 static bool read_filter_entry(struct filter *filter)
@@ -66,7 +70,7 @@ static bool filter_selects(const struct filter *filter, const char *value)
     if (filter->count <= 0) {
         return true;
     }
-    unsigned bit = filter_bit(wire_str(value));
+    uint64_t bit = filter_bit(wire_str(value));
     ASSERT(bit != 0);
     return (filter->bits & bit) != 0;
 }
@@ -139,42 +143,6 @@ void group_list(struct groups *service, struct coordinator_call *call)
     continue_listing(call);
 }
 
-static struct wire_bytes copy_bytes(struct arena *arena, const uint8_t *data, int32_t size)
-{
-    return (struct wire_bytes){arena_dup(arena, data, (size_t)size), size};
-}
-
-static void describe_members(const struct classic_group *group, struct coordinator_call *call,
-                             int32_t index)
-{
-    struct describe_groups_response *response = call->response;
-    __typeof__(&response->groups.items[0]) out = &response->groups.items[index];
-    bool stable = group->state == GROUP_STABLE;
-    if (stable) {
-        out->protocol_data = coordinator_call_str(call, group->protocol_name);
-    }
-    out->members.count = group->member_count;
-    out->members.items =
-        arena_array(call->arena, (size_t)group->member_count, sizeof *out->members.items);
-    int32_t i = 0;
-    LIST_FOREACH(node, &group->members) {
-        const struct member *member = CONTAINER_OF(node, struct member, node);
-        __typeof__(&out->members.items[0]) to = &out->members.items[i++];
-        to->member_id = coordinator_call_str(call, member->id);
-        to->group_instance_id = coordinator_call_str(call, member->instance_id);
-        to->client_id = coordinator_call_str(call, member->client_id);
-        to->client_host = coordinator_call_str(call, member->client_host);
-        const struct member_protocol *protocol =
-            stable ? member_protocol(member, group->protocol_name) : NULL;
-        if (protocol != NULL) {
-            to->member_metadata =
-                copy_bytes(call->arena, protocol->metadata, protocol->metadata_size);
-        }
-        to->member_assignment =
-            copy_bytes(call->arena, member->assignment, member->assignment_size);
-    }
-}
-
 struct wire_str group_not_found_message(struct coordinator_call *call, struct group_shard *shard,
                                         struct wire_str id, const char *type_name)
 {
@@ -219,8 +187,8 @@ static void describe_one(struct group_loop *loop, struct coordinator_call *call)
     struct group_summary summary = group->type->summarize(group);
     out->group_state = wire_str(summary.state);
     out->protocol_type = coordinator_call_str(call, summary.protocol_type);
-    if (group->type == &classic_group_type) {
-        describe_members(group->membership, call, index);
+    if (group->type->describe_members != NULL) {
+        group->type->describe_members(group, call, out);
     }
 }
 

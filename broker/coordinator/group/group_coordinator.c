@@ -5,11 +5,15 @@
 #include "broker/coordinator/group/imported_group.h"
 #include "common/base/assert.h"
 
-static struct consumer_timing default_timing(void *ctx, const char *group_id)
+const struct group_type *const group_types[] = {&classic_group_type, &consumer_protocol.type, NULL};
+
+static struct group_timing default_timing(void *ctx, enum heartbeat_protocol protocol,
+                                          const char *group_id)
 {
+    (void)protocol;
     (void)ctx;
     (void)group_id;
-    return (struct consumer_timing){
+    return (struct group_timing){
         .session_timeout_ms = 45000, .heartbeat_interval_ms = 5000, .assignment_interval_ms = 1000};
 }
 
@@ -24,14 +28,14 @@ struct groups_config groups_config_default(void)
                                   .offsets_check_interval_ms = 600000,
                                   .commit_timeout_ms = 5000,
                                   .load_buffer_bytes = 5242880,
+                                  .inline_cost_max = 5000,
                                   .consumer = {.enabled = true,
                                                .allows_upgrade = true,
                                                .allows_downgrade = true,
                                                .max_size = INT32_MAX,
                                                .regex_refresh_interval_ms = 600000,
-                                               .inline_cost_max = 5000,
-                                               .assignors = {"uniform", "range"},
-                                               .timing_of = default_timing}};
+                                               .assignors = {"uniform", "range"}},
+                                  .timing_of = default_timing};
 }
 
 static bool on_expiry(struct coordinator_timer *timer)
@@ -57,16 +61,19 @@ static bool replay(struct coordinator_shard *base, struct coordinator_record *re
     case RECORD_LEGACY_OFFSET_COMMIT:
     case RECORD_OFFSET_COMMIT:
         return offset_record_replay(group_shard_of(base), record);
-    case RECORD_GROUP_METADATA:
-        return classic_record_replay(group_shard_of(base), record);
     case RECORD_SHARE_GROUP:
     case RECORD_SHARE_MEMBER:
     case RECORD_STREAMS_GROUP:
     case RECORD_STREAMS_MEMBER:
         return imported_group_replay(group_shard_of(base), record);
     default:
-        return consumer_record_replay(group_shard_of(base), record);
+        break;
     }
+    bool is_valid = true;
+    for (const struct group_type *const *type = group_types; *type != NULL; type++) {
+        is_valid &= (*type)->replay(*type, group_shard_of(base), record);
+    }
+    return is_valid;
 }
 
 static void replay_marker(struct coordinator_shard *base, int64_t producer_id, bool committed,

@@ -138,7 +138,9 @@ struct committer {
 
 /* A membership protocol. The checks return Kafka error codes. */
 struct group_type {
-    const char *name; /* As in ListGroups. */
+    const char *name;          /* As in ListGroups. */
+    const char *const *states; /* The states that `summarize` can return, followed by NULL. */
+    bool yields_to_classic;    /* JoinGroup replaces an empty group, and keeps its offsets. */
     struct group_summary (*summarize)(const struct group *group);
     int16_t (*check_commit)(struct group *group, const struct committer *committer);
     /* Adds the tombstones that delete an empty group's membership when they are replayed. */
@@ -146,6 +148,13 @@ struct group_type {
 
     /* The remaining functions may be NULL. */
 
+    /* Applies a record, and ignores those of other types. Returns false if it is malformed. */
+    bool (*replay)(const struct group_type *type, struct group_shard *shard,
+                   struct coordinator_record *record);
+    /* Adds the members and the protocol to a DescribeGroups response. */
+    void (*describe_members)(const struct group *group, struct coordinator_call *call,
+                             struct describe_groups_response_group *out);
+    int16_t (*check_offset_delete)(const struct group *group);
     /* Runs for each partition after check_commit. An error fails the whole request. */
     int16_t (*check_commit_partition)(struct group *group, const struct committer *committer,
                                       const struct uuid *topic_id, int32_t partition);
@@ -161,6 +170,8 @@ struct group_type {
 
 /* The type of a group that only stores offsets. Clients see it as an empty classic group. */
 extern const struct group_type simple_group_type;
+/* The types that have a membership, followed by NULL. */
+extern const struct group_type *const group_types[];
 
 static inline struct group_shard *group_shard_of(struct coordinator_shard *base)
 {

@@ -1,7 +1,7 @@
 /* Only the keys of the records are decoded. They have the same layouts as a consumer group's. */
 #include "broker/coordinator/group/imported_group.h"
 
-#include "broker/coordinator/group/consumer/multiset.h"
+#include "broker/coordinator/group/modern/multiset.h"
 
 enum { TYPES_PER_KEY = 3 };
 

@@ -189,9 +189,11 @@ static int16_t delete_slice(struct offset_deletion *d, struct group_shard *shard
     struct string_set subscribed = {0};
     bool subscriptions_known = true;
     if (d->group != NULL) {
-        struct group_summary summary = d->group->type->summarize(d->group);
-        if (!summary.empty && strcmp(summary.protocol_type, "consumer") != 0) {
-            return KAFKA_NON_EMPTY_GROUP;
+        const struct group_type *type = d->group->type;
+        int16_t refusal =
+            type->check_offset_delete != NULL ? type->check_offset_delete(d->group) : KAFKA_NONE;
+        if (refusal != KAFKA_NONE) {
+            return refusal;
         }
         subscriptions_known = list_subscriptions(d->group, &subscribed);
     }

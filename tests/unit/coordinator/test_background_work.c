@@ -12,7 +12,7 @@ static int topics_authorized;
 static struct fixture *fixture_with_jobs(void)
 {
     struct groups_config config = quick_config();
-    config.consumer.inline_cost_max = 0;
+    config.inline_cost_max = 0;
     struct fixture *f = group_fixture_new(1, &config);
     struct record_list list = {0};
     put_feature(&list, "group.version", 1);

@@ -4,8 +4,8 @@
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
 
-static int16_t check_join(const struct consumer_group *group,
-                          const struct join_group_request *request, struct consumer_member **member)
+static int16_t check_join(const struct modern_group *group,
+                          const struct join_group_request *request, struct modern_member **member)
 {
     const struct consumer_groups_config *config = &group->service->config.consumer;
     bool shared = false;
@@ -17,7 +17,7 @@ static int16_t check_join(const struct consumer_group *group,
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
     }
     int16_t error =
-        consumer_member_identify(group, request->member_id, request->group_instance_id, member);
+        modern_member_identify(group, request->member_id, request->group_instance_id, member);
     if (*member == NULL && (int64_t)HASH_COUNT(group->members) >= config->max_size) {
         return KAFKA_GROUP_MAX_SIZE_REACHED;
     }
@@ -25,7 +25,7 @@ static int16_t check_join(const struct consumer_group *group,
     return request->group_instance_id.size >= 0 && request->member_id.size > 0 ? error : KAFKA_NONE;
 }
 
-static member_metadata metadata_of(const struct consumer_member *member,
+static member_metadata metadata_of(const struct modern_member *member,
                                    struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
@@ -47,15 +47,15 @@ static member_metadata metadata_of(const struct consumer_member *member,
 }
 
 /* Converts the group if a static member has replaced the last member of the consumer protocol. */
-static void downgrade_after_replacement(struct consumer_group *group, struct coordinator_call *call,
+static void downgrade_after_replacement(struct modern_group *group, struct coordinator_call *call,
                                         const char *replaced_id)
 {
     const struct join_group_request *request = call->request;
     struct join_group_response *response = call->response;
     struct group_shard *shard = group->base->shard;
-    const struct consumer_member_set no_members = {0};
+    const struct modern_member_set no_members = {0};
     consumer_group_try_downgrade(group, &no_members,
-                                 consumer_group_is_stable(group) ? NULL : replaced_id);
+                                 modern_group_is_stable(group) ? NULL : replaced_id);
     const struct classic_group *classic = classic_group_find(shard, request->group_id);
     if (classic != NULL) {
         response->generation_id = classic->generation;
@@ -63,8 +63,8 @@ static void downgrade_after_replacement(struct consumer_group *group, struct coo
     }
 }
 
-static int16_t join(struct consumer_group *group, struct coordinator_call *call,
-                    struct consumer_member *member, const char *id)
+static int16_t join(struct modern_group *group, struct coordinator_call *call,
+                    struct modern_member *member, const char *id)
 {
     const struct join_group_request *request = call->request;
     const char *replaced_id = member != NULL && strcmp(member->id, id) != 0
@@ -79,17 +79,17 @@ static int16_t join(struct consumer_group *group, struct coordinator_call *call,
     int16_t error = consumer_member_store(group->base->shard, request->group_id, call->account, id,
                                           &metadata, &member);
     if (error == KAFKA_NONE) {
-        error = consumer_group_update_target(group, call);
+        error = modern_group_update_target(group, call->client);
     }
     if (error == KAFKA_NONE) {
         bool changed;
-        error = consumer_member_reconcile(member, &owned, &changed);
+        error = modern_member_reconcile(member, &owned, &changed);
     }
     partition_set_free(&owned);
     if (error != KAFKA_NONE) {
         return error;
     }
-    consumer_member_start_rebalance_timer(member);
+    modern_member_start_rebalance_timer(member);
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
     response->member_id = wire_str(id);
@@ -107,11 +107,11 @@ static void fail_join(struct coordinator_call *call, int16_t error)
     group_fill_join_error(call, error, "");
 }
 
-void consumer_group_classic_join(struct consumer_group *group, struct coordinator_call *call)
+void consumer_group_classic_join(struct modern_group *group, struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
     struct coordinator_shard *shard = &group->base->shard->base;
-    struct consumer_member *member = NULL;
+    struct modern_member *member = NULL;
     const char *id = consumer_member_id_for(group->service, call, request->member_id);
     int16_t error = check_join(group, request, &member);
     if (error == KAFKA_NONE) {
@@ -125,29 +125,29 @@ void consumer_group_classic_join(struct consumer_group *group, struct coordinato
     coordinator_respond(call, shard, fail_join);
 }
 
-static int16_t check_member(const struct consumer_group *group, struct wire_str member_id,
+static int16_t check_member(const struct modern_group *group, struct wire_str member_id,
                             struct wire_str instance_id, int32_t generation,
-                            struct consumer_member **member)
+                            struct modern_member **member)
 {
-    int16_t error = consumer_member_identify(group, member_id, instance_id, member);
+    int16_t error = modern_member_identify(group, member_id, instance_id, member);
     if (error != KAFKA_NONE) {
         return error;
     }
-    if (!consumer_member_is_classic(*member)) {
+    if (!(*member)->profile.is_classic) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
     return generation == (*member)->current.epoch ? KAFKA_NONE : KAFKA_ILLEGAL_GENERATION;
 }
 
-static int16_t request_rejoin(struct consumer_member *member)
+static int16_t request_rejoin(struct modern_member *member)
 {
     if (member->rebalance.shard == NULL) {
-        consumer_member_start_rebalance_timer(member);
+        modern_member_start_rebalance_timer(member);
     }
     return KAFKA_REBALANCE_IN_PROGRESS;
 }
 
-static int16_t sync_member(struct consumer_member *member, struct coordinator_call *call)
+static int16_t sync_member(struct modern_member *member, struct coordinator_call *call)
 {
     const struct sync_group_request *request = call->request;
     struct sync_group_response *response = call->response;
@@ -162,7 +162,7 @@ static int16_t sync_member(struct consumer_member *member, struct coordinator_ca
         return request_rejoin(member);
     }
     coordinator_timer_cancel(&member->rebalance);
-    consumer_member_renew_session(member);
+    modern_member_renew_session(member);
     wire_defaults(&wire_sync_group_response, response);
     response->protocol_type = request->protocol_type;
     response->protocol_name = request->protocol_name;
@@ -170,10 +170,10 @@ static int16_t sync_member(struct consumer_member *member, struct coordinator_ca
     return KAFKA_NONE;
 }
 
-void consumer_group_classic_sync(struct consumer_group *group, struct coordinator_call *call)
+void consumer_group_classic_sync(struct modern_group *group, struct coordinator_call *call)
 {
     const struct sync_group_request *request = call->request;
-    struct consumer_member *member;
+    struct modern_member *member;
     int16_t error = check_member(group, request->member_id, request->group_instance_id,
                                  request->generation_id, &member);
     if (error == KAFKA_NONE) {
@@ -185,14 +185,14 @@ void consumer_group_classic_sync(struct consumer_group *group, struct coordinato
     coordinator_respond(call, &group->base->shard->base, group_fill_sync_error);
 }
 
-static int16_t heartbeat(struct consumer_member *member, struct coordinator_call *call)
+static int16_t heartbeat(struct modern_member *member, struct coordinator_call *call)
 {
-    struct consumer_group *group = member->group;
-    consumer_member_renew_session(member);
-    if (group->classic_member_count == (int32_t)HASH_COUNT(group->members)) {
+    struct modern_group *group = member->group;
+    modern_member_renew_session(member);
+    if (consumer_group_of(group)->classic_member_count == (int32_t)HASH_COUNT(group->members)) {
         /* No ConsumerGroupHeartbeat is going to compute the next assignment. */
-        int16_t error = consumer_group_check_topics(group, false);
-        error = error != KAFKA_NONE ? error : consumer_group_update_target(group, call);
+        int16_t error = modern_group_check_topics(group, false);
+        error = error != KAFKA_NONE ? error : modern_group_update_target(group, call->client);
         if (error != KAFKA_NONE) {
             return error;
         }
@@ -200,15 +200,15 @@ static int16_t heartbeat(struct consumer_member *member, struct coordinator_call
     enum reconciliation_state state = member->current.state;
     bool can_progress = member->current.epoch < group->assignment_epoch ||
                         state == MEMBER_REVOKING ||
-                        (state == MEMBER_AWAITING_RELEASE && !consumer_member_is_blocked(member));
+                        (state == MEMBER_AWAITING_RELEASE && !modern_member_is_blocked(member));
     return can_progress ? request_rejoin(member) : KAFKA_NONE;
 }
 
-void consumer_group_classic_heartbeat(struct consumer_group *group, struct coordinator_call *call)
+void consumer_group_classic_heartbeat(struct modern_group *group, struct coordinator_call *call)
 {
     const struct heartbeat_request *request = call->request;
     struct heartbeat_response *response = call->response;
-    struct consumer_member *member;
+    struct modern_member *member;
     int16_t error = check_member(group, request->member_id, request->group_instance_id,
                                  request->generation_id, &member);
     response->error_code = error != KAFKA_NONE ? error : heartbeat(member, call);
@@ -217,24 +217,24 @@ void consumer_group_classic_heartbeat(struct consumer_group *group, struct coord
 }
 
 /* An administrator can remove a member of either protocol, and a static one by its instance ID. */
-static int16_t select_leaving(const struct consumer_group *group, struct wire_str member_id,
-                              struct wire_str instance_id, struct consumer_member_set *leaving)
+static int16_t select_leaving(const struct modern_group *group, struct wire_str member_id,
+                              struct wire_str instance_id, struct modern_member_set *leaving)
 {
-    struct consumer_member *member;
-    int16_t error = consumer_member_identify(group, member_id, instance_id, &member);
+    struct modern_member *member;
+    int16_t error = modern_member_identify(group, member_id, instance_id, &member);
     if (member == NULL || (error != KAFKA_NONE && member_id.size > 0)) {
         return error;
     }
-    consumer_member_set_add(leaving, member);
+    modern_member_set_add(leaving, member);
     return KAFKA_NONE;
 }
 
-void consumer_group_classic_leave(struct consumer_group *group, struct coordinator_call *call)
+void consumer_group_classic_leave(struct modern_group *group, struct coordinator_call *call)
 {
     const struct leave_group_request *request = call->request;
     struct leave_group_response *response = call->response;
     struct coordinator_shard *shard = &group->base->shard->base;
-    struct consumer_member_set leaving = {0};
+    struct modern_member_set leaving = {0};
     if (call->api_version <= 2) {
         response->error_code = select_leaving(group, request->member_id, WIRE_STR_NULL, &leaving);
     }
@@ -247,9 +247,9 @@ void consumer_group_classic_leave(struct consumer_group *group, struct coordinat
     }
     if (response->error_code == KAFKA_NONE) {
         response->error_code =
-            consumer_group_remove_members(group, &leaving, "was named in a LeaveGroup request");
+            modern_group_remove_members(group, &leaving, "was named in a LeaveGroup request");
     }
-    consumer_member_set_free(&leaving);
+    modern_member_set_free(&leaving);
     coordinator_call_await(call, shard, &response->error_code);
     coordinator_call_done(call);
 }

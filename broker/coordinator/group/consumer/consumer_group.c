@@ -1,57 +1,11 @@
-/* The consumer group type: lookups, its state, and the rules that it sets for committed offsets. */
-#include "broker/coordinator/group/consumer/consumer_group.h"
+/* The consumer group type: its table of functions, and the rules that it sets for committed
+ * offsets. */
+#include "broker/coordinator/group/consumer/migration.h"
+#include "common/base/assert.h"
 
-struct consumer_group *consumer_group_find(struct group_shard *shard, struct wire_str id)
+struct modern_group *consumer_group_find(struct group_shard *shard, struct wire_str id)
 {
-    struct group *base = group_find(shard, id);
-    return base != NULL && base->type == &consumer_group_type ? base->membership : NULL;
-}
-
-struct consumer_member *consumer_member_find(const struct consumer_group *group, struct wire_str id)
-{
-    struct consumer_member *member = NULL;
-    if (group != NULL && id.size > 0) {
-        HASH_FIND(hh, group->members, id.data, (unsigned)id.size, member);
-    }
-    return member;
-}
-
-struct consumer_member *consumer_member_find_static(const struct consumer_group *group,
-                                                    struct wire_str instance_id)
-{
-    struct consumer_member *member = NULL;
-    if (group != NULL && instance_id.size >= 0) {
-        HASH_FIND(hh_instance, group->static_members, instance_id.data, (unsigned)instance_id.size,
-                  member);
-    }
-    return member;
-}
-
-int16_t consumer_member_identify(const struct consumer_group *group, struct wire_str member_id,
-                                 struct wire_str instance_id, struct consumer_member **member)
-{
-    *member = instance_id.size >= 0 ? consumer_member_find_static(group, instance_id)
-                                    : consumer_member_find(group, member_id);
-    if (*member == NULL) {
-        return KAFKA_UNKNOWN_MEMBER_ID;
-    }
-    return wire_str_is(member_id, (*member)->id) ? KAFKA_NONE : KAFKA_FENCED_INSTANCE_ID;
-}
-
-bool consumer_group_is_stable(const struct consumer_group *group)
-{
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        if (m->current.state != MEMBER_STABLE || m->current.epoch != group->epoch) {
-            return false;
-        }
-    }
-    return true;
-}
-
-struct consumer_timing consumer_group_timing(const struct consumer_group *group)
-{
-    const struct consumer_groups_config *config = &group->service->config.consumer;
-    return config->timing_of(config->ctx, group->base->id);
+    return modern_group_find(&consumer_protocol, shard, id);
 }
 
 const char *consumer_protocol_disabled_reason(const struct groups *service)
@@ -67,28 +21,15 @@ const char *consumer_protocol_disabled_reason(const struct groups *service)
     return NULL;
 }
 
-static struct group_summary summarize(const struct group *base)
+static int16_t wrong_epoch_error(const struct modern_member *member)
 {
-    const struct consumer_group *group = base->membership;
-    const char *state = group->members == NULL                   ? "Empty"
-                        : group->epoch > group->assignment_epoch ? "Assigning"
-                        : consumer_group_is_stable(group)        ? "Stable"
-                                                                 : "Reconciling";
-    return (struct group_summary){.state = state,
-                                  .protocol_type = "consumer",
-                                  .member_count = (int32_t)HASH_COUNT(group->members),
-                                  .empty = group->members == NULL};
-}
-
-static int16_t wrong_epoch_error(const struct consumer_member *member)
-{
-    return consumer_member_is_classic(member) ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
+    return member->profile.is_classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
 }
 
 static int16_t check_commit(struct group *base, const struct committer *committer)
 {
-    const struct consumer_group *group = base->membership;
-    const struct consumer_member *member = consumer_member_find(group, committer->member_id);
+    const struct modern_group *group = base->membership;
+    const struct modern_member *member = modern_member_find(group, committer->member_id);
     if (member == NULL) {
         /* Admin clients and transactional producers older than KIP-447 do not name a member. */
         bool is_admin = committer->generation < 0 && group->members == NULL;
@@ -96,8 +37,7 @@ static int16_t check_commit(struct group *base, const struct committer *committe
                                committer->member_id.size <= 0 && committer->instance_id.size < 0;
         return is_admin || is_old_producer ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
     }
-    if (!committer->transactional && committer->api_version < 9 &&
-        !consumer_member_is_classic(member)) {
+    if (!committer->transactional && committer->api_version < 9 && !member->profile.is_classic) {
         return KAFKA_UNSUPPORTED_VERSION;
     }
     return committer->generation > member->current.epoch ? wrong_epoch_error(member) : KAFKA_NONE;
@@ -108,53 +48,115 @@ static int16_t check_commit(struct group *base, const struct committer *committe
 static int16_t check_commit_partition(struct group *base, const struct committer *committer,
                                       const struct uuid *topic_id, int32_t partition)
 {
-    const struct consumer_member *member =
-        consumer_member_find(base->membership, committer->member_id);
+    const struct modern_member *member = modern_member_find(base->membership, committer->member_id);
     if (member == NULL || committer->generation == member->current.epoch) {
         return KAFKA_NONE;
     }
     struct partition_id id = {*topic_id, partition};
-    const struct partition_entry *entry = partition_set_find(&member->current.assigned, id);
-    entry = entry != NULL ? entry : partition_set_find(&member->current.revoking, id);
-    bool held_since = entry != NULL && entry->epoch <= committer->generation;
-    return held_since ? KAFKA_NONE : wrong_epoch_error(member);
+    return modern_member_has_held(member, id, committer->generation) ? KAFKA_NONE
+                                                                     : wrong_epoch_error(member);
 }
 
 static int16_t check_fetch(struct group *base, struct wire_str member_id, int32_t member_epoch)
 {
-    const struct consumer_member *member = consumer_member_find(base->membership, member_id);
+    const struct modern_member *member = modern_member_find(base->membership, member_id);
     if (member == NULL) {
         return member_id.size < 0 && member_epoch < 0 ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
     }
     return member_epoch == member->current.epoch ? KAFKA_NONE : wrong_epoch_error(member);
 }
 
-static bool list_subscriptions(const struct group *base, struct string_set *topics)
+static struct modern_settings settings(const struct modern_group *group)
 {
-    const struct consumer_group *group = base->membership;
-    for (const struct multiset *topic = group->topics; topic != NULL; topic = topic->hh.next) {
-        string_set_add(topics, wire_str(topic->key));
-    }
-    return true;
+    return modern_group_settings(group, HEARTBEAT_PROTOCOL_CONSUMER,
+                                 group->service->config.consumer.max_size);
 }
 
-static void start_timers(struct group *base)
+static void free_group(struct modern_group *base, int16_t error)
 {
-    struct consumer_group *group = base->membership;
-    for (struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        consumer_member_renew_session(m);
-        if (m->current.revoking.count > 0) {
-            consumer_member_start_rebalance_timer(m);
-        }
+    struct consumer_group *group = consumer_group_of(base);
+    (void)error; /* A consumer group delays no requests. */
+    while (group->regexes != NULL) {
+        consumer_apply_regex(base, group->regexes->pattern, NULL, NULL);
     }
+    ASSERT(group->patterns == NULL && group->assignors == NULL);
+    ASSERT(group->classic_member_count == 0 && group->protocols == NULL);
 }
 
-const struct group_type consumer_group_type = {.name = "consumer",
-                                               .summarize = summarize,
-                                               .check_commit = check_commit,
-                                               .add_tombstones = consumer_write_group_tombstones,
-                                               .check_commit_partition = check_commit_partition,
-                                               .check_fetch = check_fetch,
-                                               .list_subscriptions = list_subscriptions,
-                                               .loaded = start_timers,
-                                               .free = consumer_group_free};
+static struct name_list matched_topics(const struct modern_member *member)
+{
+    const struct resolved_regex *regex =
+        consumer_regex_find(member->group, consumer_metadata(member)->subscribed_topic_regex);
+    return regex != NULL ? regex->topics : (struct name_list){0};
+}
+
+static void index_partition(struct modern_member *member, struct partition_id id, int delta)
+{
+    multiset_adjust(&member->group->held, &id, sizeof id, delta);
+}
+
+static bool is_held_by_other(const struct modern_member *member, struct partition_id id)
+{
+    return multiset_count(member->group->held, &id, sizeof id) > 0 &&
+           partition_set_find(&member->current.assigned, id) == NULL &&
+           partition_set_find(&member->current.revoking, id) == NULL;
+}
+
+static const member_metadata blank_metadata = {.instance_id.size = -1,
+                                               .rack_id.size = -1,
+                                               .subscribed_topic_regex = {"", 0},
+                                               .server_assignor.size = -1};
+
+const struct modern_protocol consumer_protocol = {
+    .type = {.name = "consumer",
+             .states = (const char *const[]){"Empty", "Assigning", "Reconciling", "Stable", NULL},
+             .yields_to_classic = true,
+             .summarize = modern_group_summarize,
+             .check_commit = check_commit,
+             .add_tombstones = modern_group_add_tombstones,
+             .replay = modern_record_replay,
+             .check_commit_partition = check_commit_partition,
+             .check_fetch = check_fetch,
+             .list_subscriptions = modern_group_list_subscriptions,
+             .loaded = modern_group_start_timers,
+             .free = modern_group_free},
+    .group_size = sizeof(struct consumer_group),
+    .member_size = sizeof(struct modern_member),
+    .settings = settings,
+
+    .epoch_record = {RECORD_CONSUMER_GROUP, &wire_consumer_group_metadata_value},
+    .member_record = {RECORD_CONSUMER_MEMBER, &wire_consumer_group_member_metadata_value},
+    .target_record = {RECORD_CONSUMER_TARGET, &wire_consumer_group_target_assignment_member_value},
+    .current_record = {RECORD_CONSUMER_CURRENT,
+                       &wire_consumer_group_current_member_assignment_value},
+    .own_record = {RECORD_CONSUMER_REGEX, &wire_consumer_group_regular_expression_value},
+    .assignment_epoch_record = RECORD_CONSUMER_ASSIGNMENT_EPOCH,
+    .own_record_is_named = true,
+    .epoch_value = consumer_epoch_value,
+    .target_value = modern_partitions_value,
+    .current_value = consumer_current_value,
+    .read_epoch = consumer_read_epoch,
+    .read_target = modern_read_partitions,
+    .read_current = consumer_read_current,
+    .apply_own_record = consumer_apply_regex,
+    .write_own_tombstones = consumer_write_own_tombstones,
+    .free_group = free_group,
+
+    .blank_metadata = &blank_metadata,
+    .profile_of = consumer_profile_of,
+    .normalize_metadata = consumer_normalize_metadata,
+    .metadata_size = consumer_metadata_size,
+    .index_member = consumer_index_member,
+    .write_removal = consumer_write_removal,
+    .convert_on_removal = consumer_group_try_downgrade,
+
+    .matched_topics = matched_topics,
+    .prepare_plan = consumer_prepare_plan,
+    .compute_plan = consumer_compute_plan,
+
+    .may_hold = modern_member_subscribes_to,
+    .is_unreleased = is_held_by_other,
+    .index_partition = index_partition,
+    .index_entries = 1,
+    .index_key_size = sizeof(struct partition_id),
+};

@@ -71,7 +71,7 @@ bool embedded_assignment_decode(const struct groups *service, struct wire_bytes 
     return true;
 }
 
-struct wire_bytes embedded_assignment_encode(const struct consumer_member *member,
+struct wire_bytes embedded_assignment_encode(const struct modern_member *member,
                                              struct arena *arena)
 {
     struct consumer_protocol_assignment value = {.user_data.size = -1};
@@ -89,7 +89,7 @@ struct wire_bytes embedded_assignment_encode(const struct consumer_member *membe
         }
     }
     struct wire_bytes subscription =
-        member->metadata.classic_member_metadata->supported_protocols.items[0].metadata;
+        consumer_metadata(member)->classic_member_metadata->supported_protocols.items[0].metadata;
     struct wire_in in = wire_in_of(subscription.data, (size_t)subscription.size);
     int16_t version = read_version(&wire_consumer_protocol_assignment, &in);
     version = version > 0 ? version : 0;
@@ -103,10 +103,10 @@ struct wire_bytes embedded_assignment_encode(const struct consumer_member *membe
     return bytes;
 }
 
-const struct wire_bytes *embedded_subscription_for(const struct consumer_member *member,
+const struct wire_bytes *embedded_subscription_for(const struct modern_member *member,
                                                    struct wire_str protocol)
 {
-    const classic_metadata *classic = member->metadata.classic_member_metadata;
+    const classic_metadata *classic = consumer_metadata(member)->classic_member_metadata;
     for (int32_t i = 0; i < classic->supported_protocols.count; i++) {
         if (wire_str_equal(classic->supported_protocols.items[i].name, protocol)) {
             return &classic->supported_protocols.items[i].metadata;
@@ -115,8 +115,8 @@ const struct wire_bytes *embedded_subscription_for(const struct consumer_member 
     return NULL;
 }
 
-bool embedded_protocol_is_shared(const struct consumer_group *group, struct wire_str protocol)
+bool embedded_protocol_is_shared(const struct modern_group *group, struct wire_str protocol)
 {
-    return multiset_count(group->protocols, protocol.data, (size_t)protocol.size) ==
-           group->classic_member_count;
+    return multiset_count(consumer_group_of(group)->protocols, protocol.data,
+                          (size_t)protocol.size) == consumer_group_of(group)->classic_member_count;
 }

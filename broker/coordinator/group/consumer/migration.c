@@ -77,7 +77,7 @@ static void reserve_reported(struct upgrade *u, struct converted_member *member)
 /* Returns the memory of a converted member, with the topics that no earlier member has. */
 static int64_t converted_bytes(struct upgrade *u, const struct converted_member *member)
 {
-    int64_t bytes = consumer_member_bytes(member->id, &member->metadata);
+    int64_t bytes = modern_member_bytes(&consumer_protocol, member->id, &member->metadata);
     for (int32_t i = 0; i < member->metadata.subscribed_topic_names.count; i++) {
         struct wire_str name = member->metadata.subscribed_topic_names.items[i];
         if (multiset_adjust(&u->topics, name.data, (size_t)name.size, 1)) {
@@ -88,7 +88,7 @@ static int64_t converted_bytes(struct upgrade *u, const struct converted_member 
 }
 
 /* Adds the memory of the converted group to *bytes. */
-static bool write_converted(const struct classic_group *group, struct consumer_batch *batch,
+static bool write_converted(const struct classic_group *group, struct modern_batch *batch,
                             int64_t *bytes)
 {
     struct upgrade u = {.group = group};
@@ -99,21 +99,20 @@ static bool write_converted(const struct classic_group *group, struct consumer_b
     }
     /* Unless the caller replaces it, the hash of 0 leads to a new assignment. */
     int32_t epoch = group->generation > EPOCH_INITIAL ? group->generation : EPOCH_INITIAL;
-    consumer_write_epoch(batch, epoch, 0);
-    consumer_write_assignment_epoch(batch, epoch, 0);
+    modern_write_epoch(batch, epoch, 0);
+    modern_write_assignment_epoch(batch, epoch, 0);
     for (int32_t i = 0; i < u.count; i++) {
         struct converted_member *member = &u.members[i];
         if (valid) {
             reserve_reported(&u, member);
             *bytes += converted_bytes(&u, member);
-            consumer_write_metadata(batch, member->id, &member->metadata);
-            consumer_write_target(batch, member->id, &member->current.assigned);
-            consumer_write_current(batch, member->id, &member->current);
+            modern_write_member(batch, member->id, &member->metadata, &member->current.assigned,
+                                &member->current);
         }
         current_assignment_free(&member->current);
         partition_set_free(&member->reported);
     }
-    *bytes += consumer_partitions_bytes(HASH_COUNT(u.held));
+    *bytes += modern_partitions_bytes(&consumer_protocol, HASH_COUNT(u.held));
     multiset_free(&u.held);
     multiset_free(&u.topics);
     arena_free(&u.arena);
@@ -121,7 +120,7 @@ static bool write_converted(const struct classic_group *group, struct consumer_b
 }
 
 /* Returns NULL, or the reason why the group cannot be converted. */
-static const char *write_upgrade(const struct classic_group *group, struct consumer_batch *batch,
+static const char *write_upgrade(const struct classic_group *group, struct modern_batch *batch,
                                  int64_t *bytes)
 {
     const struct consumer_groups_config *config = &group->shard->service->config.consumer;
@@ -165,10 +164,15 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
             *message = "the group is a share group; delete it, or use another group.id";
             return KAFKA_GROUP_ID_NOT_FOUND;
         }
+        const struct group *other = group_find(shard, group_id);
+        if (error == KAFKA_NONE && other != NULL && other->type != &simple_group_type) {
+            *message = "the group uses another protocol; delete it, or use another group.id";
+            return KAFKA_GROUP_ID_NOT_FOUND;
+        }
         return error;
     }
     bool was_stable = has_complete_assignment(classic);
-    struct consumer_batch batch = {coordinator_batch_of(&shard->base), group_id};
+    struct modern_batch batch = modern_batch_for(&consumer_protocol, shard, group_id, NULL);
     group_add_metadata_tombstone(classic->base, &batch.records);
     int64_t bytes = -classic->member_bytes;
     *message = classic->member_count > 0 ? write_upgrade(classic, &batch, &bytes) : NULL;
@@ -178,23 +182,23 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
         return *message != NULL ? KAFKA_GROUP_ID_NOT_FOUND : GROUP_NO_MEMORY_FOR_MEMBER;
     }
     batch.records.account = classic->base->membership_charge.owned.account;
-    int16_t error = consumer_append(&batch);
-    struct consumer_group *group = consumer_group_find(shard, group_id);
+    int16_t error = modern_append(&batch);
+    struct modern_group *group = consumer_group_find(shard, group_id);
     if (group == NULL) {
         return error;
     }
     logger_info(env_logger(shard->service->env),
                 "group %s: upgraded to the consumer protocol at epoch %d", group->base->id,
                 group->epoch);
-    consumer_group_type.loaded(group->base);
+    modern_group_start_timers(group->base);
     /* A stable group's assignment is complete, so a static member can take its place unnoticed. */
-    return was_stable ? consumer_group_check_topics(group, true) : KAFKA_NONE;
+    return was_stable ? modern_group_check_topics(group, true) : KAFKA_NONE;
 }
 
 /* Returns the first assignor of `leader` that all classic members support, or a null string. */
-static struct wire_str choose_protocol(const struct consumer_member *leader)
+static struct wire_str choose_protocol(const struct modern_member *leader)
 {
-    const classic_metadata *classic = leader->metadata.classic_member_metadata;
+    const classic_metadata *classic = consumer_metadata(leader)->classic_member_metadata;
     for (int32_t i = 0; i < classic->supported_protocols.count; i++) {
         if (embedded_protocol_is_shared(leader->group,
                                         classic->supported_protocols.items[i].name)) {
@@ -205,13 +209,14 @@ static struct wire_str choose_protocol(const struct consumer_member *leader)
 }
 
 /* Returns false if the remaining members cannot form a classic group. */
-static bool fill_classic_members(const struct consumer_group *group,
-                                 const struct consumer_member_set *leaving, struct arena *arena,
+static bool fill_classic_members(const struct modern_group *group,
+                                 const struct modern_member_set *leaving, struct arena *arena,
                                  struct group_metadata_value *value)
 {
-    int64_t non_classic = (int64_t)HASH_COUNT(group->members) - group->classic_member_count;
+    int64_t non_classic =
+        (int64_t)HASH_COUNT(group->members) - consumer_group_of(group)->classic_member_count;
     for (size_t i = 0; i < leaving->count; i++) {
-        non_classic -= !consumer_member_is_classic(leaving->members[i]);
+        non_classic -= !leaving->members[i]->profile.is_classic;
     }
     if (non_classic > 0 ||
         (int64_t)(HASH_COUNT(group->members) - leaving->count) > group->service->config.max_size) {
@@ -219,7 +224,7 @@ static bool fill_classic_members(const struct consumer_group *group,
     }
     value->members.items =
         arena_array(arena, HASH_COUNT(group->members) + 1, sizeof *value->members.items);
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+    for (const struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
         if (string_set_contains(&leaving->ids, wire_str(m->id))) {
             continue;
         }
@@ -232,11 +237,11 @@ static bool fill_classic_members(const struct consumer_group *group,
         }
         value->members.items[value->members.count++] = (struct group_metadata_value_member){
             .member_id = wire_str(m->id),
-            .group_instance_id = m->metadata.instance_id,
-            .client_id = m->metadata.client_id,
-            .client_host = m->metadata.client_host,
-            .rebalance_timeout = m->metadata.rebalance_timeout_ms,
-            .session_timeout = m->metadata.classic_member_metadata->session_timeout_ms,
+            .group_instance_id = consumer_metadata(m)->instance_id,
+            .client_id = consumer_metadata(m)->client_id,
+            .client_host = consumer_metadata(m)->client_host,
+            .rebalance_timeout = consumer_metadata(m)->rebalance_timeout_ms,
+            .session_timeout = consumer_metadata(m)->classic_member_metadata->session_timeout_ms,
             .subscription = *embedded_subscription_for(m, value->protocol),
             .assignment = embedded_assignment_encode(m, arena)};
     }
@@ -271,9 +276,8 @@ static void start_classic_group(struct classic_group *group, const char *departe
     }
 }
 
-bool consumer_group_try_downgrade(struct consumer_group *group,
-                                  const struct consumer_member_set *leaving,
-                                  const char *departed_id)
+bool consumer_group_try_downgrade(struct modern_group *group,
+                                  const struct modern_member_set *leaving, const char *departed_id)
 {
     struct group_shard *shard = group->base->shard;
     struct arena arena = {0};
@@ -285,14 +289,14 @@ bool consumer_group_try_downgrade(struct consumer_group *group,
     if (shard->service->config.consumer.allows_downgrade &&
         fill_classic_members(group, leaving, &arena, &value)) {
         struct wire_str id = wire_str(arena_strdup(&arena, group->base->id));
-        struct consumer_batch batch = consumer_batch_of(group);
+        struct modern_batch batch = modern_batch_of(group);
         if (departed_id != NULL) {
             add_departed_member(&value, departed_id);
         }
-        consumer_write_group_tombstones(group->base, &batch.records);
+        modern_group_add_tombstones(group->base, &batch.records);
         classic_record_add(&batch.records, id, &value);
         struct group *pinned = group_pin(group->base);
-        converted = consumer_append(&batch) == KAFKA_NONE;
+        converted = modern_append(&batch) == KAFKA_NONE;
         group_unpin(pinned);
         struct classic_group *classic = classic_group_find(shard, id);
         if (classic != NULL) {

@@ -1,89 +1,19 @@
-/* Writes the records of consumer groups in Kafka's formats. Kafka refuses to load tombstones that
- * are out of order: a member's assignments must be deleted before the member, and the members and
- * the assignment epoch before the group. */
+/* The records whose values are particular to consumer groups. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
 
-enum { WARNING_INTERVAL_MS = 10000 };
-
-struct consumer_batch consumer_batch_of(const struct consumer_group *group)
-{
-    struct consumer_batch batch = {coordinator_batch_of(&group->base->shard->base),
-                                   wire_str(group->base->id)};
-    /* A downgrade can delete and recreate the group, which keeps its owner. */
-    batch.records.account = group->base->membership_charge.owned.account;
-    return batch;
-}
-
-int16_t consumer_append(struct consumer_batch *batch)
-{
-    struct groups *service = group_shard_of(batch->records.shard)->service;
-    int16_t error = coordinator_append(&batch->records);
-    if (error != KAFKA_MESSAGE_TOO_LARGE) {
-        return error;
-    }
-    if (logger_limit_is_first(&service->size_warnings, env_now_ms(service->env),
-                              WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(service->env),
-                    "group %.*s: a subscription or assignment is too large to store; raise "
-                    "max.message.bytes of __consumer_offsets",
-                    batch->group_id.size, batch->group_id.data);
-    }
-    return KAFKA_UNKNOWN_SERVER_ERROR;
-}
-
-/* The records have only two key layouts: the group ID alone, or followed by another string. */
-static void add_group_record(struct consumer_batch *batch, int16_t type,
-                             const struct wire_message *schema, const void *value)
-{
-    struct consumer_group_metadata_key key = {batch->group_id};
-    coordinator_batch_add(&batch->records, type, &wire_consumer_group_metadata_key, &key, schema, 0,
-                          value);
-}
-
-static void add_named_record(struct consumer_batch *batch, int16_t type, struct wire_str name,
-                             const struct wire_message *schema, const void *value)
-{
-    struct consumer_group_member_metadata_key key = {batch->group_id, name};
-    coordinator_batch_add(&batch->records, type, &wire_consumer_group_member_metadata_key, &key,
-                          schema, 0, value);
-}
-
-void consumer_write_epoch(struct consumer_batch *batch, int32_t epoch, int64_t metadata_hash)
+const void *consumer_epoch_value(const struct modern_group *group, int32_t epoch,
+                                 int64_t metadata_hash, struct arena *arena)
 {
     struct consumer_group_metadata_value value = {epoch, metadata_hash};
-    add_group_record(batch, RECORD_CONSUMER_GROUP, &wire_consumer_group_metadata_value, &value);
+    (void)group;
+    return arena_dup(arena, &value, sizeof value);
 }
 
-void consumer_write_assignment_epoch(struct consumer_batch *batch, int32_t epoch,
-                                     int64_t timestamp_ms)
+void consumer_read_epoch(struct modern_group *group, const void *value)
 {
-    struct consumer_group_target_assignment_metadata_value value = {epoch, timestamp_ms};
-    add_group_record(batch, RECORD_CONSUMER_ASSIGNMENT_EPOCH,
-                     &wire_consumer_group_target_assignment_metadata_value, &value);
-}
-
-void consumer_write_metadata(struct consumer_batch *batch, const char *member_id,
-                             const member_metadata *metadata)
-{
-    add_named_record(batch, RECORD_CONSUMER_MEMBER, wire_str(member_id),
-                     &wire_consumer_group_member_metadata_value, metadata);
-}
-
-void consumer_write_target(struct consumer_batch *batch, const char *member_id,
-                           const struct partition_set *target)
-{
-    struct arena arena = {0};
-    struct consumer_group_target_assignment_member_value value;
-    PARTITION_SET_WRITE(target, &arena, value.topic_partitions);
-    consumer_write_target_value(batch, member_id, &value);
-    arena_free(&arena);
-}
-
-void consumer_write_target_value(struct consumer_batch *batch, const char *member_id,
-                                 const struct consumer_group_target_assignment_member_value *value)
-{
-    add_named_record(batch, RECORD_CONSUMER_TARGET, wire_str(member_id),
-                     &wire_consumer_group_target_assignment_member_value, value);
+    const struct consumer_group_metadata_value *record = value;
+    group->epoch = record->epoch;
+    group->metadata_hash = record->metadata_hash;
 }
 
 static int32_t
@@ -102,49 +32,115 @@ write_with_epochs(const struct partition_set *set, struct arena *arena,
     return count;
 }
 
-void consumer_write_current(struct consumer_batch *batch, const char *member_id,
-                            const struct current_assignment *current)
+const void *consumer_current_value(const struct modern_group *group,
+                                   const struct current_assignment *current, struct arena *arena)
 {
-    struct arena arena = {0};
     struct consumer_group_current_member_assignment_value value = {.member_epoch = current->epoch,
                                                                    .previous_member_epoch =
                                                                        current->previous_epoch,
                                                                    .state = (int8_t)current->state};
+    (void)group;
     value.assigned_partitions.count =
-        write_with_epochs(&current->assigned, &arena, &value.assigned_partitions.items);
+        write_with_epochs(&current->assigned, arena, &value.assigned_partitions.items);
     value.partitions_pending_revocation.count =
-        write_with_epochs(&current->revoking, &arena, &value.partitions_pending_revocation.items);
-    add_named_record(batch, RECORD_CONSUMER_CURRENT, wire_str(member_id),
-                     &wire_consumer_group_current_member_assignment_value, &value);
-    arena_free(&arena);
+        write_with_epochs(&current->revoking, arena, &value.partitions_pending_revocation.items);
+    return arena_dup(arena, &value, sizeof value);
 }
 
-void consumer_write_regex(struct consumer_batch *batch, struct wire_str pattern,
-                          const struct consumer_group_regular_expression_value *value)
+/* Records from before Kafka 4.3 have no assignment epochs, so the member epoch stands in. */
+static struct partition_set
+read_with_epochs(const struct consumer_group_current_member_assignment_value_topic *topics,
+                 int32_t count, int32_t member_epoch)
 {
-    add_named_record(batch, RECORD_CONSUMER_REGEX, pattern,
-                     &wire_consumer_group_regular_expression_value, value);
-}
-
-void consumer_write_member_tombstones(struct consumer_batch *batch, const char *member_id)
-{
-    add_named_record(batch, RECORD_CONSUMER_CURRENT, wire_str(member_id), NULL, NULL);
-    add_named_record(batch, RECORD_CONSUMER_TARGET, wire_str(member_id), NULL, NULL);
-    add_named_record(batch, RECORD_CONSUMER_MEMBER, wire_str(member_id), NULL, NULL);
-}
-
-void consumer_write_group_tombstones(const struct group *base, struct coordinator_batch *records)
-{
-    const struct consumer_group *group = base->membership;
-    struct consumer_batch batch = {*records, wire_str(base->id)};
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
-        consumer_write_member_tombstones(&batch, m->id);
+    struct partition_set set = {0};
+    int32_t default_epoch = member_epoch > 0 ? member_epoch : 0;
+    for (int32_t i = 0; i < count; i++) {
+        bool has_epochs = topics[i].assignment_epochs.count == topics[i].partitions.count;
+        for (int32_t j = 0; j < topics[i].partitions.count; j++) {
+            struct partition_id id = {topics[i].topic_id, topics[i].partitions.items[j]};
+            partition_set_add(&set, id,
+                              has_epochs ? topics[i].assignment_epochs.items[j] : default_epoch);
+        }
     }
-    for (const struct resolved_regex *r = group->regexes; r != NULL; r = r->hh.next) {
-        consumer_write_regex(&batch, r->pattern, NULL);
+    partition_set_sort(&set);
+    return set;
+}
+
+struct current_assignment consumer_read_current(struct modern_group *group, const void *value)
+{
+    const struct consumer_group_current_member_assignment_value *record = value;
+    (void)group;
+    return (struct current_assignment){
+        .epoch = record->member_epoch,
+        .previous_epoch = record->previous_member_epoch,
+        .state = (enum reconciliation_state)record->state,
+        .assigned = read_with_epochs(record->assigned_partitions.items,
+                                     record->assigned_partitions.count, record->member_epoch),
+        .revoking =
+            read_with_epochs(record->partitions_pending_revocation.items,
+                             record->partitions_pending_revocation.count, record->member_epoch)};
+}
+
+struct resolved_regex *consumer_regex_find(const struct modern_group *group,
+                                           struct wire_str pattern)
+{
+    struct resolved_regex *regex = NULL;
+    if (group != NULL && pattern.size > 0) {
+        HASH_FIND(hh, consumer_group_of(group)->regexes, pattern.data, (unsigned)pattern.size,
+                  regex);
     }
-    add_group_record(&batch, RECORD_CONSUMER_ASSIGNMENT_EPOCH, NULL, NULL);
-    add_group_record(&batch, RECORD_CONSUMER_PARTITION_METADATA, NULL, NULL);
-    add_group_record(&batch, RECORD_CONSUMER_GROUP, NULL, NULL);
-    *records = batch.records;
+    return regex;
+}
+
+int64_t consumer_regex_bytes(struct wire_str pattern, struct name_list topics)
+{
+    struct metadata_size size = modern_names_size(topics);
+    size.array_bytes += pattern.size;
+    return coordinator_item_bytes(sizeof(struct resolved_regex)) + modern_arena_bytes(size);
+}
+
+static void index_regex(struct modern_group *group, const struct resolved_regex *regex, int delta)
+{
+    modern_index_topics(group, regex->topics, delta);
+    group->stored_bytes += delta * consumer_regex_bytes(regex->pattern, regex->topics);
+}
+
+void consumer_apply_regex(struct modern_group *group, struct wire_str pattern, void *value,
+                          struct arena *arena)
+{
+    struct consumer_group *consumers = consumer_group_of(group);
+    struct consumer_group_regular_expression_value *record = value;
+    struct resolved_regex *old = consumer_regex_find(group, pattern);
+    group->stored_bytes -= coordinator_table_bytes(consumers->regexes);
+    if (record != NULL) {
+        struct resolved_regex *regex = mem_alloc(sizeof *regex);
+        *regex = (struct resolved_regex){
+            .topics = {record->topics.items,
+                       topic_names_sort(record->topics.items, record->topics.count)},
+            .version = record->version,
+            .timestamp_ms = record->timestamp,
+            .arena = *arena};
+        *arena = (struct arena){0};
+        regex->pattern = wire_str(wire_str_dup(&regex->arena, pattern));
+        index_regex(group, regex, 1);
+        HASH_ADD_KEYPTR(hh, consumers->regexes, regex->pattern.data, (unsigned)regex->pattern.size,
+                        regex);
+    }
+    if (old != NULL) {
+        index_regex(group, old, -1);
+        HASH_DEL(consumers->regexes, old);
+        modern_group_release_arena(group, &old->arena, &old->arena_in_plan);
+        mem_free(old);
+    }
+    group->stored_bytes += coordinator_table_bytes(consumers->regexes);
+}
+
+void consumer_write_own_tombstones(const struct modern_group *group, struct modern_batch *batch)
+{
+    for (const struct resolved_regex *r = consumer_group_of(group)->regexes; r != NULL;
+         r = r->hh.next) {
+        modern_write_record(batch, consumer_protocol.own_record, r->pattern, NULL);
+    }
+    modern_write_record(batch, (struct modern_record){.type = RECORD_CONSUMER_PARTITION_METADATA},
+                        WIRE_STR_NULL, NULL);
 }

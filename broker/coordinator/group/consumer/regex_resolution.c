@@ -124,15 +124,15 @@ static bool is_outdated(const struct groups *service, const struct resolved_rege
 {
     /* A timestamp in the future comes from a coordinator whose clock was ahead. */
     int64_t now_ms = env_wall_ms(service->env);
-    int64_t interval_ms = regex->value.version < service->visible_topics_offset
+    int64_t interval_ms = regex->version < service->visible_topics_offset
                               ? REFRESH_MIN_MS
                               : service->config.consumer.regex_refresh_interval_ms;
-    return regex->value.timestamp < now_ms - interval_ms || regex->value.timestamp > now_ms;
+    return regex->timestamp_ms < now_ms - interval_ms || regex->timestamp_ms > now_ms;
 }
 
 /* A refresh does not delay a member that must report a revocation in time, or queue up. */
 static bool should_refresh(const struct groups *service, const struct coordinator_call *call,
-                           const struct consumer_member *member, const struct resolved_regex *regex)
+                           const struct modern_member *member, const struct resolved_regex *regex)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
     return is_outdated(service, regex) &&
@@ -152,7 +152,7 @@ static int16_t reject(struct coordinator_call *call, const char *failure, const 
 }
 
 int16_t consumer_regex_prepare(struct group_shard *shard, struct coordinator_call *call,
-                               const struct consumer_member *member, struct wire_str pattern,
+                               const struct modern_member *member, struct wire_str pattern,
                                bool *waits, const char **message)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
@@ -186,11 +186,19 @@ int16_t consumer_regex_prepare(struct group_shard *shard, struct coordinator_cal
     return KAFKA_NONE;
 }
 
-int16_t consumer_regex_store(struct consumer_member *member, struct coordinator_call *call)
+static bool admit_matches(struct modern_group *group, const struct resolved_regex *old,
+                          struct wire_str pattern, struct name_list topics)
 {
-    struct consumer_group *group = member->group;
+    int64_t old_bytes = old != NULL ? consumer_regex_bytes(pattern, old->topics) : 0;
+    return modern_admit_growth(group, consumer_regex_bytes(pattern, topics) - old_bytes +
+                                          modern_index_bytes(group->topics, topics));
+}
+
+int16_t consumer_regex_store(struct modern_member *member, struct coordinator_call *call)
+{
+    struct modern_group *group = member->group;
     struct resolution *r = call->state;
-    struct wire_str pattern = member->metadata.subscribed_topic_regex;
+    struct wire_str pattern = consumer_metadata(member)->subscribed_topic_regex;
     if (!has_result(r, pattern)) {
         return KAFKA_NONE;
     }
@@ -204,25 +212,24 @@ int16_t consumer_regex_store(struct consumer_member *member, struct coordinator_
         }
     }
     const struct resolved_regex *old = consumer_regex_find(group, pattern);
-    if (!consumer_admit_regex(group, pattern, names, count)) {
+    if (!admit_matches(group, old, pattern, (struct name_list){names, count})) {
         mem_free(names);
         if (old == NULL) {
             return KAFKA_COORDINATOR_NOT_AVAILABLE;
         }
-        count = old->value.topics.count; /* The members keep their topics until the next refresh. */
-        names = mem_dup(old->value.topics.items, (size_t)count * sizeof *names);
+        count = old->topics.count; /* The members keep their topics until the next refresh. */
+        names = mem_dup(old->topics.items, (size_t)count * sizeof *names);
     }
-    bool changed = old == NULL ? count > 0
-                               : !topic_names_equal(old->value.topics.items,
-                                                    old->value.topics.count, names, count);
+    bool changed =
+        old == NULL ? count > 0 : !topic_names_equal(old->topics, (struct name_list){names, count});
     struct consumer_group_regular_expression_value value = {
         {names, count}, r->version, env_wall_ms(group->service->env)};
-    struct consumer_batch batch = consumer_batch_of(group);
-    consumer_write_regex(&batch, pattern, &value);
+    struct modern_batch batch = modern_batch_of(group);
+    modern_write_record(&batch, consumer_protocol.own_record, pattern, &value);
     mem_free(names);
     if (changed) {
-        consumer_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
+        modern_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
     }
-    int16_t error = consumer_append(&batch);
-    return error != KAFKA_NONE ? error : consumer_group_check_topics(group, changed);
+    int16_t error = modern_append(&batch);
+    return error != KAFKA_NONE ? error : modern_group_check_topics(group, changed);
 }

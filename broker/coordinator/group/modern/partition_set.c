@@ -1,4 +1,4 @@
-#include "broker/coordinator/group/consumer/partition_set.h"
+#include "broker/coordinator/group/modern/partition_set.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "broker/coordinator/group/consumer/assignment_plan.h"
+#include "broker/coordinator/group/modern/assignment_plan.h"
 
 static void put_number(struct wire_out *out, uint64_t value, size_t size)
 {

@@ -1,7 +1,7 @@
 /* Moves a member from its current assignment to its target, so that no partition ever has two
  * owners. The member first revokes what it must not keep, at its old epoch. It then enters the
  * assignment epoch, and receives each new partition once the previous owner has released it. */
-#include "broker/coordinator/group/consumer/consumer_group.h"
+#include "broker/coordinator/group/modern/modern_group.h"
 #include "common/base/assert.h"
 
 void current_assignment_free(struct current_assignment *current)
@@ -10,17 +10,22 @@ void current_assignment_free(struct current_assignment *current)
     partition_set_free(&current->revoking);
 }
 
-static bool is_held_by_other(const struct consumer_member *member, struct partition_id id)
+static bool is_unreleased(const struct modern_member *member, struct partition_id id)
 {
-    return multiset_count(member->group->held, &id, sizeof id) > 0 &&
-           partition_set_find(&member->current.assigned, id) == NULL &&
-           partition_set_find(&member->current.revoking, id) == NULL;
+    const struct modern_protocol *protocol = member->group->protocol;
+    return protocol->is_unreleased != NULL && protocol->is_unreleased(member, id);
 }
 
-bool consumer_member_is_blocked(const struct consumer_member *member)
+static bool may_hold(const struct modern_member *member, const struct uuid *topic_id)
+{
+    const struct modern_protocol *protocol = member->group->protocol;
+    return protocol->may_hold == NULL || protocol->may_hold(member, topic_id);
+}
+
+bool modern_member_is_blocked(const struct modern_member *member)
 {
     for (size_t i = 0; i < member->target.count; i++) {
-        if (is_held_by_other(member, member->target.items[i].id)) {
+        if (is_unreleased(member, member->target.items[i].id)) {
             return true;
         }
     }
@@ -35,19 +40,19 @@ static bool may_own_any(const struct partition_set *owned, const struct partitio
 
 /* Divides the assigned partitions into those that the member keeps and those that it must revoke.
  */
-static void split_assigned(const struct consumer_member *member, const struct partition_set *keep,
+static void split_assigned(const struct modern_member *member, const struct partition_set *keep,
                            struct current_assignment *next)
 {
     for (size_t i = 0; i < member->current.assigned.count; i++) {
         struct partition_entry entry = member->current.assigned.items[i];
-        bool keeps = partition_set_find(keep, entry.id) != NULL &&
-                     consumer_member_subscribes_to(member, &entry.id.topic_id);
+        bool keeps =
+            partition_set_find(keep, entry.id) != NULL && may_hold(member, &entry.id.topic_id);
         partition_set_add(keeps ? &next->assigned : &next->revoking, entry.id, entry.epoch);
     }
 }
 
 /* During a revocation a newer target has to wait, but unsubscribed topics are withdrawn at once. */
-static void extend_revocation(const struct consumer_member *member, struct current_assignment *next)
+static void extend_revocation(const struct modern_member *member, struct current_assignment *next)
 {
     const struct partition_set *revoking = &member->current.revoking;
     split_assigned(member, &member->current.assigned, next);
@@ -57,7 +62,7 @@ static void extend_revocation(const struct consumer_member *member, struct curre
     partition_set_sort(&next->revoking);
 }
 
-static void enter_assignment_epoch(const struct consumer_member *member,
+static void enter_assignment_epoch(const struct modern_member *member,
                                    struct current_assignment *next)
 {
     partition_set_free(&next->revoking);
@@ -66,10 +71,10 @@ static void enter_assignment_epoch(const struct consumer_member *member,
     for (size_t i = 0; i < member->target.count; i++) {
         struct partition_id id = member->target.items[i].id;
         if (partition_set_find(&member->current.assigned, id) != NULL ||
-            !consumer_member_subscribes_to(member, &id.topic_id)) {
+            !may_hold(member, &id.topic_id)) {
             continue;
         }
-        if (is_held_by_other(member, id)) {
+        if (is_unreleased(member, id)) {
             next->state = MEMBER_AWAITING_RELEASE;
         } else {
             partition_set_add(&next->assigned, id, next->epoch);
@@ -79,7 +84,7 @@ static void enter_assignment_epoch(const struct consumer_member *member,
 }
 
 /* These rules hold for each step, even if the stored assignments of the members overlap. */
-static void assert_step_is_safe(const struct consumer_member *member,
+static void assert_step_is_safe(const struct modern_member *member,
                                 const struct current_assignment *next)
 {
     bool is_revoking = next->state == MEMBER_REVOKING;
@@ -89,34 +94,34 @@ static void assert_step_is_safe(const struct consumer_member *member,
         struct partition_id id = next->assigned.items[i].id;
         if (partition_set_find(&member->current.assigned, id) == NULL) {
             ASSERT(!is_revoking && partition_set_find(&member->target, id) != NULL);
-            ASSERT(!is_held_by_other(member, id));
+            ASSERT(!is_unreleased(member, id));
         }
     }
 }
 
-static int16_t store(struct consumer_member *member, const struct current_assignment *next)
+int16_t modern_member_store_current(struct modern_member *member,
+                                    const struct current_assignment *next)
 {
-    assert_step_is_safe(member, next);
     /* Members can still hold partitions of an earlier subscription besides those of the target. */
-    int64_t held =
-        (int64_t)(HASH_COUNT(member->group->held) + next->assigned.count + next->revoking.count) -
-        (int64_t)(member->current.assigned.count + member->current.revoking.count);
-    if (held > member->group->assignment_slots && !consumer_admit_partitions(member->group, held)) {
+    int64_t held = member->group->held_count +
+                   (int64_t)(next->assigned.count + next->revoking.count) -
+                   (int64_t)(member->current.assigned.count + member->current.revoking.count);
+    if (held > member->group->assignment_slots && !modern_admit_partitions(member->group, held)) {
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     }
-    struct consumer_batch batch = consumer_batch_of(member->group);
-    consumer_write_current(&batch, member->id, next);
-    int16_t error = consumer_append(&batch);
+    struct modern_batch batch = modern_batch_of(member->group);
+    modern_write_current(&batch, member->id, next);
+    int16_t error = modern_append(&batch);
     if (error == KAFKA_NONE && next->state == MEMBER_REVOKING) {
-        consumer_member_start_rebalance_timer(member);
+        modern_member_start_rebalance_timer(member);
     } else if (error == KAFKA_NONE) {
         coordinator_timer_cancel(&member->rebalance);
     }
     return error;
 }
 
-int16_t consumer_member_reconcile(struct consumer_member *member, const struct partition_set *owned,
-                                  bool *changed)
+int16_t modern_member_reconcile(struct modern_member *member, const struct partition_set *owned,
+                                bool *changed)
 {
     const struct current_assignment *current = &member->current;
     bool still_revoking = may_own_any(owned, &current->revoking);
@@ -141,7 +146,11 @@ int16_t consumer_member_reconcile(struct consumer_member *member, const struct p
     /* As in Kafka, the previous epoch lapses while a member waits for partitions. */
     progressed |=
         next.state == MEMBER_AWAITING_RELEASE && next.previous_epoch != current->previous_epoch;
-    int16_t error = progressed ? store(member, &next) : KAFKA_NONE;
+    int16_t error = KAFKA_NONE;
+    if (progressed) {
+        assert_step_is_safe(member, &next);
+        error = modern_member_store_current(member, &next);
+    }
     member->subscription_changed &= error != KAFKA_NONE;
     current_assignment_free(&next);
     return error;

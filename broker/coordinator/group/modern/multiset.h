@@ -1,6 +1,6 @@
 /* A set of byte strings that counts how often each was added. A NULL pointer is the empty set. */
-#ifndef BROKER_COORDINATOR_CONSUMER_MULTISET_H
-#define BROKER_COORDINATOR_CONSUMER_MULTISET_H
+#ifndef BROKER_COORDINATOR_MODERN_MULTISET_H
+#define BROKER_COORDINATOR_MODERN_MULTISET_H
 
 #include <stdbool.h>
 #include <stdint.h>

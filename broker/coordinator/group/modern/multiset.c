@@ -1,4 +1,4 @@
-#include "broker/coordinator/group/consumer/multiset.h"
+#include "broker/coordinator/group/modern/multiset.h"
 
 #include "broker/coordinator/runtime/charge.h"
 #include "common/base/assert.h"

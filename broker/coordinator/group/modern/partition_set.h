@@ -1,6 +1,6 @@
 /* Sets of topic partitions, stored as arrays that are sorted by topic ID and partition. */
-#ifndef BROKER_COORDINATOR_CONSUMER_PARTITION_SET_H
-#define BROKER_COORDINATOR_CONSUMER_PARTITION_SET_H
+#ifndef BROKER_COORDINATOR_MODERN_PARTITION_SET_H
+#define BROKER_COORDINATOR_MODERN_PARTITION_SET_H
 
 #include "broker/coordinator/runtime/coordinator.h"
 

@@ -1,4 +1,4 @@
-/* Keeps a consumer group's metadata hash and target assignment up to date.
+/* Keeps a group's metadata hash and target assignment up to date.
  *
  * Happy path: a small group computes both within the heartbeat that finds them outdated. A large
  * group starts a job on a worker, at most one at a time, and its members receive the result with
@@ -9,42 +9,25 @@
  * If the result was too large, the heartbeats until then fail.
  *
  * Source: KIP-848, KIP-1101. */
-#include "broker/coordinator/group/consumer/assignment_plan.h"
+#include "broker/coordinator/group/modern/assignment_plan.h"
 #include "common/base/assert.h"
 
 /* The cost of a member and of a topic, where a partition or one member's subscription costs 1. */
 enum { MEMBER_COST = 10, TOPIC_COST = 10 };
 enum { TOO_LARGE_RETRY_MS = 5000 };
 
-const char *consumer_group_assignor(const struct consumer_group *group, struct wire_str from,
-                                    struct wire_str to)
-{
-    const char *const *names = group->service->config.consumer.assignors;
-    const char *best = names[0];
-    int32_t best_votes = 0;
-    for (; *names != NULL; names++) {
-        int32_t votes = multiset_count(group->assignors, *names, strlen(*names)) -
-                        wire_str_is(from, *names) + wire_str_is(to, *names);
-        if (votes > best_votes) {
-            best = *names;
-            best_votes = votes;
-        }
-    }
-    return best;
-}
-
 /* Returns true if hashing and assigning would take too long for the event loop. The test stops at
  * the limit, so that it is quick itself. */
-static bool is_large(const struct consumer_group *group)
+static bool is_large(const struct modern_group *group)
 {
-    int64_t left = group->service->config.consumer.inline_cost_max -
+    int64_t left = group->service->config.inline_cost_max -
                    MEMBER_COST * (int64_t)HASH_COUNT(group->members) -
                    TOPIC_COST * (int64_t)HASH_COUNT(group->topics);
-    for (const struct consumer_member *m = group->members; m != NULL && left >= 0; m = m->hh.next) {
-        const struct resolved_regex *regex =
-            consumer_regex_find(group, m->metadata.subscribed_topic_regex);
-        left -= m->metadata.subscribed_topic_names.count + (int64_t)m->target.count +
-                (regex != NULL ? regex->value.topics.count : 0);
+    for (const struct modern_member *m = group->members; m != NULL && left >= 0; m = m->hh.next) {
+        left -= m->profile.topics.count + (int64_t)m->target.count + modern_member_matches(m).count;
+    }
+    if (left >= 0 && group->protocol->assignment_cost != NULL) {
+        left -= group->protocol->assignment_cost(group);
     }
     for (const struct multiset *name = group->topics; name != NULL && left >= 0;
          name = name->hh.next) {
@@ -54,7 +37,7 @@ static bool is_large(const struct consumer_group *group)
     return left < 0;
 }
 
-static int64_t hash_topics(const struct consumer_group *group)
+static int64_t hash_topics(const struct modern_group *group)
 {
     size_t count = 0;
     const struct image_topic **topics =
@@ -70,18 +53,23 @@ static int64_t hash_topics(const struct consumer_group *group)
     return hash;
 }
 
-int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_raised)
+static bool is_hashed(const struct modern_group *group)
 {
-    if (group->hashed_version == group->service->topics_version || group->job != NULL ||
-        is_large(group)) {
+    return group->protocol->has_own_metadata_hash ||
+           group->hashed_version == group->service->topics_version;
+}
+
+int16_t modern_group_check_topics(struct modern_group *group, bool epoch_raised)
+{
+    if (is_hashed(group) || group->job != NULL || is_large(group)) {
         return KAFKA_NONE;
     }
-    struct consumer_batch batch = consumer_batch_of(group);
+    struct modern_batch batch = modern_batch_of(group);
     int64_t hash = hash_topics(group);
     if (hash != group->metadata_hash) {
-        consumer_write_epoch(&batch, epoch_raised ? group->epoch : group->epoch + 1, hash);
+        modern_write_epoch(&batch, epoch_raised ? group->epoch : group->epoch + 1, hash);
     }
-    int16_t error = consumer_append(&batch);
+    int16_t error = modern_append(&batch);
     if (error == KAFKA_NONE) {
         group->hashed_version = group->service->topics_version;
     }
@@ -90,7 +78,7 @@ int16_t consumer_group_check_topics(struct consumer_group *group, bool epoch_rai
 
 /* Returns NULL if the member has joined since the snapshot, or keeps its target. */
 static struct planned_member *change_for(const struct assignment_plan *plan,
-                                         const struct consumer_member *member)
+                                         const struct modern_member *member)
 {
     ASSERT(member->plan_slot <= plan->member_count);
     struct planned_member *planned =
@@ -98,49 +86,56 @@ static struct planned_member *change_for(const struct assignment_plan *plan,
     return planned != NULL && planned->changed ? planned : NULL;
 }
 
-static bool admit_plan(struct consumer_group *group, const struct assignment_plan *plan)
+static bool admit_plan(struct modern_group *group, const struct assignment_plan *plan)
 {
     size_t count = 0;
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+    for (const struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
         const struct planned_member *planned = change_for(plan, m);
         count += planned != NULL ? planned->target.count : m->target.count;
     }
-    return consumer_admit_partitions(group, (int64_t)count);
+    return modern_admit_partitions(group, (int64_t)count);
 }
 
 /* Stores a plan whose snapshot was taken at `snapshot_epoch`. Replaying the targets would cost
  * several times as much as writing them, so the members take them from the plan. */
-static int16_t install(struct consumer_group *group, struct assignment_plan *plan,
+static int16_t install(struct modern_group *group, struct assignment_plan *plan,
                        int32_t snapshot_epoch)
 {
     /* A new hash needs a new epoch, unless the snapshot's epoch has no assignment yet. */
     int32_t raise = snapshot_epoch <= group->assignment_epoch;
     int64_t now_ms = env_wall_ms(group->service->env);
     ASSERT(plan->assigned && snapshot_epoch <= group->epoch);
+    if (group->protocol->has_own_metadata_hash) {
+        plan->metadata_hash = group->metadata_hash; /* It may have changed during the job. */
+    }
     if (!admit_plan(group, plan)) {
         return KAFKA_THROTTLING_QUOTA_EXCEEDED;
     }
-    struct consumer_batch batch = consumer_batch_of(group);
+    struct modern_batch batch = modern_batch_of(group);
     batch.records.already_applied = true;
     group_mark_membership_changed(group->base);
     if (raise || plan->metadata_hash != group->metadata_hash) {
-        consumer_write_epoch(&batch, group->epoch + raise, plan->metadata_hash);
+        modern_write_epoch(&batch, group->epoch + raise, plan->metadata_hash);
     }
-    for (const struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+    for (const struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
         const struct planned_member *planned = change_for(plan, m);
         if (planned != NULL) {
-            consumer_write_target_value(&batch, m->id, &planned->record);
+            modern_write_record(
+                &batch, group->protocol->target_record, wire_str(m->id),
+                planned->record != NULL
+                    ? planned->record
+                    : group->protocol->target_value(group, &planned->target, &plan->arena));
         }
     }
-    consumer_write_assignment_epoch(&batch, snapshot_epoch + raise, now_ms);
-    int16_t error = consumer_append(&batch);
+    modern_write_assignment_epoch(&batch, snapshot_epoch + raise, now_ms);
+    int16_t error = modern_append(&batch);
     if (error != KAFKA_NONE) {
         return error;
     }
-    for (struct consumer_member *m = group->members; m != NULL; m = m->hh.next) {
+    for (struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
         struct planned_member *planned = change_for(plan, m);
         if (planned != NULL) {
-            consumer_member_take_target(m, &planned->target);
+            modern_member_take_target(m, &planned->target);
         }
     }
     group->epoch += raise;
@@ -157,7 +152,7 @@ static int16_t install(struct consumer_group *group, struct assignment_plan *pla
 
 struct assignment_job {
     struct client_job base;
-    struct consumer_group *group;
+    struct modern_group *group;
     int32_t epoch; /* The group's epochs at the time of the snapshot. */
     int32_t assignment_epoch;
     struct assignment_plan plan;
@@ -175,7 +170,7 @@ static void run_job(void *self)
 static void finish_job(void *self)
 {
     struct assignment_job *job = self;
-    struct consumer_group *group = job->group;
+    struct modern_group *group = job->group;
     struct env *env = group->service->env;
     ASSERT(group->job == job);
     group->job = NULL;
@@ -197,7 +192,7 @@ static void finish_job(void *self)
     group->job_was_too_large = !superseded && error == KAFKA_UNKNOWN_SERVER_ERROR;
     int32_t pause_ms = group->job_was_too_large
                            ? TOO_LARGE_RETRY_MS
-                           : consumer_group_timing(group).assignment_interval_ms;
+                           : group->protocol->settings(group).assignment_interval_ms;
     group->next_job_ms = superseded ? 0 : env_now_ms(env) + pause_ms;
 }
 
@@ -211,9 +206,9 @@ static void release_job(void *self)
     assignment_plan_free(&job->plan);
 }
 
-static int16_t start_job(struct consumer_group *group, struct coordinator_call *call)
+static int16_t start_job(struct modern_group *group, struct scheduler_client *client)
 {
-    static const struct client_job_ops ops = {"a consumer group assignment", run_job, finish_job,
+    static const struct client_job_ops ops = {"a group assignment", run_job, finish_job,
                                               release_job};
     struct groups *service = group->service;
     if (env_now_ms(service->env) < group->next_job_ms) {
@@ -225,14 +220,14 @@ static int16_t start_job(struct consumer_group *group, struct coordinator_call *
     job->assignment_epoch = group->assignment_epoch;
     assignment_plan_init(&job->plan, group);
     job->plan.must_assign = group->assignment_epoch < group->epoch;
-    job->plan.must_hash = group->hashed_version != service->topics_version;
+    job->plan.must_hash = !is_hashed(group);
     group->hashed_version = service->topics_version;
     group->job = job;
-    client_job_submit(service->env, call->client, &job->base, NULL);
+    client_job_submit(service->env, client, &job->base, NULL);
     return KAFKA_NONE;
 }
 
-void consumer_group_release_arena(struct consumer_group *group, struct arena *arena, bool *in_plan)
+void modern_group_release_arena(struct modern_group *group, struct arena *arena, bool *in_plan)
 {
     struct assignment_job *job = group->job;
     if (job != NULL && *in_plan) {
@@ -243,28 +238,27 @@ void consumer_group_release_arena(struct consumer_group *group, struct arena *ar
     arena_free(arena);
 }
 
-void consumer_group_cancel_job(struct consumer_group *group)
+void modern_group_cancel_job(struct modern_group *group)
 {
-    ASSERT(group->members == NULL && group->regexes == NULL);
+    ASSERT(group->members == NULL);
     if (group->job != NULL) {
         client_job_cancel(&group->job->base);
         group->job = NULL;
     }
 }
 
-int16_t consumer_group_update_target(struct consumer_group *group, struct coordinator_call *call)
+int16_t modern_group_update_target(struct modern_group *group, struct scheduler_client *client)
 {
     int64_t now_ms = env_wall_ms(group->service->env);
     int64_t last_ms = group->assignment_timestamp_ms;
     bool is_outdated = group->assignment_epoch < group->epoch;
-    if ((!is_outdated && group->hashed_version == group->service->topics_version) ||
-        group->job != NULL ||
+    if ((!is_outdated && is_hashed(group)) || group->job != NULL ||
         (last_ms <= now_ms &&
-         last_ms > now_ms - consumer_group_timing(group).assignment_interval_ms)) {
+         last_ms > now_ms - group->protocol->settings(group).assignment_interval_ms)) {
         return KAFKA_NONE;
     }
     if (is_large(group)) {
-        return start_job(group, call);
+        return start_job(group, client);
     }
     if (!is_outdated) {
         return KAFKA_NONE;

@@ -1,0 +1,184 @@
+/* Adds, updates and removes the members of groups. A change that calls for a new
+ * assignment raises the group epoch in the same batch. */
+#include "broker/coordinator/group/modern/modern_group.h"
+#include "common/base/assert.h"
+
+static enum member_change compare_profiles(const struct member_profile *a,
+                                           const struct member_profile *b)
+{
+    if (!topic_names_equal(a->topics, b->topics)) {
+        return MEMBER_NEEDS_ASSIGNMENT;
+    }
+    bool is_equal = a->rebalance_timeout_ms == b->rebalance_timeout_ms &&
+                    wire_str_equal(a->instance_id, b->instance_id) &&
+                    wire_str_equal(a->rack_id, b->rack_id) &&
+                    wire_str_equal(a->client_id, b->client_id) &&
+                    wire_str_equal(a->client_host, b->client_host);
+    return is_equal ? MEMBER_UNCHANGED : MEMBER_CHANGED;
+}
+
+static void write_member(struct modern_batch *batch, const struct modern_member *old,
+                         const struct member_update *update)
+{
+    if (old != NULL && strcmp(old->id, update->member_id) != 0) {
+        struct current_assignment current = old->current;
+        current.epoch = current.previous_epoch = EPOCH_JOIN;
+        modern_write_member_tombstones(batch, old->id);
+        modern_write_member(batch, update->member_id, update->metadata, &old->target, &current);
+    } else {
+        modern_write_record(batch, batch->protocol->member_record, wire_str(update->member_id),
+                            update->metadata);
+    }
+}
+
+int16_t modern_member_store(struct modern_batch *batch, const struct member_update *update,
+                            struct modern_member **member)
+{
+    const struct modern_protocol *protocol = batch->protocol;
+    struct group_shard *shard = group_shard_of(batch->records.shard);
+    struct memory_account *account = batch->records.account;
+    struct modern_group *group = modern_group_find(protocol, shard, batch->group_id);
+    const struct modern_member *old = *member;
+    ASSERT(old == NULL || old->group == group);
+    struct member_profile before =
+        old != NULL ? old->profile : protocol->profile_of(protocol->blank_metadata);
+    struct member_profile after = protocol->profile_of(update->metadata);
+    enum member_change change = compare_profiles(&before, &after);
+    change = update->change > change ? update->change : change;
+    bool raises_epoch = change == MEMBER_NEEDS_ASSIGNMENT;
+    bool is_new = old == NULL || strcmp(old->id, update->member_id) != 0;
+    int32_t plan_slot = old != NULL ? old->plan_slot : 0;
+
+    if (is_new || change != MEMBER_UNCHANGED) {
+        int16_t refusal = modern_admit_member(batch, old, update);
+        if (refusal != KAFKA_NONE) {
+            coordinator_batch_discard(&batch->records);
+            return refusal;
+        }
+        write_member(batch, old, update);
+    }
+    if (raises_epoch) {
+        modern_write_epoch(batch, (group != NULL ? group->epoch : EPOCH_INITIAL) + 1,
+                           group != NULL ? group->metadata_hash : 0);
+    }
+    int16_t error = modern_append(batch);
+    if (error != KAFKA_NONE) {
+        return error;
+    }
+    group = modern_group_find(protocol, shard, batch->group_id);
+    *member = modern_member_find(group, wire_str(update->member_id));
+    if (*member == NULL) {
+        return KAFKA_UNKNOWN_SERVER_ERROR; /* The runtime has logged that the replay failed. */
+    }
+    /* A replacement does not raise the epoch, so a job in progress must assign to the successor. */
+    (*member)->plan_slot = plan_slot;
+    if (is_new) {
+        logger_info(env_logger(shard->service->env), "group %s: member %s joined at group epoch %d",
+                    group->base->id, update->member_id, group->epoch);
+    }
+    coordinator_charge_adopt(&group->base->membership_charge, &shard->base, account);
+    modern_member_renew_session(*member);
+    return modern_group_check_topics(group, raises_epoch);
+}
+
+static int16_t remove_members(struct modern_group *group, const struct modern_member_set *leaving)
+{
+    struct modern_batch batch = modern_batch_of(group);
+    for (size_t i = 0; i < leaving->count; i++) {
+        modern_write_member_tombstones(&batch, leaving->members[i]->id);
+    }
+    if (group->protocol->write_removal != NULL) {
+        group->protocol->write_removal(&batch, leaving);
+    }
+    modern_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
+    if (leaving->count == HASH_COUNT(group->members)) {
+        /* The next member need not wait for the assignment interval. */
+        modern_write_assignment_epoch(&batch, group->epoch + 1, 0);
+    }
+    int16_t error = modern_append(&batch);
+    if (error == KAFKA_NONE) {
+        (void)modern_group_check_topics(group, true); /* The next heartbeat retries a failure. */
+    }
+    return error;
+}
+
+void modern_member_set_add(struct modern_member_set *set, const struct modern_member *member)
+{
+    if (string_set_add(&set->ids, wire_str(member->id))) {
+        set->members = mem_grow(set->members, set->count, &set->capacity,
+                                sizeof(const struct modern_member *));
+        set->members[set->count++] = member;
+    }
+}
+
+void modern_member_set_free(struct modern_member_set *set)
+{
+    string_set_free(&set->ids);
+    mem_free(set->members);
+}
+
+int16_t modern_group_remove_members(struct modern_group *group,
+                                    const struct modern_member_set *leaving, const char *reason)
+{
+    const struct logger *logger = env_logger(group->service->env);
+    struct arena arena = {0};
+    const char *group_id = arena_strdup(&arena, group->base->id);
+    const char **removed = arena_array(&arena, leaving->count, sizeof *removed);
+    for (size_t i = 0; i < leaving->count; i++) {
+        removed[i] = arena_strdup(&arena, leaving->members[i]->id);
+    }
+    /* The members must be removed even if the conversion fails. */
+    bool done =
+        leaving->count == 0 || (group->protocol->convert_on_removal != NULL &&
+                                group->protocol->convert_on_removal(group, leaving, removed[0]));
+    int16_t error = done ? KAFKA_NONE : remove_members(group, leaving);
+    for (size_t i = 0; error == KAFKA_NONE && i < leaving->count; i++) {
+        logger_info(logger, "group %s: removed member %s, which %s", group_id, removed[i], reason);
+    }
+    arena_free(&arena);
+    return error;
+}
+
+int16_t modern_member_remove(struct modern_member *member, const char *reason)
+{
+    struct modern_member_set leaving = {0};
+    modern_member_set_add(&leaving, member);
+    int16_t error = modern_group_remove_members(member->group, &leaving, reason);
+    modern_member_set_free(&leaving);
+    return error;
+}
+
+static bool on_session_timeout(struct coordinator_timer *timer)
+{
+    struct modern_member *member = CONTAINER_OF(timer, struct modern_member, session);
+    return modern_member_remove(member, "sent no heartbeat within its session timeout") ==
+           KAFKA_NONE;
+}
+
+void modern_member_renew_session(struct modern_member *member)
+{
+    const struct modern_group *group = member->group;
+    int32_t timeout_ms = member->profile.is_classic
+                             ? member->profile.classic_session_timeout_ms
+                             : group->protocol->settings(group).session_timeout_ms;
+    member->session.fire = on_session_timeout;
+    coordinator_timer_after(&group->base->shard->base, &member->session,
+                            timeout_ms > 0 ? timeout_ms : 0);
+}
+
+static bool on_rebalance_timeout(struct coordinator_timer *timer)
+{
+    struct modern_member *member = CONTAINER_OF(timer, struct modern_member, rebalance);
+    const char *reason = member->profile.is_classic
+                             ? "did not rejoin within its rebalance timeout"
+                             : "did not revoke partitions within its rebalance timeout";
+    return modern_member_remove(member, reason) == KAFKA_NONE;
+}
+
+void modern_member_start_rebalance_timer(struct modern_member *member)
+{
+    int32_t timeout_ms = member->profile.rebalance_timeout_ms;
+    member->rebalance.fire = on_rebalance_timeout;
+    coordinator_timer_after(&member->group->base->shard->base, &member->rebalance,
+                            timeout_ms > 0 ? timeout_ms : 0);
+}

@@ -1,0 +1,100 @@
+/* Lookups in a group, and its state. */
+#include "broker/coordinator/group/modern/modern_group.h"
+
+struct modern_group *modern_group_find(const struct modern_protocol *protocol,
+                                       struct group_shard *shard, struct wire_str id)
+{
+    struct group *base = group_find(shard, id);
+    return base != NULL && base->type == &protocol->type ? base->membership : NULL;
+}
+
+struct modern_member *modern_member_find(const struct modern_group *group, struct wire_str id)
+{
+    struct modern_member *member = NULL;
+    if (group != NULL && id.size > 0) {
+        HASH_FIND(hh, group->members, id.data, (unsigned)id.size, member);
+    }
+    return member;
+}
+
+struct modern_member *modern_member_find_static(const struct modern_group *group,
+                                                struct wire_str instance_id)
+{
+    struct modern_member *member = NULL;
+    if (group != NULL && instance_id.size >= 0) {
+        HASH_FIND(hh_instance, group->static_members, instance_id.data, (unsigned)instance_id.size,
+                  member);
+    }
+    return member;
+}
+
+int16_t modern_member_identify(const struct modern_group *group, struct wire_str member_id,
+                               struct wire_str instance_id, struct modern_member **member)
+{
+    *member = instance_id.size >= 0 ? modern_member_find_static(group, instance_id)
+                                    : modern_member_find(group, member_id);
+    if (*member == NULL) {
+        return KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    return wire_str_is(member_id, (*member)->id) ? KAFKA_NONE : KAFKA_FENCED_INSTANCE_ID;
+}
+
+bool modern_group_is_stable(const struct modern_group *group)
+{
+    for (const struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
+        if (m->current.state != MEMBER_STABLE || m->current.epoch != group->epoch) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool modern_member_has_held(const struct modern_member *member, struct partition_id id,
+                            int32_t epoch)
+{
+    const struct partition_entry *entry = partition_set_find(&member->current.assigned, id);
+    entry = entry != NULL ? entry : partition_set_find(&member->current.revoking, id);
+    return entry != NULL && entry->epoch <= epoch;
+}
+
+struct group_summary modern_group_summarize(const struct group *base)
+{
+    const struct modern_group *group = base->membership;
+    const char *state = group->members == NULL                   ? "Empty"
+                        : group->epoch > group->assignment_epoch ? "Assigning"
+                        : modern_group_is_stable(group)          ? "Stable"
+                                                                 : "Reconciling";
+    return (struct group_summary){.state = state,
+                                  .protocol_type = base->type->name,
+                                  .member_count = (int32_t)HASH_COUNT(group->members),
+                                  .empty = group->members == NULL};
+}
+
+bool modern_group_list_subscriptions(const struct group *base, struct string_set *topics)
+{
+    const struct modern_group *group = base->membership;
+    for (const struct multiset *topic = group->topics; topic != NULL; topic = topic->hh.next) {
+        string_set_add(topics, wire_str(topic->key));
+    }
+    return true;
+}
+
+void modern_group_start_timers(struct group *base)
+{
+    struct modern_group *group = base->membership;
+    for (struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
+        modern_member_renew_session(m);
+        if (m->current.revoking.count > 0) {
+            modern_member_start_rebalance_timer(m);
+        }
+    }
+}
+
+struct modern_settings modern_group_settings(const struct modern_group *group,
+                                             enum heartbeat_protocol protocol, int32_t max_size)
+{
+    const struct groups_config *config = &group->service->config;
+    struct group_timing timing = config->timing_of(config->ctx, protocol, group->base->id);
+    return (struct modern_settings){timing.session_timeout_ms, timing.heartbeat_interval_ms,
+                                    timing.assignment_interval_ms, max_size};
+}

@@ -1,0 +1,57 @@
+/* The lists of topic names to which members subscribe. */
+#include <stdlib.h>
+
+#include "broker/coordinator/group/modern/modern_group.h"
+
+int topic_names_compare(const void *left, const void *right)
+{
+    const struct wire_str *a = left;
+    const struct wire_str *b = right;
+    int32_t common = a->size < b->size ? a->size : b->size;
+    int order = common > 0 ? memcmp(a->data, b->data, (size_t)common) : 0;
+    return order != 0 ? order : a->size - b->size;
+}
+
+int32_t topic_names_sort(struct wire_str *names, int32_t count)
+{
+    if (count <= 0) {
+        return 0;
+    }
+    qsort(names, (size_t)count, sizeof *names, topic_names_compare);
+    int32_t kept = 1;
+    for (int32_t i = 1; i < count; i++) {
+        if (!wire_str_equal(names[kept - 1], names[i])) {
+            names[kept++] = names[i];
+        }
+    }
+    return kept;
+}
+
+bool topic_names_equal(struct name_list a, struct name_list b)
+{
+    bool equal = a.count == b.count;
+    for (int32_t i = 0; equal && a.items != b.items && i < a.count; i++) {
+        equal = wire_str_equal(a.items[i], b.items[i]);
+    }
+    return equal;
+}
+
+static bool contains(struct name_list names, struct wire_str name)
+{
+    return names.count > 0 && bsearch(&name, names.items, (size_t)names.count, sizeof name,
+                                      topic_names_compare) != NULL;
+}
+
+struct name_list modern_member_matches(const struct modern_member *member)
+{
+    const struct modern_protocol *protocol = member->group->protocol;
+    return protocol->matched_topics != NULL ? protocol->matched_topics(member)
+                                            : (struct name_list){0};
+}
+
+bool modern_member_subscribes_to(const struct modern_member *member, const struct uuid *topic_id)
+{
+    const struct image_topic *topic = image_topic_by_id(member->group->service->image, topic_id);
+    return topic != NULL && (contains(member->profile.topics, wire_str(topic->name)) ||
+                             contains(modern_member_matches(member), wire_str(topic->name)));
+}
