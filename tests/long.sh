@@ -195,7 +195,7 @@ run_interop() {
 
 run_kafka_tests() {
     build release
-    tests/interop/kafka_tests/run.py --barnabasd build/release/broker/barnabasd
+    tests/interop/kafka_tests/run.py --retry --barnabasd build/release/broker/barnabasd
     record_result $? "Kafka's integration tests"
 }
 

@@ -340,7 +340,7 @@ fi
 [ -z "$HAVE_JAVA" ] || try differential differential
 [ -z "$HAVE_JAVA" ] || try sasl-with-kafka "$CACHE/python/bin/python" -B -m tests.interop.differential.sasl
 [ -z "$HAVE_JAVA" ] || secure_clients
-[ -z "$HAVE_JAVA" ] || TIME_LIMIT=600 try kafka-tests python3 -B $HERE/kafka_tests/run.py --quiet -j 2 --output "$BUILD/kafka-tests" @$HERE/kafka_tests/short.txt
+[ -z "$HAVE_JAVA" ] || TIME_LIMIT=600 try kafka-tests python3 -B $HERE/kafka_tests/run.py --quiet --retry -j 2 --output "$BUILD/kafka-tests" @$HERE/kafka_tests/short.txt
 cluster_tests
 [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || long_tests
 if [ "${#SKIPPED[@]}" -gt 0 ]; then

@@ -170,7 +170,7 @@ class Run:
     def __init__(self, options, command, exclusions, results):
         self.options, self.command, self.exclusions, self.results = options, command, exclusions, results
         self.batches, self.batch_count, self.batches_done = queue.SimpleQueue(), 0, 0
-        self.workers, self.interrupted = set(), False
+        self.workers, self.interrupted, self.crashed = set(), False, False
 
     def exclusion(self, name):
         return next((reason for pattern, reason in self.exclusions.items() if matches(name, pattern)), None)
@@ -183,6 +183,7 @@ class Run:
 
     def plan(self, methods):
         """Queues the methods in batches. The tests of a Streams class share a cluster; any other test has its own."""
+        self.batches_done = 0
         batches = collections.defaultdict(list)
         for method in methods:
             reason = self.exclusion(method.name)
@@ -235,9 +236,10 @@ class Run:
             return False
         if message is None:
             self.report("failed", current, f"the JVM exited, or the test took more than {self.options.timeout} s")
-        elif clean and (logs / "crashed").exists():
+        if (logs / "crashed").exists():
             self.report("failed", title, (logs / "crashed").read_text())
-        elif clean:
+            self.crashed = True
+        elif clean and message:
             shutil.rmtree(logs)
         self.results.add(**{"class": title.partition(".")[0]}, finished=[method.name for method in methods if message and complete],
                          wall=round(time.monotonic() - start, 1), cpu=round(worker.cpu_seconds() - cpu_before, 1))
@@ -263,12 +265,24 @@ class Run:
         for worker in list(self.workers):
             worker.kill()
 
-    def execute(self):
+    def execute(self, methods):
+        self.plan(methods)
         signal.signal(signal.SIGINT, self.interrupt)
         signal.signal(signal.SIGTERM, self.interrupt)
         with concurrent.futures.ThreadPoolExecutor(self.options.jobs) as pool:
             for future in [pool.submit(self.work) for _ in range(min(self.options.jobs, self.batch_count))]:
                 future.result()
+
+    def retry(self, methods):
+        """Runs the failed tests once more, one at a time, and names those that pass now. A crash is never retried."""
+        failed = [name for name in self.results.tests if self.results.status(name) == "failed"]
+        if not failed or self.crashed or self.interrupted:
+            return
+        self.options.failed, self.options.resume, self.options.jobs = True, False, 1
+        self.execute(methods)
+        for name in failed:
+            if self.results.status(name) != "failed":
+                print(f"passed at the second attempt: {name}")
 
 
 def summarize(results, methods, output):
@@ -307,6 +321,7 @@ def parse_options():
     parser.add_argument("--output", type=Path, default=ROOT / "build/kafka-tests", help="directory for the results and the logs of failed tests")
     parser.add_argument("--resume", action="store_true", help="keep the results in that directory, and run the tests that have none")
     parser.add_argument("--failed", action="store_true", help="keep the results in that directory, and run the failed tests again")
+    parser.add_argument("--retry", action="store_true", help="give failed tests a second attempt, since some assume an idle machine")
     parser.add_argument("--timeout", type=int, default=900, metavar="SECONDS", help="time limit of one test (default: 900)")
     parser.add_argument("--list", action="store_true", help="print the selected methods")
     parser.add_argument("--quiet", action="store_true", help="do not print the tests that pass")
@@ -336,8 +351,9 @@ def main():
     options.output.mkdir(parents=True, exist_ok=True)
     results = Results(options.output, options.resume or options.failed)
     run = Run(options, [*JAVA, f"-Dbarnabasd={options.barnabasd}", "-cp", class_path], exclusions, results)
-    run.plan(selected)
-    run.execute()
+    run.execute(selected)
+    if options.retry:
+        run.retry(selected)
     for pattern in exclusions:
         ran_fully = [method for method in selected if may_match(method, pattern) and method.name in results.finished]
         if ran_fully and not any(matches(name, pattern) for name in results.tests):

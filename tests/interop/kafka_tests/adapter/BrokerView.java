@@ -12,7 +12,7 @@ import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.message.*;
 import org.apache.kafka.common.network.ListenerName;
 import org.apache.kafka.common.requests.*;
-import org.apache.kafka.coordinator.group.GroupCoordinator;
+import org.apache.kafka.metadata.BrokerState;
 import org.apache.kafka.metadata.MetadataCache;
 import org.apache.kafka.storage.internals.log.*;
 import org.mockito.*;
@@ -55,7 +55,7 @@ public final class BrokerView {
         return metadata(node, List.of(topic)).topicMetadata().iterator().next().partitionMetadata();
     }
 
-    public static String setting(NodeProcess node, String name) {
+    private static String setting(NodeProcess node, String name) {
         DescribeConfigsResponse response = node.call(new DescribeConfigsRequest.Builder(new DescribeConfigsRequestData().setResources(
             List.of(new DescribeConfigsRequestData.DescribeConfigsResource().setResourceType(ConfigResource.Type.BROKER.id())
                 .setResourceName(String.valueOf(node.id)).setConfigurationKeys(List.of(name))))).build());
@@ -70,6 +70,7 @@ public final class BrokerView {
     public void shutdown() { node.stopBroker(); }
     public void shutdown(Duration timeout) { node.stopBroker(); }
     public boolean isShutdown() { return !node.isBrokerRunning(); }
+    public BrokerState brokerState() { return node.isBrokerRunning() ? BrokerState.RUNNING : BrokerState.SHUTTING_DOWN; }
     public int boundPort(ListenerName listener) { return node.port(listener.value()); }
 
     public void awaitShutdown() throws InterruptedException {
@@ -87,18 +88,16 @@ public final class BrokerView {
         });
     }
 
-    public GroupCoordinator groupCoordinator() {
-        return view(GroupCoordinator.class, new Object() {
-            public Properties groupMetadataTopicConfigs() {
-                Properties configs = new Properties();
-                configs.putAll(Map.of("cleanup.policy", "compact", "segment.bytes", setting(node, "offsets.topic.segment.bytes")));
-                return configs;
-            }
-        });
+    /** Asks the broker if it is running, because Barnabas creates a log's directory only with its first record. */
+    private boolean hasLog(TopicPartition partition) {
+        if (!node.isBrokerRunning()) return logDirs(node).stream().anyMatch(dir -> new File(dir, partition.toString()).exists());
+        DescribeLogDirsResponse response = node.call(new DescribeLogDirsRequest.Builder(new DescribeLogDirsRequestData().setTopics(null)).build());
+        return response.data().results().stream().flatMap(dir -> dir.topics().stream()).filter(topic -> topic.name().equals(partition.topic()))
+            .flatMap(topic -> topic.partitions().stream()).anyMatch(log -> log.partitionIndex() == partition.partition());
     }
 
     private Option<UnifiedLog> log(TopicPartition partition) {
-        if (logDirs(node).stream().noneMatch(dir -> new File(dir, partition.toString()).exists())) return Option.empty();
+        if (!hasLog(partition)) return Option.empty();
         return Option.apply(view(UnifiedLog.class, new Object() {
             public long highWatermark() {
                 FetchResponse response = node.call(FetchRequest.Builder.forConsumer((short) 12, 0, 0,
