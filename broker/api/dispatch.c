@@ -1,6 +1,6 @@
 /* The path of every request, whether it arrives directly or inside an Envelope (KIP-590):
  *
- *   authenticate  server/client_connection.c, between the header and the body
+ *   authenticate  connections/client_connection.c, between the header and the body
  *   decode        request_decode_header() and request_decode_body()
  *   quota         throttling_admit() in the server, and request_respond() after the handler
  *   authorize     request_dispatch(), with the checks of access.h
@@ -176,7 +176,7 @@ static void reject_early_request(struct request *request)
 }
 
 /* As in Kafka, the active controller authorizes what a broker merely forwards, because its ACLs are
- * current. If that controller is on this node, server/controller_client.c runs the checks. */
+ * current. If that controller is on this node, forwarding/controller_client.c runs the checks. */
 static bool is_authorized_by_controller(const struct request *request)
 {
     void (*handle)(struct request *) = request->row->handle;

@@ -1,5 +1,5 @@
 /* The server side of PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC 7628). The mechanisms
- * perform no I/O; broker/server/client_authentication.c carries their messages. */
+ * perform no I/O; broker/connections/client_authentication.c carries their messages. */
 #ifndef BROKER_SECURITY_SASL_SERVER_H
 #define BROKER_SECURITY_SASL_SERVER_H
 

@@ -14,8 +14,8 @@
 #include <string.h>
 
 #include "broker/server/server_internal.h"
-#include "broker/server/quorum_client.h"
-#include "broker/server/query_all_voters.h"
+#include "broker/rpc/quorum_client.h"
+#include "broker/rpc/query_all_voters.h"
 #include "common/base/mem.h"
 
 enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, ENDPOINT_CONTROLLERS = 2 };

@@ -6,7 +6,7 @@
  *
  * Failure modes: if one does, the node exits with code 3. The claims of followers prove nothing,
  * because they also name a leader that has just restarted. */
-#include "broker/server/query_all_voters.h"
+#include "broker/rpc/query_all_voters.h"
 #include "broker/server/server_internal.h"
 
 static bool on_response(void *ctx, const struct voter *voter, const struct client_result *reply)

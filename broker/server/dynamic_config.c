@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "broker/config/resource_config.h"
-#include "broker/server/network_offload.h"
+#include "broker/connections/network_offload.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 

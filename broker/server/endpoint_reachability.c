@@ -11,7 +11,7 @@
 
 #include <strings.h>
 
-#include "broker/server/node_client.h"
+#include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 

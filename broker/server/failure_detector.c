@@ -14,7 +14,7 @@
 #include <inttypes.h>
 
 #include "broker/api/handlers.h"
-#include "broker/server/node_client.h"
+#include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"
 
 enum { PING_TIMEOUT_MS = 1000, STALL_MIN_MS = 100 };

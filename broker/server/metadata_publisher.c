@@ -16,7 +16,7 @@
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/metadata_compatibility.h"
-#include "broker/server/quorum_client.h"
+#include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/tiered_topics.h"
 #include "common/base/assert.h"

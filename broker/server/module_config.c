@@ -3,7 +3,7 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/group_config.h"
 #include "broker/config/resource_config.h"
-#include "broker/server/replica_client.h"
+#include "broker/rpc/broker_client.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"

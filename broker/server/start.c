@@ -5,14 +5,14 @@
 #include "broker/api/throttling.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/security/tls_settings.h"
-#include "broker/server/client_authentication.h"
+#include "broker/connections/client_authentication.h"
 #include "broker/server/cluster_id.h"
 #include "broker/log/batch_cache.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/version.h"
-#include "broker/server/quorum_client.h"
-#include "broker/server/replica_client.h"
+#include "broker/rpc/quorum_client.h"
+#include "broker/rpc/broker_client.h"
 
 static bool listen_all(struct broker *broker);
 static void init_api(struct broker *broker);

@@ -16,7 +16,7 @@
 #include "broker/server/bootstrap_checkpoint.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
-#include "broker/server/query_all_voters.h"
+#include "broker/rpc/query_all_voters.h"
 #include "broker/server/tiered_topics.h"
 #include "common/base/mem.h"
 

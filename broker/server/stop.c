@@ -4,8 +4,8 @@
 #include "broker/server/cluster_id.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
-#include "broker/server/quorum_client.h"
-#include "broker/server/replica_client.h"
+#include "broker/rpc/quorum_client.h"
+#include "broker/rpc/broker_client.h"
 #include "broker/server/scrape/scrape.h"
 #include "common/base/assert.h"
 

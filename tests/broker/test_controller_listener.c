@@ -1,6 +1,6 @@
 /* Tests the controller listener: Envelope requests that brokers forward for clients (KIP-590), and
  * controller endpoints in DescribeCluster (KIP-919). */
-#include "broker/server/quorum_client.h"
+#include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/single_broker_fixture.h"
 #include "broker/api/api.h"

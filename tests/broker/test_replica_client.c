@@ -9,7 +9,7 @@
 
 #include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
-#include "broker/server/replica_client.h"
+#include "broker/rpc/broker_client.h"
 #include "common/base/mem.h"
 #include "tests/sim/env/sim.h"
 

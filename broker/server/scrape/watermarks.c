@@ -5,7 +5,7 @@
  *
  * Failure modes: a high watermark stays unknown if the partition has no leader, or if its leader
  * returns an error or misses the deadline. A follower's copy is never used, as it may be stale. */
-#include "broker/server/replica_client.h"
+#include "broker/rpc/broker_client.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 enum {

@@ -3,8 +3,8 @@ unit_test(test_quorum_lifecycle
   USES quorum controller metadata_inspect metadata log simenv env wire base)
 # The cluster fixture sends its requests through the server's real quorum client.
 set(cluster cluster_fixture.c cluster_fixture_listener.c cluster_fixture_snapshots.c cluster_fixture_voters.c
-  ${PROJECT_SOURCE_DIR}/broker/server/quorum_client.c
-  ${PROJECT_SOURCE_DIR}/broker/server/node_client.c)
+  ${PROJECT_SOURCE_DIR}/broker/rpc/quorum_client.c
+  ${PROJECT_SOURCE_DIR}/broker/rpc/node_client.c)
 unit_test(test_quorum_multi_voter
   SOURCES test_quorum_multi_voter.c ${cluster}
   USES quorum sasl_client client log config simenv env sasl wire base)

@@ -16,7 +16,7 @@
 
 #include <cmocka.h>
 
-#include "broker/server/quorum_client.h"
+#include "broker/rpc/quorum_client.h"
 #include "broker/quorum/quorum.h"
 #include "common/base/mem.h"
 #include "common/wire/messages.h"

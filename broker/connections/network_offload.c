@@ -1,4 +1,4 @@
-#include "broker/server/network_offload.h"
+#include "broker/connections/network_offload.h"
 
 #include <string.h>
 

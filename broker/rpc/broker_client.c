@@ -7,13 +7,13 @@
  * changes, the connection fails or the request times out. A timeout also abandons an unfinished
  * connection attempt. A broker responds in order and may hold a cancelled Fetch for a long time, so
  * a request that would wait behind one uses a new connection. */
-#include "broker/server/replica_client.h"
+#include "broker/rpc/broker_client.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 
-#include "broker/server/network_offload.h"
-#include "broker/server/node_client.h"
+#include "broker/connections/network_offload.h"
+#include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

@@ -4,7 +4,7 @@
  * Failure modes: a connection failure fails all requests, and the next request reconnects after a
  * backoff. If the nodes share no version of an API, only that request fails. The response to a
  * cancelled request is read and discarded. */
-#include "broker/server/node_client.h"
+#include "broker/rpc/node_client.h"
 
 #include "broker/env/tls.h"
 #include "broker/config/sasl_config.h"

@@ -1,6 +1,6 @@
 /* Wraps a client request in an Envelope request, to forward it to a remote controller (KIP-590). */
-#ifndef BROKER_SERVER_ENVELOPE_H
-#define BROKER_SERVER_ENVELOPE_H
+#ifndef BROKER_FORWARDING_ENVELOPE_H
+#define BROKER_FORWARDING_ENVELOPE_H
 
 #include "broker/api/api.h"
 

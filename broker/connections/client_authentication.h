@@ -1,8 +1,8 @@
 /* SASL authentication of an accepted connection (KIP-43, KIP-152 and KIP-368). It corresponds to
  * Kafka's SaslServerAuthenticator. On a listener without SASL, these functions permit everything.
  */
-#ifndef BROKER_SERVER_CLIENT_AUTHENTICATION_H
-#define BROKER_SERVER_CLIENT_AUTHENTICATION_H
+#ifndef BROKER_CONNECTIONS_CLIENT_AUTHENTICATION_H
+#define BROKER_CONNECTIONS_CLIENT_AUTHENTICATION_H
 
 #include "broker/server/server_internal.h"
 

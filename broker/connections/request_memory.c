@@ -1,7 +1,7 @@
-#include "broker/server/request_memory.h"
+#include "broker/connections/request_memory.h"
 
 #include "broker/memory/budget.h"
-#include "broker/server/client_authentication.h"
+#include "broker/connections/client_authentication.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/frame.h"

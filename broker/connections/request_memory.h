@@ -12,8 +12,8 @@
  *
  * Other requests must not wait for memory that is held for a time of the client's choosing, so that
  * memory is charged as a backlog instead (client_backlog.h). */
-#ifndef BROKER_SERVER_REQUEST_MEMORY_H
-#define BROKER_SERVER_REQUEST_MEMORY_H
+#ifndef BROKER_CONNECTIONS_REQUEST_MEMORY_H
+#define BROKER_CONNECTIONS_REQUEST_MEMORY_H
 
 #include "broker/env/env.h"
 #include "broker/memory/account.h"

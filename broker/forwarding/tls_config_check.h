@@ -1,7 +1,7 @@
 /* Loads the TLS stores that an AlterConfigs or IncrementalAlterConfigs request proposes for this
  * node, before the controller stores the change (KIP-226). Only this node can read the files. */
-#ifndef BROKER_SERVER_TLS_CONFIG_CHECK_H
-#define BROKER_SERVER_TLS_CONFIG_CHECK_H
+#ifndef BROKER_FORWARDING_TLS_CONFIG_CHECK_H
+#define BROKER_FORWARDING_TLS_CONFIG_CHECK_H
 
 #include "broker/api/api.h"
 #include "broker/env/tls.h"

@@ -1,13 +1,13 @@
 /* Sends Raft requests to other nodes. Each request is copied, by encoding and decoding it, because
  * it may have to wait for a connection after the caller has freed the original. A new request to a
  * voter cancels the previous request to that voter. */
-#include "broker/server/quorum_client.h"
+#include "broker/rpc/quorum_client.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/server/node_client.h"
+#include "broker/rpc/node_client.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"

@@ -1,4 +1,4 @@
-#include "broker/server/connection_limits.h"
+#include "broker/connections/connection_limits.h"
 
 #include <string.h>
 

@@ -8,8 +8,8 @@
  *
  * Before that point, an account that uses half of its share is slowed down, so that a busy client
  * which does read its responses keeps its connections. */
-#ifndef BROKER_SERVER_CLIENT_BACKLOG_H
-#define BROKER_SERVER_CLIENT_BACKLOG_H
+#ifndef BROKER_CONNECTIONS_CLIENT_BACKLOG_H
+#define BROKER_CONNECTIONS_CLIENT_BACKLOG_H
 
 #include "broker/api/api.h"
 

@@ -1,7 +1,7 @@
 /* Sends the quorum's requests to other nodes' controller listeners, over one connection per
  * node. */
-#ifndef BROKER_SERVER_QUORUM_CLIENT_H
-#define BROKER_SERVER_QUORUM_CLIENT_H
+#ifndef BROKER_RPC_QUORUM_CLIENT_H
+#define BROKER_RPC_QUORUM_CLIENT_H
 
 #include "broker/config/broker_config.h"
 #include "broker/quorum/quorum.h"

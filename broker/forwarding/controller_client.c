@@ -12,10 +12,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "broker/server/envelope.h"
-#include "broker/server/node_client.h"
+#include "broker/forwarding/envelope.h"
+#include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"
-#include "broker/server/tls_config_check.h"
+#include "broker/forwarding/tls_config_check.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 

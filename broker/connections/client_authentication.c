@@ -7,7 +7,7 @@
  * then closed. Reading stops meanwhile, so pipelined requests are never executed. An unexpected
  * request, a request after the session's end, or a missed deadline closes the connection at once.
  */
-#include "broker/server/client_authentication.h"
+#include "broker/connections/client_authentication.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* Applies the TLS settings to the node's listeners, and identifies clients by their certificates.
  */
-#ifndef BROKER_SERVER_LISTENER_TLS_H
-#define BROKER_SERVER_LISTENER_TLS_H
+#ifndef BROKER_CONNECTIONS_LISTENER_TLS_H
+#define BROKER_CONNECTIONS_LISTENER_TLS_H
 
 #include "broker/env/tls.h"
 

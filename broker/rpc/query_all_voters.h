@@ -1,7 +1,7 @@
 /* Sends the same request to all other configured controllers. It is used during startup, before
  * this node has joined the metadata quorum. */
-#ifndef BROKER_SERVER_QUERY_ALL_VOTERS_H
-#define BROKER_SERVER_QUERY_ALL_VOTERS_H
+#ifndef BROKER_RPC_QUERY_ALL_VOTERS_H
+#define BROKER_RPC_QUERY_ALL_VOTERS_H
 
 #include "broker/env/env.h"
 #include "broker/config/broker_config.h"

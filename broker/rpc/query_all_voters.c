@@ -1,8 +1,8 @@
-#include "broker/server/query_all_voters.h"
+#include "broker/rpc/query_all_voters.h"
 
 #include <stdio.h>
 
-#include "broker/server/node_client.h"
+#include "broker/rpc/node_client.h"
 #include "broker/quorum/quorum.h"
 #include "common/base/mem.h"
 

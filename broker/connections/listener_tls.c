@@ -1,4 +1,4 @@
-#include "broker/server/listener_tls.h"
+#include "broker/connections/listener_tls.h"
 
 #include "broker/security/ssl_principal_mapper.h"
 #include "broker/security/tls_settings.h"

@@ -1,7 +1,7 @@
 /* Builds Envelope requests and decodes their responses, like Kafka's ForwardingManager. An Envelope
  * request carries the client's request bytes unchanged. Its response carries the header and body of
  * the response for the client. */
-#include "broker/server/envelope.h"
+#include "broker/forwarding/envelope.h"
 
 #include <arpa/inet.h>
 #include <string.h>

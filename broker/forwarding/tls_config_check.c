@@ -1,6 +1,6 @@
 /* The proposed values are applied to the node's settings and withdrawn within one event-loop
  * callback, so that the usual rules of precedence decide which stores each listener would get. */
-#include "broker/server/tls_config_check.h"
+#include "broker/forwarding/tls_config_check.h"
 
 #include <string.h>
 #include <strings.h>

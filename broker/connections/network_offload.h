@@ -1,6 +1,6 @@
 /* Applies num.network.threads: decides which connections may use network threads. */
-#ifndef BROKER_SERVER_NETWORK_OFFLOAD_H
-#define BROKER_SERVER_NETWORK_OFFLOAD_H
+#ifndef BROKER_CONNECTIONS_NETWORK_OFFLOAD_H
+#define BROKER_CONNECTIONS_NETWORK_OFFLOAD_H
 
 #include "broker/env/offload.h"
 

@@ -3,8 +3,8 @@
  *
  * There is one connection per broker and channel, opened on demand. The address is the broker's
  * inter.broker.listener.name endpoint in the current metadata image. */
-#ifndef BROKER_SERVER_REPLICA_CLIENT_H
-#define BROKER_SERVER_REPLICA_CLIENT_H
+#ifndef BROKER_RPC_BROKER_CLIENT_H
+#define BROKER_RPC_BROKER_CLIENT_H
 
 #include "broker/replica/transport.h"
 

@@ -1,7 +1,7 @@
 /* Limits the number of connections per node, listener and address (KIP-402; Kafka's
  * ConnectionQuotas). As in Kafka, broker and controller listeners are counted separately. */
-#ifndef BROKER_SERVER_CONNECTION_LIMITS_H
-#define BROKER_SERVER_CONNECTION_LIMITS_H
+#ifndef BROKER_CONNECTIONS_CONNECTION_LIMITS_H
+#define BROKER_CONNECTIONS_CONNECTION_LIMITS_H
 
 #include "broker/env/env.h"
 

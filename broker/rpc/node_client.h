@@ -3,8 +3,8 @@
  *
  * If the connection fails, all queued and in-flight requests complete with an error. The next
  * request reconnects, after a backoff of NODE_CLIENT_BACKOFF_MS. */
-#ifndef BROKER_SERVER_NODE_CLIENT_H
-#define BROKER_SERVER_NODE_CLIENT_H
+#ifndef BROKER_RPC_NODE_CLIENT_H
+#define BROKER_RPC_NODE_CLIENT_H
 
 #include <stdbool.h>
 #include <stdint.h>

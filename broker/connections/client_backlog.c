@@ -1,6 +1,6 @@
 /* Backlogs shrink without notice as sockets drain, so their charges are upper bounds. They are
  * measured every second, and at once if an account seems to be at its limit. */
-#include "broker/server/client_backlog.h"
+#include "broker/connections/client_backlog.h"
 
 #include <stdlib.h>
 
