@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "broker/config/config_loader.h"
+#include "broker/connections/listener_tls.h"
 #include "broker/os/log_output.h"
 #include "common/secrets/secrets.h"
 
@@ -149,7 +150,7 @@ struct broker_settings *configuration_load_initial(struct os *os, const struct o
         configuration_apply_logging(settings, options, logger);
     }
     if (options->check_config && report.has_topology &&
-        broker_check_certificates(os_env(os), settings, &text) != ERR_NONE) {
+        listener_tls_check_all(os_env(os), settings, &text) != ERR_NONE) {
         config_report_add(&report, CONFIG_ERROR, "%s", text.text);
     }
     if (report.totals[CONFIG_ERROR] == 0) {

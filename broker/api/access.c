@@ -25,10 +25,15 @@ static struct acl_action action_of(const struct request *request, enum acl_opera
                                operation, type, name.size > 0 ? name : wire_str("")};
 }
 
+static bool is_unrestricted(const struct request *request)
+{
+    return request->api->authorizer == NULL || request->is_own;
+}
+
 bool api_is_allowed(const struct request *request, enum acl_operation operation,
                     enum acl_resource_type type, struct wire_str name)
 {
-    if (request->api->authorizer == NULL) {
+    if (is_unrestricted(request)) {
         return true;
     }
     struct acl_action action = action_of(request, operation, type, name);
@@ -61,8 +66,7 @@ int16_t api_authorize(const struct request *request, enum acl_operation operatio
 bool api_may_write_any_topic(const struct request *request)
 {
     struct acl_action write = action_of(request, ACL_WRITE, ACL_TOPIC, WIRE_STR_NULL);
-    return request->api->authorizer == NULL ||
-           authorizer_allows_any(request->api->authorizer, &write);
+    return is_unrestricted(request) || authorizer_allows_any(request->api->authorizer, &write);
 }
 
 int16_t api_admit_change(const struct request *request)
@@ -117,7 +121,7 @@ static struct wire_value response_of(const struct request *request, void *respon
 
 static bool is_waived(const struct request *request, const struct access_check *check)
 {
-    return request->api->authorizer == NULL ||
+    return is_unrestricted(request) ||
            (check->controller_only && request->context.listener != API_CONTROLLER) ||
            (check->or_cluster != 0 &&
             api_is_allowed(request, check->or_cluster, ACL_CLUSTER, ACL_CLUSTER_NAME));

@@ -91,6 +91,8 @@ struct api_context {
     struct share_coordinator *share_coordinator;
     struct persister *persister;
     struct shares *shares;
+    struct rpc_batcher *batcher;
+    struct topic_creator *topic_creator;
     struct log_dir **dirs;
     int dir_count;
     /* Sends a request to the active controller. `call` must stay valid until its `done` callback
@@ -98,11 +100,9 @@ struct api_context {
     void (*controller_submit)(void *ctx, struct api_call *call);
     /* Cancels a request to the controller; its `done` callback will not run. */
     void (*controller_cancel)(void *ctx, struct api_call *call);
+    void *controller_client;                    /* The `ctx` of those two functions. */
     const struct image_feature_range *features; /* The feature ranges that this build supports. */
     int32_t feature_count;
-    /* Starts creating a topic with the broker's defaults, unless that is already in progress. The
-     * caller authorizes the creation, and names the client for the log. */
-    void (*auto_create)(void *ctx, const char *topic, const char *requester);
     /* A finished request is handed back to the network layer, which frees it, through one of these
      * two callbacks. send_response sends the encoded response, if there is one. drop_connection
      * logs the reason `why`, and closes the client's connection after the earlier responses. */
@@ -188,7 +188,8 @@ struct request {
     int64_t throttled_until_ms;   /* 0 unless the client has exceeded a quota. */
     uint64_t quota_ticket;        /* The order among requests that have waited for a quota, or 0. */
     const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */
-    void *conn;                   /* The connection; private to the server. */
+    void *conn;                   /* Private to broker/connections. NULL if `local` is set. */
+    struct local_request *local;  /* Set if this broker sent the request to itself. */
     struct list *share_sessions;  /* The share sessions that end with the connection. */
     struct list node;             /* Entry in the connection's request queue. */
     struct env_send_part *pieces; /* The encoded response. The array is in the arena. */
@@ -198,6 +199,7 @@ struct request {
     int16_t encode_version;
     bool unsupported_version;  /* This is an ApiVersions request of an unknown version (KIP-511). */
     bool has_too_many_denials; /* request_respond() rejects the request instead of responding. */
+    bool is_own; /* A local request that acts for no client: no ACL or quota applies. */
     bool close_after_response;
     bool ends_connection; /* The connection closes in place of a response; private to the server. */
     bool completed;

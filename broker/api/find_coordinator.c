@@ -3,7 +3,7 @@
  * are not supported, and get an error that clients do not retry. */
 #include "broker/api/handlers.h"
 
-enum { KEY_GROUP = 0, KEY_TRANSACTION = 1, BATCHED_SINCE = 4 };
+enum { BATCHED_SINCE = 4 };
 
 struct coordinator_result {
     int16_t error;
@@ -24,28 +24,26 @@ static int16_t unsupported_error(int16_t version)
 static struct coordinator_result find(struct request *request, struct wire_str key, int8_t key_type)
 {
     struct coordinator_result found = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, -1, "", -1};
-    int16_t denied = api_authorize(
-        request, ACL_DESCRIBE, key_type == KEY_TRANSACTION ? ACL_TRANSACTIONAL_ID : ACL_GROUP, key);
+    int16_t denied =
+        api_authorize(request, ACL_DESCRIBE,
+                      key_type == COORDINATOR_TRANSACTION ? ACL_TRANSACTIONAL_ID : ACL_GROUP, key);
     if (denied != KAFKA_NONE) {
         found.error = denied;
         found.message = "not authorized: Describe is required on the group or transactional id";
         return found;
     }
-    if (key_type != KEY_GROUP && key_type != KEY_TRANSACTION) {
+    if (key_type != COORDINATOR_GROUP && key_type != COORDINATOR_TRANSACTION) {
         found.error = unsupported_error(request->header.api_version);
         found.message = "this version of Barnabas coordinates only groups and transactions";
         return found;
     }
-    const char *name = key_type == KEY_GROUP ? "__consumer_offsets" : "__transaction_state";
-    const struct image_topic *topic = image_topic_by_name(request_image(request), name);
-    if (topic == NULL) {
-        request->api->auto_create(request->api->ctx, name, api_requester(request));
-        found.message = key_type == KEY_GROUP ? "__consumer_offsets is being created"
-                                              : "__transaction_state is being created";
+    const struct internal_topic *topic = &internal_topics[key_type];
+    if (image_topic_by_name(request_image(request), topic->name) == NULL) {
+        api_create_topic(request, topic->name);
+        found.message = arena_printf(&request->arena, "%s is being created", topic->name);
         return found;
     }
-    int32_t partition = coordinator_partition_for(key, topic->partition_count);
-    int32_t leader = topic->partitions[partition]->leader;
+    int32_t leader = internal_topic_coordinator(topic, request_image(request), key);
     const struct image_endpoint *endpoint = leader >= 0 ? api_endpoint(request, leader) : NULL;
     if (endpoint != NULL) {
         found =
@@ -78,7 +76,7 @@ void api_find_coordinator(struct request *request)
 {
     const struct find_coordinator_request *body = request->body;
     struct find_coordinator_response *response = api_response(request);
-    int8_t key_type = request->header.api_version >= 1 ? body->key_type : KEY_GROUP;
+    int8_t key_type = request->header.api_version >= 1 ? body->key_type : COORDINATOR_GROUP;
     if (request->header.api_version < BATCHED_SINCE) {
         struct coordinator_result found = find(request, body->key, key_type);
         response->error_code = found.error;

@@ -36,7 +36,7 @@ static void on_done(struct api_call *call)
 static void cancel_controller_call(struct request *request)
 {
     struct forwarded_request *forwarded = request->state;
-    request->api->controller_cancel(request->api->ctx, &forwarded->call);
+    request->api->controller_cancel(request->api->controller_client, &forwarded->call);
 }
 
 static void cancel_quorum_call(struct request *request)
@@ -74,7 +74,7 @@ void api_controller_call_then(struct request *request,
      * sender itself retries at the active controller, so a forwarded copy could apply the change
      * twice. */
     call->local_only = request->context.listener == API_CONTROLLER;
-    request->api->controller_submit(request->api->ctx, call);
+    request->api->controller_submit(request->api->controller_client, call);
 }
 
 void api_controller_call(struct request *request)

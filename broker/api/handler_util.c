@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/rpc/topic_creator.h"
 #include "common/base/hash.h"
 
 #include "broker/api/handlers.h"
@@ -126,8 +127,8 @@ void api_seen_free(struct api_seen **set)
     HASH_CLEAR(hh, *set);
 }
 
-bool api_topic_internal(const char *name)
+void api_create_topic(struct request *request, const char *name)
 {
-    return strcmp(name, "__consumer_offsets") == 0 || strcmp(name, "__transaction_state") == 0 ||
-           strcmp(name, "__share_group_state") == 0;
+    struct topic_creation creation = {.name = name, .requester = api_requester(request)};
+    topic_creator_create(request->api->topic_creator, &creation);
 }

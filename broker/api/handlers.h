@@ -66,9 +66,12 @@ struct api_leader_endpoint {
 int32_t api_leader_endpoints(struct request *request, const struct api_leader *leaders,
                              int32_t count, struct api_leader_endpoint **out);
 
-/* Returns true for Kafka's internal topics: __consumer_offsets, __transaction_state and
- * __share_group_state. */
-bool api_topic_internal(const char *name);
+static inline bool api_topic_internal(const char *name)
+{
+    return internal_topic_by_name(name) != NULL;
+}
+/* Starts creating a topic with the broker's defaults. The caller has authorized the creation. */
+void api_create_topic(struct request *request, const char *name);
 
 /* A set of pointers for detecting duplicates in a request. Start with NULL and finish with
  * api_seen_free(). api_seen() adds a pointer and returns true if it was already present. */

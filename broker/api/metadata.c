@@ -132,7 +132,7 @@ static void fill_unknown(struct request *request, struct metadata_response_topic
     if (*creations > 0 && api_admit_change(request) == KAFKA_NONE &&
         throttling_admit_mutation(request, partitions)) {
         --*creations;
-        request->api->auto_create(request->api->ctx, name, api_requester(request));
+        api_create_topic(request, name);
     }
 }
 

@@ -1,4 +1,5 @@
 /* Completes a request: encodes the response and passes it to the server for sending. */
+#include "broker/api/local_request.h"
 #include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
@@ -149,15 +150,25 @@ const char *request_encode_frame(const struct request *request, const void *resp
                : encode_response(&request->header, request->encode_version, response, out);
 }
 
-/* Marks a request as finished, which prevents a call to the handler's `cancel`. */
-static void complete_request(struct request *request)
+/* Marks a request as finished, which prevents a call to the handler's `cancel`, and hands it back
+ * to its origin. `failure` is NULL unless the connection must be closed. */
+static void complete_request(struct request *request, const char *failure)
 {
     ASSERT(!request->completed);
     request->completed = true;
+    if (request->local != NULL) {
+        local_request_finish(request, failure);
+        return;
+    }
     request_metrics_complete(request);
     if (request->last_error != KAFKA_NONE) {
         client_count_error(&request->counted_as, request->header.api_key, request->last_error,
                            env_now_ms(request->api->env));
+    }
+    if (failure != NULL) {
+        request->api->drop_connection(request->api->ctx, request, failure);
+    } else {
+        request->api->send_response(request->api->ctx, request);
     }
 }
 
@@ -184,8 +195,7 @@ void request_send_encoded(struct request *request, struct wire_out *out, const c
     make_pieces(request, out);
     wire_out_free(out);
     client_count_response(&request->counted_as, size, env_now_ms(request->api->env));
-    complete_request(request);
-    request->api->send_response(request->api->ctx, request);
+    complete_request(request, NULL);
 }
 
 static void reject_denied_request(struct request *request)
@@ -223,12 +233,10 @@ void request_respond(struct request *request, const void *response)
 
 void request_finish(struct request *request)
 {
-    complete_request(request);
-    request->api->send_response(request->api->ctx, request);
+    complete_request(request, NULL);
 }
 
 void request_close_connection(struct request *request, const char *why)
 {
-    complete_request(request);
-    request->api->drop_connection(request->api->ctx, request, why);
+    complete_request(request, why);
 }

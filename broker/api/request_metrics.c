@@ -44,7 +44,7 @@ void request_metrics_errors(struct request *request, const void *response)
 {
     struct counters *counters = request->api->counters;
     int16_t key = request->row->key;
-    int64_t *counts = counters_are_detailed(counters)
+    int64_t *counts = counters_are_detailed(counters) && request->local == NULL
                           ? counters_of_request(counters, type_of(key))->by_error
                           : NULL;
     /* The handlers of Produce and Fetch note their errors, which is cheaper than a search. */

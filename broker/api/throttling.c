@@ -17,7 +17,7 @@ static bool is_cluster_traffic(const struct request *request)
                        key == WIRE_WRITE_TXN_MARKERS ||
                        (key == WIRE_ADD_PARTITIONS_TO_TXN && request->header.api_version >= 4) ||
                        (key == WIRE_FETCH && fetch_replica_id(request) >= 0);
-    return request->envelope != NULL ||
+    return request->envelope != NULL || request->is_own ||
            (is_internal &&
             api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME));
 }

@@ -281,19 +281,21 @@ const struct setting_def table_group[] = {
     NUMBER("share.coordinator.state.topic.compression.codec", INT, "0", 0, 0, "", IGNORED, 0,
            "The numeric id of the compression codec for the __share_group_state topic. A value of "
            "0 means no compression."),
-    NUMBER("share.coordinator.state.topic.min.isr", SHORT, "2", 1, INT16_MAX, "", IGNORED, 0,
+    NUMBER("share.coordinator.state.topic.min.isr", SHORT, "2", 1, INT16_MAX, "", IMPLEMENTED, 0,
            "The minimum number of in-sync replicas that is required for a write to the "
            "__share_group_state topic."),
-    NUMBER("share.coordinator.state.topic.num.partitions", INT, "50", 1, INT32_MAX, "", IGNORED, 0,
-           "The number of partitions with which the __share_group_state topic is created."),
+    NUMBER("share.coordinator.state.topic.num.partitions", INT, "50", 1, INT32_MAX, "", IMPLEMENTED,
+           0, "The number of partitions with which the __share_group_state topic is created."),
     NUMBER("share.coordinator.state.topic.prune.interval.ms", INT, "300000", 1, INT32_MAX, "ms",
            IGNORED, HIDDEN,
            "Specifies how often the share coordinator deletes obsolete records from the "
            "__share_group_state topic."),
     NUMBER("share.coordinator.state.topic.replication.factor", SHORT, "3", 1, INT16_MAX, "",
-           IGNORED, 0, "The replication factor of the __share_group_state topic."),
+           IMPLEMENTED, 0,
+           "The replication factor of the __share_group_state topic. If this is not set, the topic "
+           "gets 3 replicas, or 1 if a single node is the only broker and the only controller."),
     NUMBER("share.coordinator.state.topic.segment.bytes", INT, "104857600", 1, INT32_MAX, "bytes",
-           IGNORED, 0, "The segment size of the __share_group_state topic."),
+           IMPLEMENTED, 0, "The segment size of the __share_group_state topic."),
     NUMBER("share.coordinator.threads", INT, "1", 1, INT32_MAX, "", IGNORED, 0,
            "The number of threads that the share coordinator uses."),
     NUMBER("share.coordinator.write.timeout.ms", INT, "5000", 1, INT32_MAX, "ms", IGNORED, 0,

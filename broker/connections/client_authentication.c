@@ -46,7 +46,7 @@ struct authentication {
 
 static int64_t listener_number(const struct conn *conn, const char *mechanism, const char *name)
 {
-    const struct broker_settings *settings = conn->broker->settings;
+    const struct broker_settings *settings = conn->server->settings;
     return settings_long(settings->values,
                          listener_setting_key(settings, conn->listener->name, mechanism, name));
 }
@@ -55,14 +55,14 @@ static void limit_frame_size(const struct conn *conn)
 {
     int64_t limit = listener_number(conn, NULL, "sasl.server.max.receive.size");
     if (limit < conn->listener->env.max_frame_bytes) {
-        env_conn_set_max_frame(conn->broker->env, conn->id, (uint32_t)limit);
+        env_conn_set_max_frame(conn->server->env, conn->id, (uint32_t)limit);
     }
 }
 
 static void log_failure(const struct authentication *auth, const char *why)
 {
     const struct conn *conn = auth->conn;
-    const struct logger *logger = env_logger(conn->broker->env);
+    const struct logger *logger = env_logger(conn->server->env);
     bool renewing = auth->session_mechanism != SASL_UNSUPPORTED;
     const char *user = renewing ? conn->principal->name : auth->exchange.user;
     struct err_text subject = {""};
@@ -70,7 +70,7 @@ static void log_failure(const struct authentication *auth, const char *why)
         err_set(&subject, " for user '%.100s'", user);
     }
     logger_line(
-        logger, node_auth_failure_level(conn->listener),
+        logger, listener_auth_failure_level(conn->listener),
         "%sauthentication failed%s from %s:%u on listener %s (mechanism %s): %s",
         renewing ? "re-" : "", subject.text, conn->peer.host, conn->peer.port, conn->listener->name,
         sasl_mechanism_name(renewing ? auth->session_mechanism : auth->exchange.mechanism), why);
@@ -169,11 +169,11 @@ static void on_failure_delay(struct env_timer *timer)
 /* The delay slows down clients that retry in a loop (KIP-306). */
 static void fail_after_delay(struct authentication *auth)
 {
-    const struct broker *broker = auth->conn->broker;
+    const struct socket_server *server = auth->conn->server;
     mark_failed(auth, auth->exchange.why.text);
     env_timer_after(
-        broker->env, &auth->failure_delay,
-        settings_int(broker->settings->values, "connection.failed.authentication.delay.ms"));
+        server->env, &auth->failure_delay,
+        settings_int(server->settings->values, "connection.failed.authentication.delay.ms"));
 }
 
 static void handle_handshake(struct authentication *auth)
@@ -205,7 +205,7 @@ static void handle_handshake(struct authentication *auth)
 static void begin_session(struct authentication *auth)
 {
     struct conn *conn = auth->conn;
-    struct env *env = conn->broker->env;
+    struct env *env = conn->server->env;
     struct sasl_exchange *exchange = &auth->exchange;
     struct principal *principal = principal_new_user(exchange->user);
     if (principal == NULL || (auth->session_mechanism != SASL_UNSUPPORTED &&
@@ -243,18 +243,18 @@ static void begin_session(struct authentication *auth)
 
 static enum sasl_outcome run_mechanism(struct authentication *auth)
 {
-    const struct broker *broker = auth->conn->broker;
+    const struct socket_server *server = auth->conn->server;
     const struct node_listener *listener = auth->conn->listener;
     const struct sasl_authenticate_request *body = auth->request->body;
-    struct sasl_context context = {.wall_ms = env_wall_ms(broker->env)};
+    struct sasl_context context = {.wall_ms = env_wall_ms(server->env)};
     if (auth->exchange.mechanism == SASL_PLAIN) {
-        context.plain_users = sasl_listener_jaas(broker->settings, listener->name, SASL_PLAIN);
+        context.plain_users = sasl_listener_jaas(server->settings, listener->name, SASL_PLAIN);
     } else if (auth->exchange.mechanism != SASL_OAUTHBEARER) {
-        bool starting = broker->startup_credentials != NULL && listener->kind == API_CONTROLLER;
-        context.image = starting ? broker->startup_credentials : broker->image;
-        env_random_bytes(broker->env, context.nonce, sizeof context.nonce);
+        bool starting = server->startup_credentials != NULL && listener->kind == API_CONTROLLER;
+        context.image = starting ? server->startup_credentials : server->api->image;
+        env_random_bytes(server->env, context.nonce, sizeof context.nonce);
     } else if (listener->sasl.keys != NULL) {
-        context.oauth = sasl_oauth_config(broker->settings, listener->name);
+        context.oauth = sasl_oauth_config(server->settings, listener->name);
         context.keys = jwks_cache_keys(listener->sasl.keys);
     }
     struct slice message = {.data = body->auth_bytes.data, .size = (size_t)body->auth_bytes.size};
@@ -363,7 +363,7 @@ bool authentication_admit(const struct conn *conn, int16_t api_key, struct err_t
     }
     if (auth->state == AUTHENTICATED) {
         admitted =
-            api_key == WIRE_SASL_HANDSHAKE || env_now_ms(conn->broker->env) < auth->session_end_ms;
+            api_key == WIRE_SASL_HANDSHAKE || env_now_ms(conn->server->env) < auth->session_end_ms;
         problem =
             "after its session expired; it must re-authenticate in time (KIP-368) or reconnect";
     } else if (auth->state == AWAITING_HANDSHAKE) {
@@ -402,9 +402,9 @@ static void on_deadline(struct env_timer *timer)
 {
     struct authentication *auth = CONTAINER_OF(timer, struct authentication, deadline);
     struct err_text why;
-    if (!auth->conn->broker->serving && auth->conn->listener->kind == API_BROKER) {
+    if (!auth->conn->server->serving && auth->conn->listener->kind == API_BROKER) {
         /* The broker is still starting and has not read from the connection yet. */
-        env_timer_after(auth->conn->broker->env, timer, AUTHENTICATION_TIMEOUT_MS);
+        env_timer_after(auth->conn->server->env, timer, AUTHENTICATION_TIMEOUT_MS);
         return;
     }
     err_set(&why, "the client did not authenticate within %d s", AUTHENTICATION_TIMEOUT_MS / 1000);
@@ -422,7 +422,7 @@ void authentication_start(struct conn *conn)
     auth->deadline.fire = on_deadline;
     auth->failure_delay.fire = on_failure_delay;
     env_post_init(&auth->keys_loaded, on_keys_loaded);
-    env_timer_after(conn->broker->env, &auth->deadline, AUTHENTICATION_TIMEOUT_MS);
+    env_timer_after(conn->server->env, &auth->deadline, AUTHENTICATION_TIMEOUT_MS);
     limit_frame_size(conn);
 }
 
@@ -431,7 +431,7 @@ void authentication_free(struct conn *conn)
     struct authentication *auth = conn->authentication;
     if (auth != NULL) {
         ASSERT(auth->request == NULL);
-        env_timer_cancel(conn->broker->env, &auth->deadline);
+        env_timer_cancel(conn->server->env, &auth->deadline);
         sasl_exchange_clear(&auth->exchange);
         mem_free(auth);
     }

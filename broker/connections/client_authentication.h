@@ -4,7 +4,7 @@
 #ifndef BROKER_CONNECTIONS_CLIENT_AUTHENTICATION_H
 #define BROKER_CONNECTIONS_CLIENT_AUTHENTICATION_H
 
-#include "broker/server/server_internal.h"
+#include "broker/connections/client_connection.h"
 
 /* Lowers the frame limit of a new connection and starts its deadline. */
 void authentication_start(struct conn *conn);

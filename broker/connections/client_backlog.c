@@ -6,7 +6,7 @@
 
 #include "broker/api/fetch.h"
 #include "broker/memory/budget.h"
-#include "broker/server/server_internal.h"
+#include "broker/connections/client_connection.h"
 
 /* An early measurement requires growth by this part of a share, which bounds its cost. */
 enum { MEASURE_INTERVAL_MS = 1000, GROWTH_DIVISOR = 16 };
@@ -19,32 +19,32 @@ static bool has_room(const struct conn *conn)
     return memory_has_room(conn->account, MEMORY_RESPONSES, 1);
 }
 
-static int64_t share_bytes(const struct broker *broker)
+static int64_t share_bytes(const struct socket_server *server)
 {
-    return memory_budget_usage(broker->env, MEMORY_RESPONSES).share_bytes;
+    return memory_budget_usage(server->env, MEMORY_RESPONSES).share_bytes;
 }
 
-static void measure_within(struct broker *broker, int64_t delay_ms)
+static void measure_within(struct socket_server *server, int64_t delay_ms)
 {
-    struct backlogs *all = &broker->backlogs;
-    int64_t due_ms = env_now_ms(broker->env) + delay_ms;
+    struct backlogs *all = &server->backlogs;
+    int64_t due_ms = env_now_ms(server->env) + delay_ms;
     if (!env_timer_armed(&all->measure) || due_ms < all->measure_due_ms) {
         all->measure_due_ms = due_ms;
-        env_timer_set(broker->env, &all->measure, due_ms);
+        env_timer_set(server->env, &all->measure, due_ms);
     }
 }
 
 void client_backlog_on_growth(struct conn *conn, int64_t bytes)
 {
-    struct broker *broker = conn->broker;
-    struct backlogs *all = &broker->backlogs;
+    struct socket_server *server = conn->server;
+    struct backlogs *all = &server->backlogs;
     if (list_empty(&conn->backlog.node)) {
         list_push(&all->conns, &conn->backlog.node);
-        measure_within(broker, MEASURE_INTERVAL_MS);
+        measure_within(server, MEASURE_INTERVAL_MS);
     }
     all->growth_bytes += bytes;
-    if (bytes > 0 && !has_room(conn) && all->growth_bytes >= share_bytes(broker) / GROWTH_DIVISOR) {
-        measure_within(broker, 0);
+    if (bytes > 0 && !has_room(conn) && all->growth_bytes >= share_bytes(server) / GROWTH_DIVISOR) {
+        measure_within(server, 0);
     }
 }
 
@@ -72,7 +72,7 @@ static size_t response_bytes(const struct request *request)
 static void update_responses(struct conn *conn)
 {
     struct conn_backlog *backlog = &conn->backlog;
-    size_t queued = env_conn_queued(conn->broker->env, conn->id);
+    size_t queued = env_conn_queued(conn->server->env, conn->id);
     if (queued == 0) {
         backlog->largest_output_bytes = 0;
     }
@@ -124,27 +124,27 @@ static bool is_large_fetch(const struct request *request)
 
 bool client_backlog_admit(struct conn *conn, const struct request *request)
 {
-    struct broker *broker = conn->broker;
+    struct socket_server *server = conn->server;
     int64_t *until_ms = &conn->backlog.postponed_until_ms;
-    if (account_bytes(conn) <= share_bytes(broker) / 2 ||
+    if (account_bytes(conn) <= share_bytes(server) / 2 ||
         scheduler_client_has_priority(conn->client)) {
         *until_ms = 0;
         return true;
     }
-    bool has_unread = env_conn_queued(broker->env, conn->id) > 0;
+    bool has_unread = env_conn_queued(server->env, conn->id) > 0;
     if (*until_ms == 0) {
-        *until_ms = env_now_ms(broker->env) + POSTPONE_MAX_MS;
+        *until_ms = env_now_ms(server->env) + POSTPONE_MAX_MS;
     }
     /* The wait is limited, because clients may hold the memory for any time. One that has stopped
      * reading does not wait again. */
-    if ((!has_unread && !is_large_fetch(request)) || env_now_ms(broker->env) >= *until_ms) {
+    if ((!has_unread && !is_large_fetch(request)) || env_now_ms(server->env) >= *until_ms) {
         *until_ms = has_unread ? *until_ms : 0;
         return true;
     }
     conn->backlog.is_postponed = true;
     client_backlog_on_growth(conn, 0);
-    measure_within(broker,
-                   POSTPONE_MIN_MS + broker->backlogs.measured_count / CONNS_PER_POSTPONE_MS);
+    measure_within(server,
+                   POSTPONE_MIN_MS + server->backlogs.measured_count / CONNS_PER_POSTPONE_MS);
     return false;
 }
 
@@ -169,13 +169,13 @@ static int compare_candidates(const void *left, const void *right)
 
 /* Moves the connections whose accounts are at their limit to `out`, those of the largest account
  * first. Returns true if they all have the same account. */
-static bool select_candidates(struct broker *broker, struct list *out)
+static bool select_candidates(struct socket_server *server, struct list *out)
 {
     struct candidate *items = NULL;
     size_t count = 0;
     size_t capacity = 0;
     bool is_one_account = true;
-    LIST_FOREACH(node, &broker->backlogs.conns) {
+    LIST_FOREACH(node, &server->backlogs.conns) {
         struct conn *conn = CONTAINER_OF(node, struct conn, backlog.node);
         if (conn->backlog.measured_bytes > 0 && !has_room(conn) && !is_exempt(conn)) {
             struct candidate candidate = {conn, account_bytes(conn), count};
@@ -201,24 +201,24 @@ static void close_client(struct conn *conn)
             "the delayed requests and unread responses of %.200s occupy too much memory, %lld "
             "bytes of it on this connection",
             conn->principal->text, (long long)conn->backlog.measured_bytes);
-    node_conn_close(conn,
-                    node_warning_level(conn->broker, &conn->broker->backlog_warning, KAFKA_NONE),
-                    why.text);
+    conn_close(conn,
+               warning_limit_level(conn->server->env, &conn->server->backlog_warning, KAFKA_NONE),
+               why.text, false);
 }
 
-static void close_largest(struct broker *broker)
+static void close_largest(struct socket_server *server)
 {
     struct list candidates;
     struct list *node;
     list_init(&candidates);
-    bool is_one_account = select_candidates(broker, &candidates);
+    bool is_one_account = select_candidates(server, &candidates);
     /* Closing one connection can free another, which then leaves the list. */
     while ((node = list_pop(&candidates)) != NULL) {
         struct conn *conn = CONTAINER_OF(node, struct conn, backlog.node);
         int64_t others_bytes = account_bytes(conn) - conn->backlog.measured_bytes;
-        list_push(&broker->backlogs.conns, node);
-        if (is_one_account && conn->backlog.measured_bytes > share_bytes(broker) / 2 &&
-            others_bytes <= share_bytes(broker) / 2) {
+        list_push(&server->backlogs.conns, node);
+        if (is_one_account && conn->backlog.measured_bytes > share_bytes(server) / 2 &&
+            others_bytes <= share_bytes(server) / 2) {
             break;
         }
         if (!has_room(conn)) {
@@ -229,13 +229,13 @@ static void close_largest(struct broker *broker)
             close_client(conn);
         }
     }
-    list_splice(&broker->backlogs.conns, &candidates);
+    list_splice(&server->backlogs.conns, &candidates);
 }
 
 static void on_measure(struct env_timer *timer)
 {
-    struct broker *broker = CONTAINER_OF(timer, struct broker, backlogs.measure);
-    struct backlogs *all = &broker->backlogs;
+    struct socket_server *server = CONTAINER_OF(timer, struct socket_server, backlogs.measure);
+    struct backlogs *all = &server->backlogs;
     all->growth_bytes = 0;
     all->measured_count = 0;
     LIST_FOREACH(node, &all->conns) {
@@ -247,27 +247,27 @@ static void on_measure(struct env_timer *timer)
         all->measured_count++;
         if (backlog->is_postponed) {
             backlog->is_postponed = false;
-            node_conn_update_pause(conn);
+            conn_update_pause(conn);
         }
         if (backlog->measured_bytes == 0 && list_empty(&conn->requests)) {
             list_remove(node);
         }
     }
-    close_largest(broker);
+    close_largest(server);
     if (!list_empty(&all->conns)) {
-        measure_within(broker, MEASURE_INTERVAL_MS);
+        measure_within(server, MEASURE_INTERVAL_MS);
     }
 }
 
-void client_backlog_init(struct broker *broker)
+void client_backlog_init(struct socket_server *server)
 {
-    list_init(&broker->backlogs.conns);
-    broker->backlogs.measure.fire = on_measure;
+    list_init(&server->backlogs.conns);
+    server->backlogs.measure.fire = on_measure;
 }
 
-void client_backlog_free(struct broker *broker)
+void client_backlog_free(struct socket_server *server)
 {
-    env_timer_cancel(broker->env, &broker->backlogs.measure);
+    env_timer_cancel(server->env, &server->backlogs.measure);
 }
 
 void client_backlog_attach(struct conn *conn)

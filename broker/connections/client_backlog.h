@@ -13,7 +13,7 @@
 
 #include "broker/api/api.h"
 
-struct broker;
+struct socket_server;
 struct conn;
 
 /* The part of a broker that this module owns. */
@@ -38,8 +38,8 @@ struct conn_backlog {
     int64_t postponed_until_ms;  /* When requests stop waiting for memory, or 0. */
 };
 
-void client_backlog_init(struct broker *broker);
-void client_backlog_free(struct broker *broker);
+void client_backlog_init(struct socket_server *server);
+void client_backlog_free(struct socket_server *server);
 void client_backlog_attach(struct conn *conn);
 void client_backlog_detach(struct conn *conn);
 

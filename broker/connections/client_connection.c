@@ -15,7 +15,7 @@
 #include "broker/api/throttling.h"
 #include "broker/connections/client_authentication.h"
 #include "broker/connections/network_offload.h"
-#include "broker/server/server_internal.h"
+#include "broker/connections/client_connection.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -35,12 +35,12 @@ static void conn_free(struct conn *conn);
  * level, because the node then routinely drops connections from other voters. */
 static void log_closed(const struct conn *conn, enum logger_level level, const char *why)
 {
-    if (conn->broker->quorum == NULL) {
+    if (conn->server->api->quorum == NULL) {
         level = LOGGER_DEBUG;
     } else if (level == LOGGER_WARN) {
-        level = node_rejection_level(conn->listener);
+        level = listener_rejection_level(conn->listener);
     }
-    logger_line(env_logger(conn->broker->env), level, "connection from %s:%u closed: %s",
+    logger_line(env_logger(conn->server->env), level, "connection from %s:%u closed: %s",
                 conn->peer.host, conn->peer.port, why);
 }
 
@@ -81,31 +81,45 @@ void conn_close(struct conn *conn, enum logger_level level, const char *why, boo
     }
     log_closed(conn, authentication_has_failed(conn) ? LOGGER_DEBUG : level, why);
     conn->closed = true;
-    env_close(conn->broker->env, conn->id, flush);
+    env_close(conn->server->env, conn->id, flush);
     drop_requests(conn);
     if (conn->depth == 0) {
         conn_free(conn);
     }
 }
 
+/* Moves the connection to the scheduler's tenant for its current principal. */
+static void conn_update_tenant(struct conn *conn)
+{
+    struct err_text name;
+    bool is_anonymous = strcmp(conn->principal->text, "User:ANONYMOUS") == 0;
+    if (is_anonymous) {
+        err_set(&name, "%s at %s", conn->principal->text, conn->peer.host);
+    }
+    struct scheduler_client *old = conn->client;
+    conn->client =
+        scheduler_client_new(conn->server->env, is_anonymous ? name.text : conn->principal->text);
+    scheduler_client_unref(old);
+}
+
 void conn_set_principal(struct conn *conn, struct principal *principal)
 {
     struct memory_account *previous = conn->account;
-    client_unbind(&conn->counted_as, env_now_ms(conn->broker->env));
+    client_unbind(&conn->counted_as, env_now_ms(conn->server->env));
     principal_unref(conn->principal);
     conn->principal = principal;
-    conn->account = memory_account_of(conn->broker->env, principal->text, conn->peer.host);
+    conn->account = memory_account_of(conn->server->env, principal->text, conn->peer.host);
     memory_charge_set(&conn->charge, conn->account, MEMORY_CONNECTIONS,
                       connection_limits_bytes(conn->listener) + (int64_t)strlen(principal->text));
     memory_account_unref(previous);
     conn_update_tenant(conn);
 }
 
-static void mark_used(struct conn *conn)
+void conn_mark_used(struct conn *conn)
 {
-    conn->used_ms = env_now_ms(conn->broker->env);
+    conn->used_ms = env_now_ms(conn->server->env);
     list_remove(&conn->node);
-    list_push(&conn->broker->conns, &conn->node);
+    list_push(&conn->server->conns, &conn->node);
 }
 
 /* Returns true if the earlier requests of the connection let its latest request start. */
@@ -136,37 +150,27 @@ static bool first_request_must_finish(const struct conn *conn)
            CONTAINER_OF(conn->requests.next, struct request, node)->must_finish;
 }
 
-static void update_pause(struct conn *conn)
+void conn_update_pause(struct conn *conn)
 {
     if (conn->deferred != NULL && may_start(conn, conn->deferred) && !conn->backlog.is_postponed &&
         !env_timer_armed(&conn->throttle)) {
         conn->start_deferred.activity = api_name_of(conn->deferred);
-        scheduler_request_turn(conn->broker->env, conn->client, &conn->start_deferred);
+        scheduler_request_turn(conn->server->env, conn->client, &conn->start_deferred);
     }
     /* Pause client connections until the broker is ready to serve. Controller listeners are exempt,
      * because startup depends on their Raft traffic. */
-    bool early = !conn->broker->serving && conn->listener->kind == API_BROKER;
+    bool early = !conn->server->serving && conn->listener->kind == API_BROKER;
     bool pause = early || conn->held || first_request_must_finish(conn) ||
                  env_timer_armed(&conn->throttle) || conn->request_count >= CONN_REQUESTS_MAX ||
                  conn->request_bytes >= CONN_INPUT_MAX || conn->response_bytes > CONN_OUTPUT_MAX ||
-                 env_conn_queued(conn->broker->env, conn->id) > CONN_OUTPUT_MAX;
+                 env_conn_queued(conn->server->env, conn->id) > CONN_OUTPUT_MAX;
     /* A request with reserved memory is read to its end, so that it does not block others. */
     pause = (pause && !request_memory_is_reserved(conn)) || request_memory_is_waiting(conn) ||
             authentication_is_paused(conn) || conn->deferred != NULL || conn->closing;
     if (pause != conn->paused) {
         conn->paused = pause;
-        env_conn_pause(conn->broker->env, conn->id, pause);
+        env_conn_pause(conn->server->env, conn->id, pause);
     }
-}
-
-void node_conn_update_pause(struct conn *conn)
-{
-    update_pause(conn);
-}
-
-void node_conn_close(struct conn *conn, enum logger_level level, const char *why)
-{
-    conn_close(conn, level, why, false);
 }
 
 static size_t response_size(const struct request *request)
@@ -195,16 +199,16 @@ static void flush_responses(struct conn *conn)
         scheduler_charge_bytes(conn->client, request->frame->size + size);
         if (request->piece_count > 0) {
             client_backlog_on_send(conn, request);
-            env_send(conn->broker->env, conn->id, request->pieces, request->piece_count);
+            env_send(conn->server->env, conn->id, request->pieces, request->piece_count);
             /* env_send() now owns the response's buffers and file references. */
             request->piece_count = 0;
-            mark_used(conn);
+            conn_mark_used(conn);
         }
         bool close_after_response = request->close_after_response;
         bool ends_connection = request->ends_connection;
         request_free(request);
         if (ends_connection) {
-            size_t queued = env_conn_queued(conn->broker->env, conn->id);
+            size_t queued = env_conn_queued(conn->server->env, conn->id);
             conn_close(conn, LOGGER_DEBUG, "a request failed",
                        queued > 0 && queued <= CONN_FINAL_OUTPUT_MAX);
             return;
@@ -215,7 +219,8 @@ static void flush_responses(struct conn *conn)
         }
         if (close_after_response) {
             conn_close(
-                conn, node_warning_level(conn->broker, &conn->broker->redirect_warning, KAFKA_NONE),
+                conn,
+                warning_limit_level(conn->server->env, &conn->server->redirect_warning, KAFKA_NONE),
                 "this broker may no longer be the leader; disconnecting clients to force a "
                 "metadata refresh",
                 true);
@@ -223,7 +228,7 @@ static void flush_responses(struct conn *conn)
         }
     }
     request_memory_release_finished(conn);
-    update_pause(conn);
+    conn_update_pause(conn);
 }
 
 static void close_after_earlier_responses(struct conn *conn, struct request *request)
@@ -236,7 +241,7 @@ static void close_after_earlier_responses(struct conn *conn, struct request *req
     }
 }
 
-void node_send_response(void *ctx, struct request *request)
+static void send_response(void *ctx, struct request *request)
 {
     struct conn *conn = request->conn;
     (void)ctx;
@@ -247,26 +252,29 @@ void node_send_response(void *ctx, struct request *request)
     }
 }
 
-void node_hold_connection(void *ctx, struct request *request, bool held)
+static void hold_connection(void *ctx, struct request *request, bool held)
 {
     struct conn *conn = request->conn;
     (void)ctx;
-    conn->held = held;
-    if (!conn->closed) {
-        update_pause(conn);
+    if (conn != NULL && !conn->closed) {
+        conn->held = held;
+        conn_update_pause(conn);
     }
 }
 
-void node_validate_ahead(void *ctx, struct request *request, bool enabled)
+static void validate_ahead(void *ctx, struct request *request, bool enabled)
 {
-    const struct broker *broker = ctx;
     const struct conn *conn = request->conn;
-    env_conn_set_inspector(broker->env, conn->id, enabled ? inspect_produce_request : NULL, 0);
+    (void)ctx;
+    if (conn != NULL) {
+        env_conn_set_inspector(conn->server->env, conn->id,
+                               enabled ? inspect_produce_request : NULL, 0);
+    }
 }
 
 static void on_throttle_end(struct env_timer *timer)
 {
-    update_pause(CONTAINER_OF(timer, struct conn, throttle));
+    conn_update_pause(CONTAINER_OF(timer, struct conn, throttle));
 }
 
 static void throttle_until(struct conn *conn, int64_t until_ms)
@@ -274,29 +282,35 @@ static void throttle_until(struct conn *conn, int64_t until_ms)
     if (!conn->closed && until_ms > conn->throttled_until_ms) {
         conn->throttled_until_ms = until_ms;
         conn->throttle.fire = on_throttle_end;
-        env_timer_set(conn->broker->env, &conn->throttle, until_ms);
-        update_pause(conn);
+        env_timer_set(conn->server->env, &conn->throttle, until_ms);
+        conn_update_pause(conn);
     }
 }
 
-void node_throttle_connection(void *ctx, struct request *request, const char *quota)
+static void throttle_connection(void *ctx, struct request *request, const char *quota)
 {
-    struct broker *broker = ctx;
-    logger_line(env_logger(broker->env),
-                node_warning_level(broker, &broker->quota_warning, KAFKA_NONE),
+    struct conn *conn = request->conn;
+    (void)ctx;
+    if (conn == NULL) {
+        return;
+    }
+    struct socket_server *server = conn->server;
+    logger_line(env_logger(server->env),
+                warning_limit_level(server->env, &server->quota_warning, KAFKA_NONE),
                 "throttling %.200s at %s for %lld ms: the client has exceeded its %s quota",
                 request->context.principal->text, request->context.peer.host,
-                (long long)(request->throttled_until_ms - env_now_ms(broker->env)), quota);
-    throttle_until(request->conn, request->throttled_until_ms);
+                (long long)(request->throttled_until_ms - env_now_ms(server->env)), quota);
+    throttle_until(conn, request->throttled_until_ms);
 }
 
-void node_drop_connection(void *ctx, struct request *request, const char *why)
+static void drop_connection(void *ctx, struct request *request, const char *why)
 {
-    struct broker *broker = ctx;
+    struct socket_server *server = ((struct conn *)request->conn)->server;
+    (void)ctx;
     /* Unlike log_closed(), this warns before the node is formatted: a voter that is missing from
      * super.users is rejected at that stage. */
-    if (node_warning_level(broker, &broker->dropped_warning, KAFKA_NONE) == LOGGER_WARN) {
-        logger_warn(env_logger(broker->env), "connection from %s:%u closed: %s",
+    if (warning_limit_level(server->env, &server->dropped_warning, KAFKA_NONE) == LOGGER_WARN) {
+        logger_warn(env_logger(server->env), "connection from %s:%u closed: %s",
                     request->context.peer.host, request->context.peer.port, why);
     }
     close_after_earlier_responses(request->conn, request);
@@ -306,7 +320,7 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
 {
     /* Unlike calloc, malloc uses the thread's cache and takes no lock. */
     struct request *request = mem_alloc(sizeof *request);
-    *request = (struct request){.api = &conn->broker->api};
+    *request = (struct request){.api = conn->server->api};
     request->context = (struct request_context){.listener = conn->listener->kind,
                                                 .listener_name = conn->listener->name,
                                                 .peer = conn->peer};
@@ -329,8 +343,9 @@ static bool admit_request(const struct conn *conn, const struct request *request
     if (!authentication_admit(conn, key, why)) {
         return false;
     }
-    if (conn->broker->quorum == NULL && key != WIRE_API_VERSIONS && key != WIRE_SASL_HANDSHAKE &&
-        key != WIRE_SASL_AUTHENTICATE && key != WIRE_DESCRIBE_CLUSTER) {
+    if (conn->server->api->quorum == NULL && key != WIRE_API_VERSIONS &&
+        key != WIRE_SASL_HANDSHAKE && key != WIRE_SASL_AUTHENTICATE &&
+        key != WIRE_DESCRIBE_CLUSTER) {
         err_set(why, "%s is not served until the log directories are formatted",
                 wire_api_of(key)->name);
         return false;
@@ -377,9 +392,9 @@ static bool is_node_request(const struct request *request)
 /* The requests of a login are not counted, because their user is not known yet. */
 static void count_request(struct conn *conn, struct request *request, bool is_from_node)
 {
-    int64_t now_ms = env_now_ms(conn->broker->env);
+    int64_t now_ms = env_now_ms(conn->server->env);
     if (!authentication_is_incomplete(conn)) {
-        client_bind(conn->broker->api.clients, &conn->counted_as, conn->principal->name,
+        client_bind(conn->server->api->clients, &conn->counted_as, conn->principal->name,
                     conn->peer.host, request->header.client_id, now_ms);
         request->counted_as = conn->counted_as.ref;
         client_count_request(&request->counted_as, (int64_t)request->frame->size, is_from_node,
@@ -423,7 +438,7 @@ static void decode_and_dispatch(struct conn *conn, struct request *request)
         conn->deferred = request;
         return;
     }
-    request->arrived_ms = env_now_ms(conn->broker->env);
+    request->arrived_ms = env_now_ms(conn->server->env);
     conn->handling = request;
     request_dispatch(request);
     conn->handling = NULL;
@@ -448,7 +463,7 @@ static void start_request(struct conn *conn, struct request *request, bool has_t
     }
     conn->depth--;
     if (!conn->closed) {
-        update_pause(conn);
+        conn_update_pause(conn);
     } else if (conn->depth == 0) {
         conn_free(conn);
     }
@@ -472,7 +487,7 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
         conn->thread_is_chosen = true;
         network_offload_accepted(conn->listener, id);
     }
-    mark_used(conn);
+    conn_mark_used(conn);
     list_push(&conn->requests, &request->node);
     conn->request_count++;
     conn->request_bytes += frame->size;
@@ -480,30 +495,17 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
         start_request(conn, request, false);
         return;
     }
-    struct env *env = conn->broker->env;
+    struct env *env = conn->server->env;
     scheduler_begin_turn(conn->client, api_name_of(request));
     start_request(conn, request, true);
     scheduler_end_turn(env);
-}
-
-void conn_update_tenant(struct conn *conn)
-{
-    struct err_text name;
-    bool is_anonymous = strcmp(conn->principal->text, "User:ANONYMOUS") == 0;
-    if (is_anonymous) {
-        err_set(&name, "%s at %s", conn->principal->text, conn->peer.host);
-    }
-    struct scheduler_client *old = conn->client;
-    conn->client =
-        scheduler_client_new(conn->broker->env, is_anonymous ? name.text : conn->principal->text);
-    scheduler_client_unref(old);
 }
 
 static bool on_partial_frame(void *ctx, env_conn id, const struct env_partial_frame *progress)
 {
     (void)id;
     bool may_allocate = request_memory_on_partial_frame(ctx, progress);
-    update_pause(ctx);
+    conn_update_pause(ctx);
     return may_allocate;
 }
 
@@ -522,7 +524,7 @@ static void on_tls_established(void *ctx, env_conn id)
 static void on_drained(void *ctx, env_conn id)
 {
     (void)id;
-    update_pause(ctx);
+    conn_update_pause(ctx);
 }
 
 static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
@@ -534,13 +536,13 @@ static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
     if (sent_tls_to_plaintext || (reason != ERR_CLOSED && conn->in_tls_handshake)) {
         listener_tls_log_failure(conn, why);
     } else if (reason != ERR_CLOSED) {
-        bool is_limited = node_rejection_level(conn->listener) == LOGGER_DEBUG;
+        bool is_limited = listener_rejection_level(conn->listener) == LOGGER_DEBUG;
         log_closed(conn, is_limited ? LOGGER_DEBUG : LOGGER_INFO, why);
     }
     drop_requests(conn);
     if (conn->heartbeat_broker_id >= 0) {
-        liveness_probe_on_disconnect(conn->broker, conn->heartbeat_broker_id,
-                                     conn->heartbeat_epoch);
+        conn->server->heartbeats_ended(conn->server->ctx, conn->heartbeat_broker_id,
+                                       conn->heartbeat_epoch);
     }
     conn_free(conn);
 }
@@ -555,7 +557,7 @@ static bool can_accept(void *listener_ctx)
 {
     struct node_listener *listener = listener_ctx;
     /* TLS handshakes wait for the metadata, whose dynamic configs may change who is trusted. */
-    bool early = !listener->broker->serving && listener->kind == API_BROKER &&
+    bool early = !listener->server->serving && listener->kind == API_BROKER &&
                  security_protocol_uses_tls(listener->protocol);
     return !early && connection_limits_can_accept(listener);
 }
@@ -566,15 +568,15 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     const char *limit = connection_limits_check_address(listener, peer);
     int32_t delay_ms = limit != NULL ? -1 : connection_rate_admit(listener, peer, &limit);
     if (delay_ms < 0) {
-        logger_line(
-            env_logger(listener->broker->env),
-            node_warning_level(listener->broker, &listener->broker->conn_limit_warning, KAFKA_NONE),
-            "connection from %s:%u rejected: it exceeds %s", peer->host, peer->port, limit);
-        env_close(listener->broker->env, id, false);
+        logger_line(env_logger(listener->server->env),
+                    warning_limit_level(listener->server->env,
+                                        &listener->server->conn_limit_warning, KAFKA_NONE),
+                    "connection from %s:%u rejected: it exceeds %s", peer->host, peer->port, limit);
+        env_close(listener->server->env, id, false);
         return NULL;
     }
     struct conn *conn = mem_zalloc(sizeof *conn);
-    conn->broker = listener->broker;
+    conn->server = listener->server;
     conn->listener = listener;
     conn->id = id;
     conn->peer = *peer;
@@ -588,21 +590,21 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     list_init(&conn->node);
     conn->in_tls_handshake = security_protocol_uses_tls(listener->protocol);
     if (conn->in_tls_handshake) {
-        env_tls_start(conn->broker->env, id, listener->name, NULL);
+        env_tls_start(conn->server->env, id, listener->name, NULL);
     }
-    mark_used(conn);
+    conn_mark_used(conn);
     if (delay_ms > 0) {
-        throttle_until(conn, env_now_ms(conn->broker->env) + delay_ms);
+        throttle_until(conn, env_now_ms(conn->server->env) + delay_ms);
     }
     authentication_start(conn);
-    update_pause(conn);
+    conn_update_pause(conn);
     return conn;
 }
 
 static void conn_free(struct conn *conn)
 {
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
-    client_unbind(&conn->counted_as, env_now_ms(conn->broker->env));
+    client_unbind(&conn->counted_as, env_now_ms(conn->server->env));
     request_memory_detach(conn);
     client_backlog_detach(conn);
     memory_charge_release(&conn->charge);
@@ -612,84 +614,34 @@ static void conn_free(struct conn *conn)
     principal_unref(conn->principal);
     scheduler_client_unref(conn->client);
     memory_account_unref(conn->account);
-    env_timer_cancel(conn->broker->env, &conn->throttle);
+    env_timer_cancel(conn->server->env, &conn->throttle);
     mem_free(conn);
 }
 
-enum err node_listen(struct node_listener *listener, uint32_t max_frame_bytes,
-                     struct err_text *text)
+enum err conn_listen(struct node_listener *listener, struct err_text *text)
 {
     listener->env.events = &conn_events;
     listener->env.accepted = on_accepted;
     listener->env.can_accept = can_accept;
     listener->env.listener_ctx = listener;
-    listener->env.max_frame_bytes = max_frame_bytes;
-    return env_listen(listener->broker->env, &listener->env, listener->host, listener->port, text);
+    listener->env.max_frame_bytes =
+        (uint32_t)settings_int(listener->server->settings->values, "socket.request.max.bytes");
+    return env_listen(listener->server->env, &listener->env, listener->host, listener->port, text);
 }
 
-/* Enforces connections.max.idle.ms, so that leaked connections cannot exhaust the file descriptors.
- * A connection with a pending request or unsent output is not idle. */
-static void close_idle(struct env_timer *timer)
+void conn_discard(struct conn *conn)
 {
-    struct broker *broker = CONTAINER_OF(timer, struct broker, idle_conns);
-    int64_t now_ms = env_now_ms(broker->env);
-    int64_t max_idle_ms = settings_long(broker->settings->values, "connections.max.idle.ms");
-    if (max_idle_ms <= 0) {
-        return; /* The idle timeout is disabled. */
-    }
-    int64_t next_ms = env_deadline_ms(now_ms, max_idle_ms);
-    LIST_FOREACH(node, &broker->conns) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, node);
-        if (now_ms - conn->used_ms < max_idle_ms) {
-            next_ms = env_deadline_ms(conn->used_ms, max_idle_ms);
-            break;
-        }
-        if (!list_empty(&conn->requests) || env_conn_queued(broker->env, conn->id) > 0) {
-            mark_used(conn);
-        } else {
-            conn_close(conn, LOGGER_INFO, "idle for longer than connections.max.idle.ms", true);
-        }
-    }
-    env_timer_set(broker->env, timer, next_ms);
+    conn->closed = true;
+    drop_requests(conn);
+    conn_free(conn);
 }
 
-void node_conns_serve(struct broker *broker)
+void socket_server_set_callbacks(const struct socket_server *server)
 {
-    broker->serving = true;
-    broker->idle_conns.fire = close_idle;
-    close_idle(&broker->idle_conns);
-    LIST_FOREACH(node, &broker->conns) {
-        update_pause(CONTAINER_OF(node, struct conn, node));
-    }
-}
-
-void node_conns_close(struct broker *broker)
-{
-    env_timer_cancel(broker->env, &broker->idle_conns);
-    LIST_FOREACH(node, &broker->conns) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, node);
-        ASSERT(conn->depth == 0);
-        conn->closed = true;
-        drop_requests(conn);
-        env_close(broker->env, conn->id, true);
-        conn_free(conn);
-    }
-}
-
-void node_conns_free(struct broker *broker)
-{
-    env_timer_cancel(broker->env, &broker->idle_conns);
-    LIST_FOREACH(node, &broker->conns) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, node);
-        conn->closed = true;
-        drop_requests(conn);
-        conn_free(conn);
-    }
-    fetch_sessions_free(broker->api.fetch_sessions);
-    broker->api.fetch_sessions = NULL;
-    scheduler_set_quota_callback(broker->env, NULL, NULL);
-    client_quotas_free(broker->api.quotas);
-    broker->api.quotas = NULL;
-    client_table_free(broker->api.clients);
-    broker->api.clients = NULL;
+    server->api->send_response = send_response;
+    server->api->drop_connection = drop_connection;
+    server->api->hold_connection = hold_connection;
+    server->api->validate_ahead = validate_ahead;
+    server->api->throttle_connection = throttle_connection;
+    server->api->authenticate = authentication_handle;
 }

@@ -2,8 +2,9 @@
 
 #include <string.h>
 
-#include "broker/server/server_internal.h"
+#include "broker/connections/client_connection.h"
 #include "common/base/assert.h"
+#include "common/base/hash.h"
 
 enum {
     NODE_RESERVE_DIVISOR = 8, /* An eighth of the connections is reserved for other nodes. */
@@ -14,14 +15,14 @@ enum {
 };
 
 struct address_count {
-    UT_hash_handle hh; /* Entry in broker->address_counts. */
+    UT_hash_handle hh; /* Entry in server->address_counts. */
     int counts[2];     /* Connections to broker listeners and to controller listeners. */
     char host[];
 };
 
 bool listener_is_reserved_for_nodes(const struct node_listener *listener)
 {
-    const struct broker_settings *settings = listener->broker->settings;
+    const struct broker_settings *settings = listener->server->settings;
     return listener->kind == API_CONTROLLER ||
            (settings->advertised.count > 1 &&
             strcmp(listener->name, settings->inter_broker_listener) == 0);
@@ -29,7 +30,7 @@ bool listener_is_reserved_for_nodes(const struct node_listener *listener)
 
 bool conn_is_from_node(const struct conn *conn)
 {
-    struct authorizer *authorizer = conn->broker->api.authorizer;
+    struct authorizer *authorizer = conn->server->api->authorizer;
     struct acl_action action = {conn->principal->text, conn->peer.host, ACL_CLUSTER_ACTION,
                                 ACL_CLUSTER, ACL_CLUSTER_NAME};
     return authorizer != NULL ? authorizer_allows(authorizer, &action)
@@ -52,26 +53,26 @@ static void restrict_capacity(struct capacity *capacity, int free, const char *l
 static struct capacity capacity_of(const struct node_listener *listener)
 {
     static const char SETTING[] = "max.connections";
-    const struct broker *broker = listener->broker;
-    const struct settings *values = broker->settings->values;
+    const struct socket_server *server = listener->server;
+    const struct settings *values = server->settings->values;
     struct capacity capacity = {INT32_MAX, SETTING};
-    int descriptors = env_conns_max(broker->env);
+    int descriptors = env_conns_max(server->env);
     if (!listener_is_reserved_for_nodes(listener)) {
         int count = 0;
-        for (int i = 0; i < broker->listener_count; i++) {
-            count += broker->listeners[i].kind == API_BROKER ? broker->listeners[i].conn_count : 0;
+        for (int i = 0; i < server->listener_count; i++) {
+            count += server->listeners[i].kind == API_BROKER ? server->listeners[i].conn_count : 0;
         }
         restrict_capacity(&capacity, settings_int(values, SETTING) - count, SETTING);
         descriptors -= descriptors / NODE_RESERVE_DIVISOR;
     } else if (listener->kind == API_BROKER) {
         descriptors -= descriptors / NODE_RESERVE_DIVISOR / 2; /* Leave half to the controller. */
     }
-    const char *key = listener_setting_key(broker->settings, listener->name, NULL, SETTING);
+    const char *key = listener_setting_key(server->settings, listener->name, NULL, SETTING);
     if (strcmp(key, SETTING) != 0) {
         restrict_capacity(&capacity, settings_int(values, key) - listener->conn_count, key);
     }
     if (descriptors > 0) {
-        restrict_capacity(&capacity, descriptors - env_conn_count(broker->env),
+        restrict_capacity(&capacity, descriptors - env_conn_count(server->env),
                           "the open file limit (LimitNOFILE= in the systemd unit)");
     }
     return capacity;
@@ -81,8 +82,8 @@ bool connection_limits_can_accept(struct node_listener *listener)
 {
     struct capacity capacity = capacity_of(listener);
     if (capacity.free <= 0) {
-        logger_line(env_logger(listener->broker->env),
-                    node_warning_level(listener->broker, &listener->full_warning, KAFKA_NONE),
+        logger_line(env_logger(listener->server->env),
+                    warning_limit_level(listener->server->env, &listener->full_warning, KAFKA_NONE),
                     "listener %s is full with %d connections. New connections wait until others "
                     "close. If this persists, raise %s",
                     listener->name, listener->conn_count, capacity.limit);
@@ -90,10 +91,11 @@ bool connection_limits_can_accept(struct node_listener *listener)
     return capacity.free > 0;
 }
 
-static struct address_count *find_address(const struct broker *broker, const struct env_peer *peer)
+static struct address_count *find_address(const struct socket_server *server,
+                                          const struct env_peer *peer)
 {
     struct address_count *address = NULL;
-    HASH_FIND_STR(broker->address_counts, peer->host, address);
+    HASH_FIND_STR(server->address_counts, peer->host, address);
     return address;
 }
 
@@ -106,7 +108,7 @@ int64_t connection_limits_bytes(const struct node_listener *listener)
 static bool admit_anonymous(const struct node_listener *listener, const struct env_peer *peer)
 {
     struct memory_account *account =
-        memory_account_of(listener->broker->env, "User:ANONYMOUS", peer->host);
+        memory_account_of(listener->server->env, "User:ANONYMOUS", peer->host);
     bool is_admitted = memory_admit(account, MEMORY_CONNECTIONS, connection_limits_bytes(listener));
     memory_account_unref(account);
     return is_admitted;
@@ -122,11 +124,11 @@ const char *connection_limits_check_address(const struct node_listener *listener
                                             const struct env_peer *peer)
 {
     static const char OVERRIDES[] = "max.connections.per.ip.overrides";
-    const struct settings *values = listener->broker->settings->values;
+    const struct settings *values = listener->server->settings->values;
     if (!listener_is_reserved_for_nodes(listener) && !admit_anonymous(listener, peer)) {
         return "the memory for connections (see client.memory.max.bytes)";
     }
-    const struct address_count *address = find_address(listener->broker, peer);
+    const struct address_count *address = find_address(listener->server, peer);
     int count = address != NULL ? address->counts[listener->kind == API_CONTROLLER] : 0;
     int32_t limit = settings_int(values, "max.connections.per.ip");
     if (address_limit_find(settings_string(values, OVERRIDES), peer->host, &limit) == ERR_NONE) {
@@ -144,19 +146,45 @@ const char *connection_limits_check_address(const struct node_listener *listener
 void connection_limits_count(struct node_listener *listener, const struct env_peer *peer,
                              int change)
 {
-    struct broker *broker = listener->broker;
-    struct address_count *address = find_address(broker, peer);
+    struct socket_server *server = listener->server;
+    struct address_count *address = find_address(server, peer);
     if (address == NULL) {
         ASSERT(change > 0);
         size_t size = strlen(peer->host) + 1;
         address = mem_zalloc(sizeof *address + size);
         memcpy(address->host, peer->host, size);
-        HASH_ADD_STR(broker->address_counts, host, address);
+        HASH_ADD_STR(server->address_counts, host, address);
     }
     listener->conn_count += change;
     address->counts[listener->kind == API_CONTROLLER] += change;
     if (address->counts[0] == 0 && address->counts[1] == 0) {
-        HASH_DEL(broker->address_counts, address);
+        HASH_DEL(server->address_counts, address);
         mem_free(address);
     }
+}
+
+static enum logger_level listener_warning_level(const struct node_listener *listener,
+                                                struct logger_limit *limit, const char *events)
+{
+    enum { LOGGED_PER_WINDOW = 50, WINDOW_MS = 10000 };
+    int64_t now_ms = env_now_ms(listener->server->env);
+    (void)logger_limit_is_first(limit, now_ms, WINDOW_MS);
+    if (limit->count == LOGGED_PER_WINDOW + 1) {
+        logger_warn(env_logger(listener->server->env),
+                    "listener %s: too many %s; those of the next %lld ms are "
+                    "logged at DEBUG level",
+                    listener->name, events, (long long)(limit->window_end_ms - now_ms));
+    }
+    return limit->count <= LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG;
+}
+
+enum logger_level listener_auth_failure_level(struct node_listener *listener)
+{
+    listener->failed_authentications++;
+    return listener_warning_level(listener, &listener->failures, "authentication failures");
+}
+
+enum logger_level listener_rejection_level(struct node_listener *listener)
+{
+    return listener_warning_level(listener, &listener->rejections, "rejected requests");
 }

@@ -19,6 +19,16 @@ const char *connection_limits_check_address(const struct node_listener *listener
 /* Counts a connection that has opened (`change` is 1) or closed (-1). */
 void connection_limits_count(struct node_listener *listener, const struct env_peer *peer,
                              int change);
+/* Counts a new connection. Returns the milliseconds that it must wait before it is read, or -1 if
+ * it must be closed. Unless the result is 0, *limit names the setting or quota that was reached. */
+int32_t connection_rate_admit(struct node_listener *listener, const struct env_peer *peer,
+                              const char **limit);
+
+/* Counts a failed TLS handshake or SASL login. Returns WARN, or DEBUG if the listener has had many.
+ */
+enum logger_level listener_auth_failure_level(struct node_listener *listener);
+/* Does the same for a request that is rejected by closing its connection. */
+enum logger_level listener_rejection_level(struct node_listener *listener);
 
 struct conn;
 

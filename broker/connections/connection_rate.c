@@ -3,37 +3,37 @@
  */
 #include <string.h>
 
-#include "broker/server/server_internal.h"
+#include "broker/connections/client_connection.h"
 
 enum { MAX_DELAY_MS = 1000, WINDOW_MS = 1000 };
 
 static const char RATE_SETTING[] = "max.connection.creation.rate";
 
 /* Returns `bucket` refilled at the rate of the setting `key`, or NULL if there is no limit. */
-static struct token_bucket *refill(const struct broker *broker, struct token_bucket *bucket,
+static struct token_bucket *refill(const struct socket_server *server, struct token_bucket *bucket,
                                    const char *key)
 {
-    int32_t rate = settings_int(broker->settings->values, key);
-    token_bucket_refill(bucket, rate, WINDOW_MS, env_now_ms(broker->env));
+    int32_t rate = settings_int(server->settings->values, key);
+    token_bucket_refill(bucket, rate, WINDOW_MS, env_now_ms(server->env));
     return rate == INT32_MAX ? NULL : bucket;
 }
 
 int32_t connection_rate_admit(struct node_listener *listener, const struct env_peer *peer,
                               const char **limit)
 {
-    struct broker *broker = listener->broker;
+    struct socket_server *server = listener->server;
     const char *listener_key =
-        listener_setting_key(broker->settings, listener->name, NULL, RATE_SETTING);
+        listener_setting_key(server->settings, listener->name, NULL, RATE_SETTING);
     const char *limits[] = {listener_key, RATE_SETTING, quota_keys[QUOTA_CONNECTIONS]};
     struct token_bucket *buckets[3] = {NULL};
     if (strcmp(listener_key, RATE_SETTING) != 0) {
-        buckets[0] = refill(broker, &listener->connection_rate, listener_key);
+        buckets[0] = refill(server, &listener->connection_rate, listener_key);
     }
-    if (broker->serving && !listener_is_reserved_for_nodes(listener)) {
+    if (server->serving && !listener_is_reserved_for_nodes(listener)) {
         const char *names[IMAGE_QUOTA_TYPES] = {[IMAGE_QUOTA_IP] = peer->host};
-        buckets[1] = refill(broker, &broker->connection_rate, RATE_SETTING);
-        buckets[2] = client_quotas_bucket(broker->api.quotas, broker->image, QUOTA_CONNECTIONS,
-                                          names, env_now_ms(broker->env));
+        buckets[1] = refill(server, &server->connection_rate, RATE_SETTING);
+        buckets[2] = client_quotas_bucket(server->api->quotas, server->api->image,
+                                          QUOTA_CONNECTIONS, names, env_now_ms(server->env));
     }
     int32_t delay_ms = 0;
     for (int i = 0; i < 3; i++) {

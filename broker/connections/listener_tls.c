@@ -2,7 +2,7 @@
 
 #include "broker/security/ssl_principal_mapper.h"
 #include "broker/security/tls_settings.h"
-#include "broker/server/server_internal.h"
+#include "broker/connections/client_connection.h"
 #include "common/base/assert.h"
 
 static struct ssl_principal_mapper *compile_mapping_rules(const struct broker_settings *settings,
@@ -48,34 +48,31 @@ static enum err load_all(struct env *env, const struct broker_settings *settings
     return ERR_NONE;
 }
 
-enum err broker_check_certificates(struct env *env, const struct broker_settings *settings,
-                                   struct err_text *text)
+enum err listener_tls_check_all(struct env *env, const struct broker_settings *settings,
+                                struct err_text *text)
 {
     return load_all(env, settings, false, text);
 }
 
-bool listener_tls_load_all(struct broker *broker)
+enum err listener_tls_load_all(struct socket_server *server, struct err_text *text)
 {
     /* An expired certificate is only logged, because the other listeners can still serve, and a
      * dynamic config may replace it. */
-    struct err_text text = {""};
-    broker->tls_loaded = load_all(broker->env, broker->settings, true, &text) == ERR_NONE;
-    if (!broker->tls_loaded) {
-        node_fail(broker, BROKER_EXIT_USAGE, "%s", text.text);
-    }
-    return broker->tls_loaded;
+    enum err error = load_all(server->env, server->settings, true, text);
+    server->tls_loaded = error == ERR_NONE;
+    return error;
 }
 
-void broker_reload_certificates(struct broker *broker)
+void listener_tls_reload_all(struct socket_server *server)
 {
     struct channel_config listeners[TLS_LISTENERS_MAX];
-    size_t count = broker->tls_loaded ? tls_settings_listeners(broker->settings, listeners) : 0;
+    size_t count = server->tls_loaded ? tls_settings_listeners(server->settings, listeners) : 0;
     for (size_t i = 0; i < count; i++) {
         /* Dynamic configs that are replayed at startup must apply before the first client connects.
          */
         struct err_text text = {""};
-        if (load_listener(broker->env, &listeners[i], broker->serving, &text) != ERR_NONE) {
-            logger_error(env_logger(broker->env),
+        if (load_listener(server->env, &listeners[i], server->serving, &text) != ERR_NONE) {
+            logger_error(env_logger(server->env),
                          "listener %s: keeping the previous TLS certificates: %s",
                          listeners[i].listener, text.text);
         }
@@ -86,7 +83,7 @@ void listener_tls_init(struct node_listener *listener)
 {
     if (listener->protocol == SECURITY_SSL) {
         listener->principal_mapper =
-            compile_mapping_rules(listener->broker->settings, listener->name, NULL);
+            compile_mapping_rules(listener->server->settings, listener->name, NULL);
         ASSERT(listener->principal_mapper !=
                NULL); /* listener_tls_load_all() has checked the rules. */
     }
@@ -101,7 +98,7 @@ bool listener_tls_authenticate(struct conn *conn)
 {
     const struct ssl_principal_mapper *mapper = conn->listener->principal_mapper;
     struct bytes subject = {0};
-    if (mapper == NULL || !env_tls_peer_subject(conn->broker->env, conn->id, &subject)) {
+    if (mapper == NULL || !env_tls_peer_subject(conn->server->env, conn->id, &subject)) {
         return true;
     }
     struct err_text why = {""};
@@ -112,7 +109,7 @@ bool listener_tls_authenticate(struct conn *conn)
         listener_tls_log_failure(conn, why.text);
         return false;
     }
-    logger_debug(env_logger(conn->broker->env), "listener %s: %s:%u has the certificate of %s",
+    logger_debug(env_logger(conn->server->env), "listener %s: %s:%u has the certificate of %s",
                  conn->listener->name, conn->peer.host, conn->peer.port, principal->text);
     conn_set_principal(conn, principal);
     return true;
@@ -120,7 +117,7 @@ bool listener_tls_authenticate(struct conn *conn)
 
 void listener_tls_log_failure(const struct conn *conn, const char *why)
 {
-    logger_line(env_logger(conn->broker->env), node_auth_failure_level(conn->listener),
+    logger_line(env_logger(conn->server->env), listener_auth_failure_level(conn->listener),
                 "listener %s: TLS connection from %s:%u failed: %s", conn->listener->name,
                 conn->peer.host, conn->peer.port, why);
 }

@@ -5,12 +5,18 @@
 
 #include "broker/env/tls.h"
 
-struct broker;
+struct socket_server;
+struct broker_settings;
 struct conn;
 struct node_listener;
 
-/* Loads the certificates at startup. Stops the node and returns false if they are unusable. */
-bool listener_tls_load_all(struct broker *broker);
+/* Loads the certificates at startup. */
+enum err listener_tls_load_all(struct socket_server *server, struct err_text *text);
+/* Reads the stores again. A listener whose new stores are unusable keeps the previous ones. */
+void listener_tls_reload_all(struct socket_server *server);
+/* Checks the TLS settings and files without starting a node. Blocks while it reads the files. */
+enum err listener_tls_check_all(struct env *env, const struct broker_settings *settings,
+                                struct err_text *text);
 void listener_tls_init(struct node_listener *listener);
 void listener_tls_free(struct node_listener *listener);
 /* Sets the principal of a connection that has completed its handshake. Returns false, and logs the

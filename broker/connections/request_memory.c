@@ -2,7 +2,7 @@
 
 #include "broker/memory/budget.h"
 #include "broker/connections/client_authentication.h"
-#include "broker/server/server_internal.h"
+#include "broker/connections/client_connection.h"
 #include "common/base/assert.h"
 #include "common/wire/frame.h"
 
@@ -50,7 +50,7 @@ struct held_frame {
 };
 
 struct request_memory {
-    struct broker *broker;
+    struct socket_server *server;
     int64_t timeout_ms;
     struct sender *senders;
     struct use_state {
@@ -78,7 +78,7 @@ static void sender_unref(struct request_memory *memory, struct sender *sender)
 
 static struct sender *sender_of(struct conn *conn)
 {
-    struct request_memory *memory = conn->broker->request_memory;
+    struct request_memory *memory = conn->server->request_memory;
     struct sender *sender = conn->memory.sender;
     if (sender != NULL && sender->account == conn->account) {
         return sender;
@@ -103,10 +103,10 @@ static struct sender *sender_of(struct conn *conn)
 
 static void sweep_within(struct request_memory *memory, int64_t delay_ms)
 {
-    int64_t due_ms = env_now_ms(memory->broker->env) + delay_ms;
+    int64_t due_ms = env_now_ms(memory->server->env) + delay_ms;
     if (!env_timer_armed(&memory->sweep_timer) || due_ms < memory->sweep_due_ms) {
         memory->sweep_due_ms = due_ms;
-        env_timer_set(memory->broker->env, &memory->sweep_timer, due_ms);
+        env_timer_set(memory->server->env, &memory->sweep_timer, due_ms);
     }
 }
 
@@ -149,16 +149,16 @@ static void free_frame(struct request_memory *memory, struct held_frame *held)
 static void schedule_check(struct conn *conn)
 {
     struct conn_memory *state = &conn->memory;
-    int64_t due_ms = env_now_ms(conn->broker->env) + CHECK_INTERVAL_MS;
+    int64_t due_ms = env_now_ms(conn->server->env) + CHECK_INTERVAL_MS;
     state->received_at_check = state->received;
-    env_timer_set(conn->broker->env, &state->check_timer,
+    env_timer_set(conn->server->env, &state->check_timer,
                   due_ms < state->deadline_ms ? due_ms : state->deadline_ms);
 }
 
 static void start_deadline(struct conn *conn)
 {
     conn->memory.deadline_ms =
-        env_now_ms(conn->broker->env) + conn->broker->request_memory->timeout_ms;
+        env_now_ms(conn->server->env) + conn->server->request_memory->timeout_ms;
     schedule_check(conn);
 }
 
@@ -210,7 +210,7 @@ static void admit_waiters(struct request_memory *memory, struct use_state *use)
             stop_waiting(memory, &conn->memory);
             client_backlog_set_input(conn, 0);
             start_deadline(conn);
-            node_conn_update_pause(conn);
+            conn_update_pause(conn);
         }
     }
     list_splice(&use->blocked, &served);
@@ -227,7 +227,7 @@ static void sweep(struct env_timer *timer)
         } else {
             free_frame(memory, held);
             if (blocked != NULL) {
-                node_conn_update_pause(blocked);
+                conn_update_pause(blocked);
             }
         }
     }
@@ -263,9 +263,9 @@ static bool blocks_others(const struct conn *conn)
     const struct request_queue *queue = state->queue;
     bool holds_much = state->charge.use == MEMORY_OVERDRAFTS ||
                       memory_account_bytes(state->charge.account, queue->use) >
-                          memory_budget_usage(conn->broker->env, queue->use).share_bytes / 2;
+                          memory_budget_usage(conn->server->env, queue->use).share_bytes / 2;
     return !list_empty(&queue->waiters) ||
-           (holds_much && !list_empty(&conn->broker->request_memory->uses[queue->use].blocked));
+           (holds_much && !list_empty(&conn->server->request_memory->uses[queue->use].blocked));
 }
 
 /* Returns the bytes that must arrive between two checks while the request blocks others. */
@@ -274,7 +274,7 @@ static size_t progress_min_bytes(const struct conn *conn)
     const struct conn_memory *state = &conn->memory;
     size_t fraction = state->size / SHARED_OVERDRAFT_CHECKS;
     if (state->charge.use == MEMORY_OVERDRAFTS && fraction > PROGRESS_MIN_BYTES) {
-        LIST_FOREACH(node, &conn->broker->request_memory->uses[state->queue->use].blocked) {
+        LIST_FOREACH(node, &conn->server->request_memory->uses[state->queue->use].blocked) {
             if (node != &state->queue->node) {
                 return fraction;
             }
@@ -286,13 +286,13 @@ static size_t progress_min_bytes(const struct conn *conn)
 static void check_progress(struct env_timer *timer)
 {
     struct conn *conn = CONTAINER_OF(timer, struct conn, memory.check_timer);
-    struct request_memory *memory = conn->broker->request_memory;
+    struct request_memory *memory = conn->server->request_memory;
     struct conn_memory *state = &conn->memory;
     if (conn->paused) {
         start_deadline(conn); /* The delay is not the client's fault. */
         return;
     }
-    bool expired = env_now_ms(conn->broker->env) >= state->deadline_ms;
+    bool expired = env_now_ms(conn->server->env) >= state->deadline_ms;
     if (!expired && !(blocks_others(conn) &&
                       state->received - state->received_at_check < progress_min_bytes(conn))) {
         schedule_check(conn);
@@ -303,8 +303,8 @@ static void check_progress(struct env_timer *timer)
             state->size,
             expired ? "within socket.request.receive.timeout.ms"
                     : "and was too slow while other requests were waiting for memory");
-    node_conn_close(conn, node_warning_level(conn->broker, &memory->timeout_warning, KAFKA_NONE),
-                    why.text);
+    conn_close(conn, warning_limit_level(conn->server->env, &memory->timeout_warning, KAFKA_NONE),
+               why.text, false);
 }
 
 static enum memory_use use_of(const struct conn *conn, const uint8_t *head, size_t size)
@@ -327,8 +327,8 @@ static void allocate_in_advance(struct conn *conn)
 {
     struct conn_memory *state = &conn->memory;
     struct request_queue *queue = state->queue;
-    struct use_state *use = &conn->broker->request_memory->uses[queue->use];
-    int64_t share_bytes = memory_budget_usage(conn->broker->env, queue->use).share_bytes;
+    struct use_state *use = &conn->server->request_memory->uses[queue->use];
+    int64_t share_bytes = memory_budget_usage(conn->server->env, queue->use).share_bytes;
     if (list_empty(&queue->waiters) && queue->advance_bytes + state->size <= share_bytes / 2 &&
         use->advance_bytes + state->size <= share_bytes / 4 * 3 &&
         memory_has_room(conn->account, queue->use, state->size)) {
@@ -341,7 +341,7 @@ static void allocate_in_advance(struct conn *conn)
 
 static void grow_or_wait(struct conn *conn, int64_t bytes)
 {
-    struct request_memory *memory = conn->broker->request_memory;
+    struct request_memory *memory = conn->server->request_memory;
     struct conn_memory *state = &conn->memory;
     struct request_queue *queue = state->queue;
     struct memory_account *account = queue->sender->account;
@@ -355,7 +355,7 @@ static void grow_or_wait(struct conn *conn, int64_t bytes)
     }
     list_push(&queue->waiters, &state->waiter);
     memory->waiter_count++;
-    env_timer_cancel(conn->broker->env, &state->check_timer);
+    env_timer_cancel(conn->server->env, &state->check_timer);
     sweep_within(memory, 0);
 }
 
@@ -393,9 +393,9 @@ static struct request_queue *end_receiving(struct conn *conn)
     if (state->is_allocated_in_advance) {
         state->is_allocated_in_advance = false;
         queue->advance_bytes -= state->size;
-        conn->broker->request_memory->uses[queue->use].advance_bytes -= state->size;
+        conn->server->request_memory->uses[queue->use].advance_bytes -= state->size;
     }
-    env_timer_cancel(conn->broker->env, &state->check_timer);
+    env_timer_cancel(conn->server->env, &state->check_timer);
     client_backlog_set_input(conn, 0);
     state->queue = NULL;
     return state->charge.bytes > 0 && state->charge.use == MEMORY_OVERDRAFTS ? queue : NULL;
@@ -405,7 +405,7 @@ void request_memory_on_frame(struct conn *conn, struct buf *frame)
 {
     struct conn_memory *state = &conn->memory;
     ASSERT(!request_memory_is_waiting(conn));
-    free_oldest_retained(conn->broker->request_memory);
+    free_oldest_retained(conn->server->request_memory);
     struct held_frame *held = mem_alloc(sizeof *held);
     *held = (struct held_frame){
         .frame = buf_ref(frame), .charge = state->charge, .overdrawn = end_receiving(conn)};
@@ -475,7 +475,7 @@ void request_memory_on_delay(struct conn *conn)
     /* A client chooses how long it is throttled, and other accounts may need this overdraft. */
     bool is_throttled_overdraft =
         held->overdrawn != NULL && conn->deferred == request && env_timer_armed(&conn->throttle) &&
-        held->charge.bytes > memory_budget_usage(conn->broker->env, MEMORY_OVERDRAFTS).share_bytes;
+        held->charge.bytes > memory_budget_usage(conn->server->env, MEMORY_OVERDRAFTS).share_bytes;
     if (!held->is_delayed && !authentication_is_incomplete(conn) &&
         (is_throttled_overdraft || !waits_only_for_broker(conn, request))) {
         held->is_delayed = true;
@@ -484,7 +484,7 @@ void request_memory_on_delay(struct conn *conn)
         state->delayed_count++;
         memory_charge_set(&held->charge, held->charge.account, MEMORY_DELAYED_REQUESTS,
                           held->charge.bytes);
-        on_memory_freed(conn->broker->request_memory, held->overdrawn);
+        on_memory_freed(conn->server->request_memory, held->overdrawn);
         held->overdrawn = NULL;
     }
     int64_t growth = charge_decoded(held, request);
@@ -509,7 +509,7 @@ int64_t request_memory_measure_backlog(struct conn *conn)
 
 void request_memory_release_finished(struct conn *conn)
 {
-    struct request_memory *memory = conn->broker->request_memory;
+    struct request_memory *memory = conn->server->request_memory;
     for (; conn->memory.frame_count > conn->request_count; conn->memory.frame_count--) {
         struct held_frame *held = CONTAINER_OF(conn->memory.frames.next, struct held_frame, node);
         conn->memory.delayed_count -= held->is_delayed;
@@ -548,7 +548,7 @@ void request_memory_attach(struct conn *conn)
 
 void request_memory_detach(struct conn *conn)
 {
-    struct request_memory *memory = conn->broker->request_memory;
+    struct request_memory *memory = conn->server->request_memory;
     struct conn_memory *state = &conn->memory;
     ASSERT(conn->request_count == 0);
     request_memory_release_finished(conn);
@@ -563,12 +563,12 @@ void request_memory_detach(struct conn *conn)
     sender_unref(memory, state->sender);
 }
 
-struct request_memory *request_memory_new(struct broker *broker)
+struct request_memory *request_memory_new(struct socket_server *server)
 {
     struct request_memory *memory = mem_zalloc(sizeof *memory);
-    memory->broker = broker;
+    memory->server = server;
     memory->timeout_ms =
-        settings_int(broker->settings->values, "socket.request.receive.timeout.ms");
+        settings_int(server->settings->values, "socket.request.receive.timeout.ms");
     memory->sweep_timer.fire = sweep;
     list_init(&memory->retained);
     for (int use = 0; use < REQUEST_USES; use++) {
@@ -583,6 +583,6 @@ void request_memory_free(struct request_memory *memory)
         free_frame(memory, CONTAINER_OF(node, struct held_frame, node));
     }
     ASSERT(memory->senders == NULL && memory->waiter_count == 0);
-    env_timer_cancel(memory->broker->env, &memory->sweep_timer);
+    env_timer_cancel(memory->server->env, &memory->sweep_timer);
     mem_free(memory);
 }

@@ -18,10 +18,10 @@
 #include "broker/env/env.h"
 #include "broker/memory/account.h"
 
-struct broker;
+struct socket_server;
 struct conn;
 
-struct request_memory *request_memory_new(struct broker *broker);
+struct request_memory *request_memory_new(struct socket_server *server);
 /* All connections must have been detached. */
 void request_memory_free(struct request_memory *memory);
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/internal_topics.h"
 #include "common/wire/messages.h"
 
 bool manual_replicas_valid(const struct image *image, const struct image_partition *current,
@@ -188,15 +189,12 @@ static int16_t add_partitions(struct growth *growth,
         err_set(&growth->text, "the topic does not exist");
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    if (strcmp(topic->name, "__consumer_offsets") == 0) {
-        err_set(&growth->text, "cannot add partitions to __consumer_offsets: groups would map to "
-                               "different partitions and lose their committed offsets");
-        return KAFKA_INVALID_PARTITIONS;
-    }
-    if (strcmp(topic->name, "__transaction_state") == 0) {
-        err_set(&growth->text,
-                "cannot add partitions to __transaction_state: transactional ids would map to "
-                "different partitions and no longer fence old producers");
+    const struct internal_topic *internal = internal_topic_by_name(topic->name);
+    if (internal != NULL) {
+        err_set(
+            &growth->text,
+            "cannot add partitions to %s: %s would map to different partitions and lose their %s",
+            internal->name, internal->keys, internal->contents);
         return KAFKA_INVALID_PARTITIONS;
     }
     int32_t first = topic->partition_count;

@@ -1,6 +1,4 @@
-/* Sends requests to the active controller, which may be local or remote.
- *
- * Happy path: if the local controller is active, it handles the call. Otherwise the request goes to
+/* Happy path: if the local controller is active, it handles the call. Otherwise the request goes to
  * the quorum leader's controller listener, in an Envelope if it came from a client (KIP-590), and
  * the response is copied into the caller's arena.
  *
@@ -9,15 +7,18 @@
  * NOT_CONTROLLER. Client requests fail with REQUEST_TIMED_OUT, because they may have taken effect.
  * As in Kafka, a retry after a failover can repeat an operation, so CreateTopics may return
  * TOPIC_ALREADY_EXISTS. */
+#include "broker/forwarding/controller_client.h"
+
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/forwarding/envelope.h"
 #include "broker/rpc/node_client.h"
-#include "broker/server/server_internal.h"
 #include "broker/forwarding/tls_config_check.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/wire/reflection.h"
 
 enum {
     RETRY_MS = 50,
@@ -28,8 +29,16 @@ enum {
     ENVELOPE_OVERHEAD_BYTES = 256 /* An upper bound for its header, address and length fields. */
 };
 
+struct controller_connection {
+    int32_t id;
+    char host[256];
+    uint16_t port;
+    bool forwards; /* The connection carries topic creations and client requests. */
+    struct node_client *peer;
+};
+
 struct pending_call {
-    struct broker *broker;
+    struct controller_client *client;
     struct api_call *outer;
     /* The copy of the request that is submitted when the active controller is on this node. It
      * differs from the caller's original (`outer`) in its completion callback. */
@@ -52,8 +61,8 @@ static void dispatch_call(struct pending_call *pending);
 static void pending_free(struct pending_call *pending)
 {
     pending->outer->forward = NULL;
-    env_timer_cancel(pending->broker->env, &pending->retry);
-    env_post_cancel(pending->broker->env, &pending->completion);
+    env_timer_cancel(pending->client->env, &pending->retry);
+    env_post_cancel(pending->client->env, &pending->completion);
     arena_free(&pending->arena);
     mem_free(pending);
 }
@@ -69,7 +78,7 @@ static void finish(struct pending_call *pending, int16_t error)
 static void on_local_completion(struct env_post *post)
 {
     struct pending_call *pending = CONTAINER_OF(post, struct pending_call, completion);
-    bool ours = quorum_leader(pending->broker->quorum) == pending->broker->node_id;
+    bool ours = quorum_leader(pending->client->quorum) == pending->client->settings->node_id;
     finish(pending, ours ? KAFKA_NONE : KAFKA_NOT_CONTROLLER);
 }
 
@@ -84,7 +93,7 @@ static void schedule_retry(struct pending_call *pending)
     pending->local = false;
     pending->at_quorum = false;
     pending->retry.fire = on_retry;
-    env_timer_after(pending->broker->env, &pending->retry, RETRY_MS);
+    env_timer_after(pending->client->env, &pending->retry, RETRY_MS);
 }
 
 static void on_local(struct api_call *call)
@@ -107,14 +116,14 @@ static void on_quorum(struct api_call *call)
 /* The quorum, not the controller, handles AddRaftVoter and RemoveRaftVoter. */
 static void submit_to_quorum(struct pending_call *pending)
 {
-    struct broker *broker = pending->broker;
-    if (quorum_leader(broker->quorum) != broker->node_id) {
-        env_post(broker->env, &pending->completion);
+    struct controller_client *client = pending->client;
+    if (quorum_leader(client->quorum) != client->settings->node_id) {
+        env_post(client->env, &pending->completion);
         return;
     }
     pending->at_quorum = true;
     pending->call.done = on_quorum;
-    quorum_submit(broker->quorum, &pending->call);
+    quorum_submit(client->quorum, &pending->call);
 }
 
 /* Authorizes a request that a client sent to the broker on the active controller's own node, as the
@@ -136,15 +145,15 @@ static bool authorize_client(struct pending_call *pending)
 static void submit_locally(struct pending_call *pending)
 {
     struct api_call *outer = pending->outer;
-    struct broker *broker = pending->broker;
+    struct controller_client *client = pending->client;
     pending->remote = NULL;
     if (!authorize_client(pending)) {
-        env_post(broker->env, &pending->completion);
+        env_post(client->env, &pending->completion);
         return;
     }
     if (outer->api_key == WIRE_DESCRIBE_QUORUM) {
-        quorum_describe(broker->quorum, outer->version, outer->response, outer->arena);
-        env_post(broker->env, &pending->completion);
+        quorum_describe(client->quorum, outer->version, outer->response, outer->arena);
+        env_post(client->env, &pending->completion);
         return;
     }
     if (quorum_handles(outer->api_key)) {
@@ -153,32 +162,7 @@ static void submit_locally(struct pending_call *pending)
     }
     pending->local = true;
     pending->call.done = on_local;
-    controller_submit(broker->controller, &pending->call);
-}
-
-/* Returns the error code in the response to one of the broker's own requests. */
-static int16_t response_error(int16_t key, const void *response)
-{
-    switch (key) {
-    case WIRE_BROKER_REGISTRATION:
-        return ((const struct broker_registration_response *)response)->error_code;
-    case WIRE_BROKER_HEARTBEAT:
-        return ((const struct broker_heartbeat_response *)response)->error_code;
-    case WIRE_ALLOCATE_PRODUCER_IDS:
-        return ((const struct allocate_producer_ids_response *)response)->error_code;
-    case WIRE_CONTROLLER_REGISTRATION:
-        return ((const struct controller_registration_response *)response)->error_code;
-    case WIRE_ALTER_PARTITION:
-        return ((const struct alter_partition_response *)response)->error_code;
-    case WIRE_ASSIGN_REPLICAS_TO_DIRS:
-        return ((const struct assign_replicas_to_dirs_response *)response)->error_code;
-    case WIRE_CREATE_TOPICS: {
-        const struct create_topics_response *created = response;
-        return created->topics.count > 0 ? created->topics.items[0].error_code : KAFKA_NONE;
-    }
-    default:
-        return KAFKA_NONE;
-    }
+    controller_submit(client->controller, &pending->call);
 }
 
 /* Completes a pending controller request with an error response. */
@@ -210,7 +194,7 @@ static void on_unwrapped(void *ctx, int16_t error)
     } else if (error == KAFKA_NOT_CONTROLLER) {
         schedule_retry(pending);
     } else {
-        logger_warn(env_logger(pending->broker->env),
+        logger_warn(env_logger(pending->client->env),
                     "controller %" PRId32 " rejected a forwarded %s request: %s", pending->leader,
                     wire_api_of(pending->outer->api_key)->name, kafka_error_name(error));
         fail(pending, error == KAFKA_UNSUPPORTED_VERSION ? error : KAFKA_UNKNOWN_SERVER_ERROR,
@@ -220,7 +204,7 @@ static void on_unwrapped(void *ctx, int16_t error)
 
 static void on_envelope(struct pending_call *pending, const struct envelope_response *response)
 {
-    env_timer_cancel(pending->broker->env, &pending->retry);
+    env_timer_cancel(pending->client->env, &pending->retry);
     pending->unwrapping = envelope_unwrap_large(pending->outer, response, on_unwrapped, pending);
     if (pending->unwrapping == NULL) {
         on_unwrapped(pending, envelope_unwrap(pending->outer, response));
@@ -246,12 +230,19 @@ static bool copy_response(struct api_call *call, const struct client_result *rep
     return error == ERR_NONE;
 }
 
+/* An inactive controller reports no other error. */
+static bool is_from_inactive_controller(int16_t key, const struct client_result *reply)
+{
+    return wire_count_errors(wire_api_of(key)->response, reply->version, reply->response, NULL,
+                             0) == KAFKA_NOT_CONTROLLER;
+}
+
 static void on_remote(void *ctx, const struct client_result *reply)
 {
     struct pending_call *pending = ctx;
     struct api_call *outer = pending->outer;
     if (reply->not_sent && reply->error == ERR_UNSUPPORTED) {
-        logger_warn(env_logger(pending->broker->env), "%s", reply->error_message);
+        logger_warn(env_logger(pending->client->env), "%s", reply->error_message);
         fail(pending, KAFKA_UNSUPPORTED_VERSION,
              "the active controller does not support this request");
         return;
@@ -264,12 +255,12 @@ static void on_remote(void *ctx, const struct client_result *reply)
         on_envelope(pending, reply->response);
         return;
     }
-    if (response_error(outer->api_key, reply->response) == KAFKA_NOT_CONTROLLER) {
+    if (is_from_inactive_controller(outer->api_key, reply)) {
         schedule_retry(pending);
         return;
     }
     if (!copy_response(outer, reply)) {
-        logger_warn(env_logger(pending->broker->env),
+        logger_warn(env_logger(pending->client->env),
                     "controller %" PRId32 " sent a malformed %s response; retrying",
                     pending->leader, wire_api_of(outer->api_key)->name);
         schedule_retry(pending);
@@ -281,40 +272,41 @@ static void on_remote(void *ctx, const struct client_result *reply)
 /* Returns a connection to the leader's controller listener, or NULL if its address is unknown. The
  * quorum, the node's own requests and forwarded requests have separate connections, so that no
  * client can delay or interrupt heartbeats. */
-static struct node_client *client_for_leader(struct broker *broker, int32_t leader, bool forwards)
+static struct node_client *client_for_leader(struct controller_client *client, int32_t leader,
+                                             bool forwards)
 {
     struct quorum_endpoint at;
-    if (!quorum_leader_endpoint(broker->quorum, NULL, &at)) {
+    if (!quorum_leader_endpoint(client->quorum, NULL, &at)) {
         return NULL;
     }
-    for (size_t i = 0; i < broker->controller_conn_count; i++) {
-        const struct controller_connection *connection = &broker->controller_conns[i];
+    for (size_t i = 0; i < client->conn_count; i++) {
+        const struct controller_connection *connection = &client->conns[i];
         if (connection->id == leader && connection->port == at.port &&
             connection->forwards == forwards && strcmp(connection->host, at.host) == 0) {
-            return connection->client;
+            return connection->peer;
         }
     }
     char name[320];
-    struct controller_connection *connection = MEM_PUSH(
-        broker->controller_conns, broker->controller_conn_count, broker->controller_conn_capacity);
+    struct controller_connection *connection =
+        MEM_PUSH(client->conns, client->conn_count, client->conn_capacity);
     *connection =
         (struct controller_connection){.id = leader, .port = at.port, .forwards = forwards};
     memcpy(connection->host, at.host, sizeof connection->host);
     snprintf(name, sizeof name, "controller %" PRId32 " at %s:%u", leader, at.host,
              (unsigned)at.port);
-    connection->client =
-        node_client_new(broker->env, &broker->settings->controller_channel, name, at.host, at.port);
-    return connection->client;
+    connection->peer =
+        node_client_new(client->env, &client->settings->controller_channel, name, at.host, at.port);
+    return connection->peer;
 }
 
-void node_controller_conns_free(struct broker *broker)
+void controller_client_close(struct controller_client *client)
 {
-    for (size_t i = 0; i < broker->controller_conn_count; i++) {
-        node_client_free(broker->controller_conns[i].client);
+    for (size_t i = 0; i < client->conn_count; i++) {
+        node_client_free(client->conns[i].peer);
     }
-    mem_free(broker->controller_conns);
-    broker->controller_conns = NULL;
-    broker->controller_conn_count = broker->controller_conn_capacity = 0;
+    mem_free(client->conns);
+    client->conns = NULL;
+    client->conn_count = client->conn_capacity = 0;
 }
 
 /* Runs periodically while a request is in flight, and resends it if the quorum leader has
@@ -322,8 +314,8 @@ void node_controller_conns_free(struct broker *broker)
 static void check_leader(struct env_timer *timer)
 {
     struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, retry);
-    struct env *env = pending->broker->env;
-    if (quorum_leader(pending->broker->quorum) == pending->leader) {
+    struct env *env = pending->client->env;
+    if (quorum_leader(pending->client->quorum) == pending->leader) {
         env_timer_after(env, &pending->retry, LEADER_CHECK_MS);
         return;
     }
@@ -350,10 +342,12 @@ static struct client_request build_request(struct pending_call *pending, int64_t
 
 /* A controller would close the connection that all forwarded requests share. Its limit is assumed
  * to equal this node's. */
-static bool is_too_large_to_forward(const struct broker *broker, const struct request *client)
+static bool is_too_large_to_forward(const struct controller_client *client,
+                                    const struct request *request)
 {
-    return client->frame->size + strlen(client->context.principal->text) + ENVELOPE_OVERHEAD_BYTES >
-           (size_t)settings_int(broker->settings->values, "socket.request.max.bytes");
+    return request->frame->size + strlen(request->context.principal->text) +
+               ENVELOPE_OVERHEAD_BYTES >
+           (size_t)settings_int(client->settings->values, "socket.request.max.bytes");
 }
 
 static void reject_too_large(struct env_timer *timer)
@@ -364,19 +358,19 @@ static void reject_too_large(struct env_timer *timer)
 
 static void dispatch_call(struct pending_call *pending)
 {
-    struct broker *broker = pending->broker;
-    int32_t leader = quorum_leader(broker->quorum);
-    int64_t now_ms = env_now_ms(broker->env);
-    if (controller_active(broker->controller) || pending->outer->local_only) {
+    struct controller_client *client = pending->client;
+    int32_t leader = quorum_leader(client->quorum);
+    int64_t now_ms = env_now_ms(client->env);
+    if (controller_active(client->controller) || pending->outer->local_only) {
         submit_locally(pending);
         return;
     }
     if (pending->outer->client != NULL) {
         request_reset_authorization(pending->outer->client);
-        if (is_too_large_to_forward(broker, pending->outer->client)) {
+        if (is_too_large_to_forward(client, pending->outer->client)) {
             pending->remote = NULL;
             pending->retry.fire = reject_too_large; /* A call never completes during submission. */
-            env_timer_after(broker->env, &pending->retry, 0);
+            env_timer_after(client->env, &pending->retry, 0);
             return;
         }
     }
@@ -386,10 +380,10 @@ static void dispatch_call(struct pending_call *pending)
              "timed out waiting for an active controller");
         return;
     }
-    bool elsewhere = leader >= 0 && leader != broker->node_id;
+    bool elsewhere = leader >= 0 && leader != client->settings->node_id;
     /* The controller queues this node's own CreateTopics with the requests of clients. */
     bool forwards = pending->outer->client != NULL || pending->outer->api_key == WIRE_CREATE_TOPICS;
-    pending->remote = elsewhere ? client_for_leader(broker, leader, forwards) : NULL;
+    pending->remote = elsewhere ? client_for_leader(client, leader, forwards) : NULL;
     if (pending->remote == NULL) {
         schedule_retry(pending);
         return;
@@ -398,36 +392,21 @@ static void dispatch_call(struct pending_call *pending)
     node_client_send(pending->remote, &request);
     pending->leader = leader;
     pending->retry.fire = check_leader;
-    env_timer_set(broker->env, &pending->retry, now_ms + LEADER_CHECK_MS);
+    env_timer_set(client->env, &pending->retry, now_ms + LEADER_CHECK_MS);
 }
 
 /* Returns how long to wait for the controller's response. Admin requests use their timeout_ms
  * field. Broker registrations and heartbeats use half of broker.session.timeout.ms. */
-static int64_t call_timeout_ms(const struct broker *broker, const struct api_call *call)
+static int64_t call_timeout_ms(const struct controller_client *client, const struct api_call *call)
 {
-    switch (call->api_key) {
-    case WIRE_CREATE_TOPICS:
-        return ((const struct create_topics_request *)call->request)->timeout_ms;
-    case WIRE_DELETE_TOPICS:
-        return ((const struct delete_topics_request *)call->request)->timeout_ms;
-    case WIRE_CREATE_PARTITIONS:
-        return ((const struct create_partitions_request *)call->request)->timeout_ms;
-    case WIRE_ELECT_LEADERS:
-        return ((const struct elect_leaders_request *)call->request)->timeout_ms;
-    case WIRE_ALTER_PARTITION_REASSIGNMENTS:
-        return ((const struct alter_partition_reassignments_request *)call->request)->timeout_ms;
-    case WIRE_LIST_PARTITION_REASSIGNMENTS:
-        return ((const struct list_partition_reassignments_request *)call->request)->timeout_ms;
-    case WIRE_UPDATE_FEATURES:
-        return ((const struct update_features_request *)call->request)->timeout_ms;
-    case WIRE_ADD_RAFT_VOTER:
-        return ((const struct add_raft_voter_request *)call->request)->timeout_ms;
-    case WIRE_BROKER_REGISTRATION:
-    case WIRE_BROKER_HEARTBEAT:
-        return settings_int(broker->settings->values, "broker.session.timeout.ms") / 2;
-    default:
-        return CALL_MS;
+    if (call->api_key == WIRE_BROKER_REGISTRATION || call->api_key == WIRE_BROKER_HEARTBEAT) {
+        return settings_int(client->settings->values, "broker.session.timeout.ms") / 2;
     }
+    const struct wire_message *schema = wire_api_of(call->api_key)->request;
+    struct wire_value request = wire_value_of(
+        schema, call->version, arena_dup(call->arena, call->request, wire_message_size(schema)));
+    const int32_t *timeout_ms = wire_value_field(request, "timeout_ms").at;
+    return timeout_ms != NULL ? *timeout_ms : CALL_MS;
 }
 
 static void on_tls_checked(void *ctx, const char *failure)
@@ -438,57 +417,43 @@ static void on_tls_checked(void *ctx, const char *failure)
         dispatch_call(pending);
         return;
     }
-    logger_warn(env_logger(pending->broker->env), "rejected the TLS settings that %s requested: %s",
+    logger_warn(env_logger(pending->client->env), "rejected the TLS settings that %s requested: %s",
                 pending->outer->principal, failure);
     fail(pending, KAFKA_INVALID_REQUEST,
          arena_printf(pending->outer->arena,
                       "node %" PRId32
                       " cannot use the new TLS settings, so no config was changed: %s",
-                      pending->broker->node_id, failure));
+                      pending->client->settings->node_id, failure));
 }
 
-void node_controller_submit(void *ctx, struct api_call *outer)
+void controller_client_submit(void *ctx, struct api_call *outer)
 {
-    struct broker *broker = ctx;
+    struct controller_client *client = ctx;
     ASSERT(controller_handles(outer->api_key) || outer->api_key == WIRE_DESCRIBE_QUORUM ||
            quorum_handles(outer->api_key));
     ASSERT(outer->done != NULL);
     struct pending_call *pending = mem_zalloc(sizeof *pending);
-    pending->broker = broker;
+    pending->client = client;
     pending->outer = outer;
     pending->call = *outer;
-    int64_t timeout_ms = call_timeout_ms(broker, outer);
+    int64_t timeout_ms = call_timeout_ms(client, outer);
     timeout_ms = timeout_ms < CALL_MIN_MS ? CALL_MIN_MS : timeout_ms;
     timeout_ms = timeout_ms < CALL_MAX_MS ? timeout_ms : CALL_MAX_MS;
-    pending->deadline_ms = env_now_ms(broker->env) + timeout_ms;
+    pending->deadline_ms = env_now_ms(client->env) + timeout_ms;
     env_post_init(&pending->completion, on_local_completion);
     outer->error_code = 0;
     outer->forward = pending;
     if (outer->client != NULL) {
-        pending->tls_check = tls_config_check_start(broker, outer->client, on_tls_checked, pending);
+        pending->tls_check = tls_config_check_start(outer->client, on_tls_checked, pending);
     }
     if (pending->tls_check == NULL) {
         dispatch_call(pending);
     }
 }
 
-void node_controller_request(struct broker *broker, struct api_call *call, struct arena *arena,
-                             int16_t api_key, const void *request, void (*done)(struct api_call *))
+void controller_client_cancel(void *ctx, struct api_call *outer)
 {
-    const struct wire_api *api = wire_api_of(api_key);
-    *call = (struct api_call){.api_key = api_key,
-                              .version = wire_message_max(api->request),
-                              .request = request,
-                              .response = arena_alloc(arena, wire_message_size(api->response)),
-                              .arena = arena,
-                              .done = done,
-                              .ctx = broker};
-    node_controller_submit(broker, call);
-}
-
-void node_controller_cancel(void *ctx, struct api_call *outer)
-{
-    struct broker *broker = ctx;
+    struct controller_client *client = ctx;
     struct pending_call *pending = outer->forward;
     if (pending == NULL) {
         return;
@@ -498,11 +463,56 @@ void node_controller_cancel(void *ctx, struct api_call *outer)
     } else if (pending->unwrapping != NULL) {
         client_job_cancel(pending->unwrapping);
     } else if (pending->at_quorum) {
-        quorum_cancel(broker->quorum, &pending->call);
+        quorum_cancel(client->quorum, &pending->call);
     } else if (pending->local) {
-        controller_cancel(broker->controller, &pending->call);
+        controller_cancel(client->controller, &pending->call);
     } else if (pending->remote != NULL) {
         node_client_cancel(pending->remote, pending);
     }
     pending_free(pending);
+}
+
+/* One of the node's own calls. The controller takes it in the same form as a client's request. */
+struct own_call {
+    struct controller_client *client;
+    struct api_call call;
+    struct arena arena;
+};
+
+static void free_own_call(void *state)
+{
+    struct own_call *own = state;
+    controller_client_cancel(own->client, &own->call);
+    arena_free(&own->arena);
+    mem_free(own);
+}
+
+static void on_own_response(struct api_call *call)
+{
+    rpc_complete(call->ctx, &(struct client_result){.error_message = "",
+                                                    .version = call->version,
+                                                    .response = call->response});
+    free_own_call(CONTAINER_OF(call, struct own_call, call));
+}
+
+static void *start_own_call(void *ctx, struct rpc_call *call)
+{
+    const struct wire_message *schema = wire_api_of(call->api_key)->response;
+    struct own_call *own = mem_zalloc(sizeof *own);
+    own->client = ctx;
+    own->call = (struct api_call){.api_key = call->api_key,
+                                  .version = call->max_version,
+                                  .request = call->request,
+                                  .response = arena_alloc(&own->arena, wire_message_size(schema)),
+                                  .arena = &own->arena,
+                                  .done = on_own_response,
+                                  .ctx = call};
+    wire_defaults(schema, own->call.response);
+    controller_client_submit(ctx, &own->call);
+    return own;
+}
+
+struct rpc_handler controller_client_handler(struct controller_client *client)
+{
+    return (struct rpc_handler){start_own_call, free_own_call, client};
 }

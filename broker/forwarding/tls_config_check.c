@@ -6,8 +6,8 @@
 #include <strings.h>
 
 #include "broker/security/tls_settings.h"
-#include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "common/base/mem.h"
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
@@ -137,48 +137,50 @@ static void on_checked(void *ctx, const char *failure)
     }
 }
 
-static struct tls_config_check *check_listeners(struct broker *broker, struct proposal *proposal,
-                                                env_tls_checked done, void *ctx)
+static struct tls_config_check *check_listeners(const struct api_context *api,
+                                                struct proposal *proposal, env_tls_checked done,
+                                                void *ctx)
 {
     struct tls_config_check *check = mem_alloc(sizeof *check);
-    *check = (struct tls_config_check){.env = broker->env, .done = done, .ctx = ctx};
+    *check = (struct tls_config_check){.env = api->env, .done = done, .ctx = ctx};
     env_post_init(&check->completion, complete);
     struct channel_config listeners[TLS_LISTENERS_MAX];
-    size_t count = tls_settings_listeners(broker->settings, listeners);
+    size_t count = tls_settings_listeners(api->settings, listeners);
     for (size_t i = 0; i < count; i++) {
         struct env_tls_config config;
         if (affects(proposal, listeners[i].listener) &&
             tls_settings_read(&listeners[i], &proposal->arena, &config, &check->failure) ==
                 ERR_NONE) {
             check->running++;
-            env_tls_check(broker->env, &config, on_checked, check);
+            env_tls_check(api->env, &config, on_checked, check);
         }
     }
     if (check->running == 0) {
-        env_post(broker->env, &check->completion);
+        env_post(api->env, &check->completion);
     }
     return check;
 }
 
-struct tls_config_check *tls_config_check_start(struct broker *broker, struct request *request,
-                                                env_tls_checked done, void *ctx)
+struct tls_config_check *tls_config_check_start(struct request *request, env_tls_checked done,
+                                                void *ctx)
 {
+    const struct api_context *api = request->api;
     int16_t key = request->header.api_key;
     /* The result tells the client about this node's files, so authorization must come first. */
     if ((key != WIRE_ALTER_CONFIGS && key != WIRE_INCREMENTAL_ALTER_CONFIGS) ||
         !api_is_allowed(request, ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
         return NULL;
     }
-    struct proposal proposal = {.table = broker->settings->broker_table,
-                                .values = broker->settings->values};
-    const char *node = arena_printf(&proposal.arena, "%d", broker->node_id);
+    struct proposal proposal = {.table = api->settings->broker_table,
+                                .values = api->settings->values};
+    const char *node = arena_printf(&proposal.arena, "%d", api->broker_id);
     if (key == WIRE_ALTER_CONFIGS) {
         propose_replacement(&proposal, request, node);
     } else {
         propose_changes(&proposal, request, node);
     }
     struct tls_config_check *check =
-        proposal.replaced != NULL ? check_listeners(broker, &proposal, done, ctx) : NULL;
+        proposal.replaced != NULL ? check_listeners(api, &proposal, done, ctx) : NULL;
     withdraw(&proposal);
     return check;
 }

@@ -6,12 +6,10 @@
 #include "broker/api/api.h"
 #include "broker/env/tls.h"
 
-struct broker;
-
 /* Returns NULL if the request changes no TLS setting of this node, or if its client may not do
  * so. Otherwise calls `done` from a later event-loop callback, and then frees the result. */
-struct tls_config_check *tls_config_check_start(struct broker *broker, struct request *request,
-                                                env_tls_checked done, void *ctx);
+struct tls_config_check *tls_config_check_start(struct request *request, env_tls_checked done,
+                                                void *ctx);
 /* Prevents the call to `done`. */
 void tls_config_check_cancel(struct tls_config_check *check);
 

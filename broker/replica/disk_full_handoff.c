@@ -57,17 +57,17 @@ static int32_t next_candidate(const struct replica_manager *manager)
     return next;
 }
 
-struct replica_call free_space_call(int32_t broker_id, struct describe_log_dirs_request *request,
-                                    void (*done)(struct replica_call *call,
-                                                 const struct replica_call_result *result))
+struct rpc_call free_space_call(int32_t broker_id, struct describe_log_dirs_request *request,
+                                void (*done)(struct rpc_call *call,
+                                             const struct client_result *result))
 {
-    return (struct replica_call){.broker_id = broker_id,
-                                 .channel = REPLICA_CHANNEL_LOOKUP,
-                                 .api_key = WIRE_DESCRIBE_LOG_DIRS,
-                                 .min_version = DESCRIBE_LOG_DIRS_VERSION,
-                                 .max_version = DESCRIBE_LOG_DIRS_VERSION,
-                                 .request = request,
-                                 .done = done};
+    return (struct rpc_call){.broker_id = broker_id,
+                             .channel = RPC_CHANNEL_LOOKUP,
+                             .api_key = WIRE_DESCRIBE_LOG_DIRS,
+                             .min_version = DESCRIBE_LOG_DIRS_VERSION,
+                             .max_version = DESCRIBE_LOG_DIRS_VERSION,
+                             .request = request,
+                             .done = done};
 }
 
 struct describe_log_dirs_request_topic free_space_topic(const struct replica *replica,
@@ -78,7 +78,7 @@ struct describe_log_dirs_request_topic free_space_topic(const struct replica *re
         .partitions = {arena_dup(arena, &replica->key.partition, sizeof(int32_t)), 1}};
 }
 
-static void on_response(struct replica_call *call, const struct replica_call_result *result);
+static void on_response(struct rpc_call *call, const struct client_result *result);
 
 static void query_free_space(struct replica_manager *manager, int32_t id)
 {
@@ -153,7 +153,7 @@ static int32_t hand_off_partitions(struct replica_manager *manager,
     return count;
 }
 
-static void on_response(struct replica_call *call, const struct replica_call_result *result)
+static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct replica_manager *manager = CONTAINER_OF(call, struct replica_manager, handoff.call);
     const struct describe_log_dirs_response *response = result->response;
@@ -182,7 +182,7 @@ static void on_timer(struct env_timer *timer)
 void handoff_request(struct replica *replica)
 {
     struct handoff *handoff = &replica->manager->handoff;
-    if (replica->manager->config.transport == NULL || replica->manager->closed != NULL) {
+    if (replica->manager->config.rpc == NULL || replica->manager->closed != NULL) {
         return;
     }
     /* This partition may be newly affected by the full disk. If so, reset the backoff from earlier
@@ -213,7 +213,7 @@ void handoff_stop(struct replica_manager *manager)
     env_timer_cancel(manager->env, &handoff->timer);
     if (handoff->sent) {
         handoff->sent = false;
-        manager->config.transport->cancel(manager->config.transport->ctx, &handoff->call);
+        rpc_cancel(&handoff->call);
     }
     arena_free(&handoff->arena);
 }

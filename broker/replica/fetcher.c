@@ -37,7 +37,7 @@ struct fetcher {
     struct replica_manager *manager;
     struct list node; /* Entry in manager->fetchers. */
     int32_t source;
-    enum replica_channel channel;
+    enum rpc_channel channel;
     /* The partitions that this fetcher replicates, in the order in which it requests them. */
     struct list members;
     int32_t member_count;
@@ -54,7 +54,7 @@ struct fetcher {
     int64_t due_ms; /* When the in-flight request's max_wait_ms ends. */
     int64_t responded_ms;
     int32_t overdue_doublings;
-    struct replica_call call;
+    struct rpc_call call;
     struct arena arena; /* Owns the memory of the in-flight Fetch request. */
     int32_t failures;
     int64_t retry_at_ms;
@@ -136,7 +136,7 @@ static void update_session(struct fetcher *fetcher, const struct fetch_response 
     fetcher->session_id = response->session_id;
 }
 
-static void on_response(struct replica_call *call, const struct replica_call_result *result)
+static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct fetcher *fetcher = CONTAINER_OF(call, struct fetcher, call);
     const struct fetch_response *response = result->response;
@@ -146,7 +146,7 @@ static void on_response(struct replica_call *call, const struct replica_call_res
     env_timer_cancel(fetcher->manager->env, &fetcher->restart_timer);
     if (result->error != ERR_NONE) {
         fetcher->session_epoch = 0;
-        back_off(fetcher, result->reason);
+        back_off(fetcher, result->error_message);
         fetcher_wake(fetcher);
         return;
     }
@@ -350,25 +350,24 @@ static void send_fetch(struct fetcher *fetcher)
     request->max_bytes = manager->config.replication.fetch_response_max_bytes;
     fetcher->sent = true;
     fetcher->due_ms = env_now_ms(manager->env) + request->max_wait_ms;
-    fetcher->call = (struct replica_call){.broker_id = fetcher->source,
-                                          .channel = fetcher->channel,
-                                          .api_key = WIRE_FETCH,
-                                          .min_version = FETCH_MIN_VERSION,
-                                          .max_version = FETCH_MAX_VERSION,
-                                          .request = request,
-                                          .done = on_response};
+    fetcher->call = (struct rpc_call){.broker_id = fetcher->source,
+                                      .channel = fetcher->channel,
+                                      .api_key = WIRE_FETCH,
+                                      .min_version = FETCH_MIN_VERSION,
+                                      .max_version = FETCH_MAX_VERSION,
+                                      .request = request,
+                                      .done = on_response};
     replicas_send(manager, &fetcher->call);
 }
 
 static void cancel_fetch(struct fetcher *fetcher)
 {
-    const struct replica_transport *transport = fetcher->manager->config.transport;
     ASSERT(fetcher->sent);
     fetcher->sent = false;
     /* Start a new fetch session, because the leader may or may not have seen the cancelled
      * request. */
     fetcher->session_epoch = 0;
-    transport->cancel(transport->ctx, &fetcher->call);
+    rpc_cancel(&fetcher->call);
     env_timer_cancel(fetcher->manager->env, &fetcher->restart_timer);
 }
 
@@ -382,21 +381,15 @@ static void on_restart_timer(struct env_timer *timer)
     }
 }
 
-static int64_t progress_ms(const struct fetcher *fetcher)
-{
-    const struct replica_transport *transport = fetcher->manager->config.transport;
-    return fetcher->sent ? transport->progress_ms(transport->ctx, &fetcher->call) : INT64_MIN;
-}
-
 static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
 {
     if (!fetcher->sent || fetcher->manager->config.replication.is_socket_timeout_fixed) {
         return false;
     }
     int32_t doublings = fetcher->overdue_doublings +
-                        (fetcher->channel == REPLICA_CHANNEL_CATCH_UP ? CATCH_UP_DOUBLINGS : 0);
+                        (fetcher->channel == RPC_CHANNEL_CATCH_UP ? CATCH_UP_DOUBLINGS : 0);
     int64_t since_ms = at_ms - ((int64_t)OVERDUE_MS << doublings);
-    return fetcher->due_ms <= since_ms && progress_ms(fetcher) <= since_ms;
+    return fetcher->due_ms <= since_ms && rpc_progress_ms(&fetcher->call) <= since_ms;
 }
 
 struct fetch_activity fetchers_activity(const struct replica_manager *manager, int32_t source)
@@ -410,8 +403,8 @@ struct fetch_activity fetchers_activity(const struct replica_manager *manager, i
         if (fetcher->responded_ms > activity.responded_ms) {
             activity.responded_ms = fetcher->responded_ms;
         }
-        if (progress_ms(fetcher) > activity.progress_ms) {
-            activity.progress_ms = progress_ms(fetcher);
+        if (rpc_progress_ms(&fetcher->call) > activity.progress_ms) {
+            activity.progress_ms = rpc_progress_ms(&fetcher->call);
         }
         activity.is_overdue = activity.is_overdue || is_overdue(fetcher, env_now_ms(manager->env));
     }
@@ -519,15 +512,15 @@ void fetcher_count_writing(struct fetcher *fetcher, bool increment)
     }
 }
 
-static enum replica_channel channel_of(const struct replica *replica)
+static enum rpc_channel channel_of(const struct replica *replica)
 {
-    return replica->following->behind ? REPLICA_CHANNEL_CATCH_UP
-           : replica_durable(replica) ? REPLICA_CHANNEL_DURABLE
-                                      : REPLICA_CHANNEL_OTHERS;
+    return replica->following->behind ? RPC_CHANNEL_CATCH_UP
+           : replica_durable(replica) ? RPC_CHANNEL_DURABLE
+                                      : RPC_CHANNEL_OTHERS;
 }
 
 static struct fetcher *find_or_create_fetcher(struct replica_manager *manager, int32_t source,
-                                              enum replica_channel channel)
+                                              enum rpc_channel channel)
 {
     LIST_FOREACH(node, &manager->fetchers) {
         struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);

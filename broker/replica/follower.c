@@ -29,7 +29,7 @@ enum { PROBE_MIN_VERSION = 4 /* ListOffsets v4 adds the leader epoch. */, PROBE_
 /* A ListOffsets lookup of the leader's log end offset and then its log start offset. */
 struct probe {
     struct replica *replica;
-    struct replica_call call;
+    struct rpc_call call;
     struct list_offsets_request request;
     struct list_offsets_request_topic topic;
     struct list_offsets_request_partition partition;
@@ -184,7 +184,7 @@ static void handle_divergence(struct replica *replica, int32_t epoch, int64_t en
     }
 }
 
-static void on_probe(struct replica_call *call, const struct replica_call_result *result);
+static void on_probe(struct rpc_call *call, const struct client_result *result);
 
 static void probe_send(struct probe *probe, int64_t timestamp)
 {
@@ -202,13 +202,13 @@ static void probe_send(struct probe *probe, int64_t timestamp)
     probe->request.replica_id = asks_leader ? replica->manager->config.broker_id : ANY_REPLICA;
     probe->request.topics.items = &probe->topic;
     probe->request.topics.count = 1;
-    probe->call = (struct replica_call){.broker_id = replica->following->source,
-                                        .channel = REPLICA_CHANNEL_LOOKUP,
-                                        .api_key = WIRE_LIST_OFFSETS,
-                                        .min_version = PROBE_MIN_VERSION,
-                                        .max_version = PROBE_MAX_VERSION,
-                                        .request = &probe->request,
-                                        .done = on_probe};
+    probe->call = (struct rpc_call){.broker_id = replica->following->source,
+                                    .channel = RPC_CHANNEL_LOOKUP,
+                                    .api_key = WIRE_LIST_OFFSETS,
+                                    .min_version = PROBE_MIN_VERSION,
+                                    .max_version = PROBE_MAX_VERSION,
+                                    .request = &probe->request,
+                                    .done = on_probe};
     replicas_send(replica->manager, &probe->call);
 }
 
@@ -230,11 +230,11 @@ static void probe_end(struct replica *replica)
     fetcher_wake(replica->following->fetcher);
 }
 
-static int64_t probed_offset(const struct replica *replica,
-                             const struct replica_call_result *result, const char **reason)
+static int64_t probed_offset(const struct replica *replica, const struct client_result *result,
+                             const char **reason)
 {
     const struct list_offsets_response *response = result->response;
-    *reason = result->reason;
+    *reason = result->error_message;
     if (result->error != ERR_NONE) {
         return -1;
     }
@@ -266,7 +266,7 @@ static void restart_log_at(struct replica *replica, int64_t offset)
     update_writing(replica);
 }
 
-static void on_probe(struct replica_call *call, const struct replica_call_result *result)
+static void on_probe(struct rpc_call *call, const struct client_result *result)
 {
     struct probe *probe = CONTAINER_OF(call, struct probe, call);
     struct replica *replica = probe->replica;
@@ -501,7 +501,7 @@ bool follower_ready(const struct replica *replica, int64_t now_ms)
 void follower_start(struct replica *replica, int32_t source)
 {
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
-    if (replica->manager->config.transport == NULL || source < 0) {
+    if (replica->manager->config.rpc == NULL || source < 0) {
         return;
     }
     if (log_last_epoch(replica->log) < 0) {
@@ -534,8 +534,7 @@ void follower_stop(struct replica *replica)
         return;
     }
     if (following->probe != NULL) {
-        const struct replica_transport *transport = replica->manager->config.transport;
-        transport->cancel(transport->ctx, &following->probe->call);
+        rpc_cancel(&following->probe->call);
         mem_free(following->probe);
         following->probe = NULL;
     }

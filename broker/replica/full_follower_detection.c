@@ -18,7 +18,7 @@ enum { CHECK_INTERVAL_MS = 1000, STALLED_MS = 1000 };
 struct space_query {
     struct list node; /* Entry in full_followers.queries. */
     struct replica_manager *manager;
-    struct replica_call call;
+    struct rpc_call call;
     struct describe_log_dirs_request request;
     size_t topic_count;
     size_t topic_capacity;
@@ -75,7 +75,7 @@ static void apply_topic(struct space_query *query,
     }
 }
 
-static void on_response(struct replica_call *call, const struct replica_call_result *result)
+static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct space_query *query = CONTAINER_OF(call, struct space_query, call);
     const struct describe_log_dirs_response *response = result->response;
@@ -164,7 +164,7 @@ static void on_timer(struct env_timer *timer)
 void full_followers_watch(struct replica *replica)
 {
     struct replica_manager *manager = replica->manager;
-    if (!list_empty(&replica->lag_node) || manager->config.transport == NULL) {
+    if (!list_empty(&replica->lag_node) || manager->config.rpc == NULL) {
         return;
     }
     list_push(&manager->full_followers.watched, &replica->lag_node);
@@ -185,7 +185,7 @@ void full_followers_stop(struct replica_manager *manager)
     env_timer_cancel(manager->env, &manager->full_followers.timer);
     LIST_FOREACH(node, &manager->full_followers.queries) {
         struct space_query *query = CONTAINER_OF(node, struct space_query, node);
-        manager->config.transport->cancel(manager->config.transport->ctx, &query->call);
+        rpc_cancel(&query->call);
         query_free(query);
     }
 }

@@ -105,7 +105,7 @@ static void propose_change(struct replica *replica, enum isr_change change, int3
 void isr_maybe_expand(struct replica *replica, const struct follower *follower)
 {
     struct isr *isr = &replica->isr;
-    if (replica->manager->config.transport == NULL || isr->change != ISR_STEADY ||
+    if (replica->manager->config.rpc == NULL || isr->change != ISR_STEADY ||
         isr_has(replica, follower->id) || follower->end < replica->high_watermark ||
         follower->end < replica->epoch_start || !isr_eligible(replica, follower)) {
         return;
@@ -323,7 +323,7 @@ static bool requeue_remaining(struct replica_manager *manager)
     return any;
 }
 
-static void on_response(struct replica_call *call, const struct replica_call_result *result)
+static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct replica_manager *manager = CONTAINER_OF(call, struct replica_manager, isr_sender.call);
     struct isr_sender *sender = &manager->isr_sender;
@@ -335,7 +335,7 @@ static void on_response(struct replica_call *call, const struct replica_call_res
     if (result->error != ERR_NONE || rejected) {
         logger_line(env_logger(manager->env), sender->failures == 0 ? LOGGER_WARN : LOGGER_DEBUG,
                     "AlterPartition request failed: %s; retrying",
-                    rejected ? kafka_error_name(response->error_code) : result->reason);
+                    rejected ? kafka_error_name(response->error_code) : result->error_message);
     }
     for (int32_t i = 0; result->error == ERR_NONE && !rejected && i < response->topics.count; i++) {
         const struct alter_partition_response_topic *topic = &response->topics.items[i];
@@ -415,13 +415,13 @@ static void maybe_send_request(struct env_post *post)
         fill_partition(replica, &sender->arena, topic->partitions.items);
     }
     sender->sent = true;
-    sender->call = (struct replica_call){.broker_id = REPLICA_CONTROLLER,
-                                         .channel = REPLICA_CHANNEL_LOOKUP,
-                                         .api_key = WIRE_ALTER_PARTITION,
-                                         .min_version = ALTER_VERSION,
-                                         .max_version = ALTER_VERSION,
-                                         .request = request,
-                                         .done = on_response};
+    sender->call = (struct rpc_call){.broker_id = RPC_CONTROLLER,
+                                     .channel = RPC_CHANNEL_LOOKUP,
+                                     .api_key = WIRE_ALTER_PARTITION,
+                                     .min_version = ALTER_VERSION,
+                                     .max_version = ALTER_VERSION,
+                                     .request = request,
+                                     .done = on_response};
     replicas_send(manager, &sender->call);
 }
 
@@ -439,7 +439,7 @@ void isr_sender_init(struct replica_manager *manager)
     env_post_init(&sender->send_post, maybe_send_request);
     sender->retry.fire = on_retry;
     sender->shrink.fire = on_shrink;
-    if (manager->config.transport != NULL) {
+    if (manager->config.rpc != NULL) {
         env_timer_after(manager->env, &sender->shrink,
                         manager->config.replication.lag_time_max_ms / 2);
     }
@@ -453,7 +453,7 @@ void isr_sender_stop(struct replica_manager *manager)
     env_post_cancel(manager->env, &sender->send_post);
     if (sender->sent) {
         sender->sent = false;
-        manager->config.transport->cancel(manager->config.transport->ctx, &sender->call);
+        rpc_cancel(&sender->call);
     }
     arena_free(&sender->arena);
 }

@@ -18,7 +18,7 @@ enum { QUERY_TIMEOUT_MS = 5000, QUERY_INTERVAL_MS = 50 };
 struct position_query {
     struct replica_manager *manager;
     struct list node; /* Entry in leader_recoveries.queries. */
-    struct replica_call call;
+    struct rpc_call call;
     struct arena arena;
     int32_t broker_id;
     uint64_t number; /* Identifies the request in flight; 0 if there is none. */
@@ -101,7 +101,7 @@ static void apply_topic(const struct position_query *query,
     }
 }
 
-static void on_response(struct replica_call *call, const struct replica_call_result *result)
+static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct position_query *query = CONTAINER_OF(call, struct position_query, call);
     const struct offset_for_leader_epoch_response *response = result->response;
@@ -109,7 +109,7 @@ static void on_response(struct replica_call *call, const struct replica_call_res
     if (result->error != ERR_NONE) {
         logger_debug(env_logger(query->manager->env),
                      "cannot get the log positions of broker %d: %s", query->broker_id,
-                     result->reason);
+                     result->error_message);
     }
     for (int32_t i = 0; result->error == ERR_NONE && i < response->topics.count; i++) {
         apply_topic(query, &response->topics.items[i], &query->arena);
@@ -194,15 +194,15 @@ void log_position_query_send(struct replica_manager *manager, int32_t id)
     wire_defaults(&wire_offset_for_leader_epoch_request, request);
     request->replica_id = manager->config.broker_id;
     fill_request(query, request, count);
-    query->call = (struct replica_call){.broker_id = id,
-                                        .channel = REPLICA_CHANNEL_LOOKUP,
-                                        .api_key = WIRE_OFFSET_FOR_LEADER_EPOCH,
-                                        .min_version = QUERY_VERSION,
-                                        .max_version = QUERY_VERSION,
-                                        .request = request,
-                                        .timeout_ms = QUERY_TIMEOUT_MS,
-                                        .done = on_response};
-    manager->config.transport->send(manager->config.transport->ctx, &query->call);
+    query->call = (struct rpc_call){.broker_id = id,
+                                    .channel = RPC_CHANNEL_LOOKUP,
+                                    .api_key = WIRE_OFFSET_FOR_LEADER_EPOCH,
+                                    .min_version = QUERY_VERSION,
+                                    .max_version = QUERY_VERSION,
+                                    .request = request,
+                                    .timeout_ms = QUERY_TIMEOUT_MS,
+                                    .done = on_response};
+    rpc_send(manager->config.rpc, &query->call);
 }
 
 void log_position_queries_stop(struct replica_manager *manager)
@@ -211,7 +211,7 @@ void log_position_queries_stop(struct replica_manager *manager)
     while ((node = list_pop(&manager->recoveries.queries)) != NULL) {
         struct position_query *query = CONTAINER_OF(node, struct position_query, node);
         if (query->number != 0) {
-            manager->config.transport->cancel(manager->config.transport->ctx, &query->call);
+            rpc_cancel(&query->call);
         }
         arena_free(&query->arena);
         mem_free(query);

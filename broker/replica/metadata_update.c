@@ -60,7 +60,7 @@ void replicas_begin_update(struct replica_manager *manager, const struct image *
 {
     ASSERT(manager->update.image == NULL);
     manager->update.image = image_clone(image);
-    if (manager->config.transport != NULL) {
+    if (manager->config.rpc != NULL) {
         manager->update.previous = manager->image;
         manager->image = image_clone(image);
     }

@@ -58,7 +58,7 @@ struct outbound_link {
     bool probe_succeeded;
     int64_t probe_sent_ms;
     struct fetch_request probe;
-    struct replica_call call;
+    struct rpc_call call;
 };
 
 /* The link over which a peer fetches from this broker. */
@@ -118,7 +118,7 @@ static struct peer *find_or_add_peer(struct replica_manager *manager, int32_t id
 static void remove_peer(struct replica_manager *manager, struct peer *peer)
 {
     if (peer->out.is_probing) {
-        manager->config.transport->cancel(manager->config.transport->ctx, &peer->out.call);
+        rpc_cancel(&peer->out.call);
     }
     HASH_DEL(manager->contacts.by_id, peer);
     mem_free(peer);
@@ -143,7 +143,7 @@ static void note_heard(struct peer *peer, int64_t heard_ms)
     peer->out.silent_ms = 0;
 }
 
-static void on_probe_response(struct replica_call *call, const struct replica_call_result *result)
+static void on_probe_response(struct rpc_call *call, const struct client_result *result)
 {
     struct peer *peer = CONTAINER_OF(call, struct peer, out.call);
     struct outbound_link *out = &peer->out;
@@ -180,16 +180,16 @@ static void send_probe(struct peer *peer)
     out->probe_sent_ms = env_now_ms(manager->env);
     /* The probe's own connection may be half-open, so it is replaced early. A new connection gets
      * longer, because its handshakes take several round trips. */
-    out->call = (struct replica_call){
-        .broker_id = peer->id,
-        .channel = REPLICA_CHANNEL_PROBE,
-        .api_key = WIRE_FETCH,
-        .min_version = PROBE_VERSION,
-        .max_version = PROBE_VERSION,
-        .request = &out->probe,
-        .timeout_ms = out->probe_succeeded ? PROBE_TIMEOUT_MS : contact_timeout_ms(manager),
-        .done = on_probe_response};
-    manager->config.transport->send(manager->config.transport->ctx, &out->call);
+    out->call = (struct rpc_call){.broker_id = peer->id,
+                                  .channel = RPC_CHANNEL_PROBE,
+                                  .api_key = WIRE_FETCH,
+                                  .min_version = PROBE_VERSION,
+                                  .max_version = PROBE_VERSION,
+                                  .request = &out->probe,
+                                  .timeout_ms = out->probe_succeeded ? PROBE_TIMEOUT_MS
+                                                                     : contact_timeout_ms(manager),
+                                  .done = on_probe_response};
+    rpc_send(manager->config.rpc, &out->call);
 }
 
 static bool is_probe_due(const struct peer *peer, const struct image_broker *broker,

@@ -48,7 +48,7 @@ struct repair {
     bool needs_copy;
     struct err_text reasons; /* Why each replica could not help. */
     bool fetching;
-    struct replica_call call;
+    struct rpc_call call;
     struct fetch_request request;
     struct fetch_request_topic topic;
     struct fetch_request_partition partition;
@@ -242,7 +242,7 @@ static const struct fetch_response_partition *find_partition(const struct fetch_
                : NULL;
 }
 
-static void on_response(struct replica_call *call, const struct replica_call_result *result)
+static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct repair *repair = CONTAINER_OF(call, struct repair, call);
     const struct fetch_response *response = result->response;
@@ -255,7 +255,7 @@ static void on_response(struct replica_call *call, const struct replica_call_res
         result->error == ERR_NONE ? find_partition(response) : NULL;
     if (part == NULL) {
         note_reason(repair, false,
-                    result->error != ERR_NONE ? result->reason
+                    result->error != ERR_NONE ? result->error_message
                                               : kafka_error_name(response->error_code));
     } else if (part->error_code == KAFKA_NONE &&
                !log_may_mix_batches(repair->replica->log, repair->offset, part->clean_offset,
@@ -309,17 +309,16 @@ static void send_fetch(struct repair *repair, int32_t broker_id, const struct lo
     repair->request.repair = true;
     repair->request.topics.items = &repair->topic;
     repair->request.topics.count = 1;
-    repair->call = (struct replica_call){.broker_id = broker_id,
-                                         .channel = REPLICA_CHANNEL_REPAIR,
-                                         .api_key = WIRE_FETCH,
-                                         .min_version = FETCH_VERSION,
-                                         .max_version = FETCH_VERSION,
-                                         .request = &repair->request,
-                                         .timeout_ms = FETCH_TIMEOUT_MS,
-                                         .done = on_response};
+    repair->call = (struct rpc_call){.broker_id = broker_id,
+                                     .channel = RPC_CHANNEL_REPAIR,
+                                     .api_key = WIRE_FETCH,
+                                     .min_version = FETCH_VERSION,
+                                     .max_version = FETCH_VERSION,
+                                     .request = &repair->request,
+                                     .timeout_ms = FETCH_TIMEOUT_MS,
+                                     .done = on_response};
     repair->fetching = true;
-    const struct replica_transport *transport = replica->manager->config.transport;
-    transport->send(transport->ctx, &repair->call);
+    rpc_send(replica->manager->config.rpc, &repair->call);
 }
 
 /* Returns the `number`th replica to ask, counting from 0, or -1. The leader comes first, and fenced
@@ -327,7 +326,7 @@ static void send_fetch(struct repair *repair, int32_t broker_id, const struct lo
 static int32_t source_at(const struct replica *replica, int32_t number)
 {
     const struct replica_manager *manager = replica->manager;
-    for (int rank = 0; manager->config.transport != NULL && rank < 3; rank++) {
+    for (int rank = 0; manager->config.rpc != NULL && rank < 3; rank++) {
         for (int32_t i = 0; i < replica->replica_count; i++) {
             int32_t id = replica->replica_ids[i];
             const struct image_broker *broker = replicas_broker(manager, id);
@@ -424,8 +423,7 @@ void repair_free(struct replica *replica)
         return;
     }
     if (repair->fetching) {
-        const struct replica_transport *transport = replica->manager->config.transport;
-        transport->cancel(transport->ctx, &repair->call);
+        rpc_cancel(&repair->call);
     }
     leave_round(repair);
     env_timer_cancel(replica->manager->env, &repair->timer);

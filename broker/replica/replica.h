@@ -23,7 +23,7 @@
 #include "broker/env/env.h"
 #include "broker/log/log.h"
 #include "broker/metadata/image.h"
-#include "broker/replica/transport.h"
+#include "broker/rpc/rpc.h"
 #include "common/base/uuid.h"
 
 struct replica_manager; /* The replica manager, which owns all of this broker's replicas. */
@@ -44,6 +44,23 @@ struct throttle_rates {
     int64_t leader;   /* leader.replication.throttled.rate */
     int64_t follower; /* follower.replication.throttled.rate */
     int64_t dir_move; /* replica.alter.log.dirs.io.max.bytes.per.second */
+};
+
+/* Replication configs. A value of 0 selects the Kafka default shown in the comment. */
+struct replication_settings {
+    int64_t lag_time_max_ms;          /* replica.lag.time.max.ms (default 30000) */
+    int32_t fetch_wait_max_ms;        /* replica.fetch.wait.max.ms (default 500) */
+    int32_t fetch_min_bytes;          /* replica.fetch.min.bytes (default 1) */
+    int32_t fetch_max_bytes;          /* replica.fetch.max.bytes (default 1 MiB) */
+    int32_t fetch_response_max_bytes; /* replica.fetch.response.max.bytes (default 10 MiB) */
+    int32_t fetch_backoff_ms;  /* replica.fetch.backoff.ms, the maximum backoff (default 1000) */
+    int32_t socket_timeout_ms; /* replica.socket.timeout.ms (default 30000) */
+    /* leader.recovery.timeout.ms. It has no default here: 0 disables leader recovery. */
+    int32_t leader_recovery_timeout_ms;
+    /* replica.contact.timeout.ms. It has no default here: 0 disables peer_contact.c. */
+    int32_t contact_timeout_ms;
+    /* True if a Fetch gets all of socket_timeout_ms, even while the leader answers probes. */
+    bool is_socket_timeout_fixed;
 };
 
 struct replicas_config {
@@ -73,7 +90,7 @@ struct replicas_config {
     void (*reachability_changed)(void *ctx);
     /* Sends requests to other nodes. Owned by the caller, and must outlive the replica manager. If
      * NULL, the broker neither fetches from leaders nor changes ISRs. */
-    const struct replica_transport *transport;
+    struct rpc *rpc;
     struct replication_settings replication;
     int64_t retention_check_ms; /* Interval between retention checks; 0 means 30 seconds. */
     int64_t producer_check_ms;  /* Likewise for the expiry of idle producers. */

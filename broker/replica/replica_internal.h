@@ -175,7 +175,7 @@ struct replica_manager {
     struct replicas_config config;
     struct replica *by_key; /* A hash table keyed by topic ID and partition. */
     struct list removed;    /* Replicas removed from by_key whose logs are still being deleted. */
-    /* The latest metadata image; NULL if replication is disabled (config.transport is NULL). */
+    /* The latest metadata image; NULL if replication is disabled (config.rpc is NULL). */
     struct image *image;
     struct metadata_update update;
     struct intern_table shared; /* The topic names, configs, replica lists and ISRs. */
@@ -229,7 +229,7 @@ void replica_discard(struct replica *replica);
 const struct image_broker *replicas_broker(const struct replica_manager *manager, int32_t id);
 /* Sends a request to another broker or to the controller, with replica.socket.timeout.ms as its
  * timeout. */
-void replicas_send(struct replica_manager *manager, struct replica_call *call);
+void replicas_send(struct replica_manager *manager, struct rpc_call *call);
 /* Notifies the server, through the lost_leadership callback, that this broker no longer leads the
  * partition. */
 void replica_notify_lost_leadership(const struct replica *replica);

@@ -493,10 +493,10 @@ const struct image_broker *replicas_broker(const struct replica_manager *manager
     return manager->image != NULL ? image_broker(manager->image, id) : NULL;
 }
 
-void replicas_send(struct replica_manager *manager, struct replica_call *call)
+void replicas_send(struct replica_manager *manager, struct rpc_call *call)
 {
     call->timeout_ms = manager->config.replication.socket_timeout_ms;
-    manager->config.transport->send(manager->config.transport->ctx, call);
+    rpc_send(manager->config.rpc, call);
 }
 
 static int compare_by_name(const void *a, const void *b)

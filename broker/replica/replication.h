@@ -11,7 +11,6 @@
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
-#include "broker/replica/transport.h"
 #include "common/base/arena.h"
 #include "common/base/list.h"
 #include "common/wire/messages.h"
@@ -105,7 +104,7 @@ struct isr {
 struct isr_sender {
     struct list waiting;      /* ISR changes for the next request. */
     struct list sent_changes; /* ISR changes in the in-flight request. */
-    struct replica_call call;
+    struct rpc_call call;
     bool sent;
     uint64_t round;
     int32_t failures;
@@ -143,7 +142,7 @@ void isr_sender_stop(struct replica_manager *manager);
 /* The state of the search for brokers that can take over leadership while a local disk is full. */
 struct handoff {
     struct env_timer timer;
-    struct replica_call call;
+    struct rpc_call call;
     struct arena arena;
     bool sent;
     /* The broker that was last asked for its free disk space, or -1 between searches. */
@@ -162,9 +161,9 @@ bool handoff_blocks_fetch(const struct replica *replica);
 
 /* These build the DescribeLogDirs request that finds the free space of another broker's replicas.
  */
-struct replica_call free_space_call(int32_t broker_id, struct describe_log_dirs_request *request,
-                                    void (*done)(struct replica_call *call,
-                                                 const struct replica_call_result *result));
+struct rpc_call free_space_call(int32_t broker_id, struct describe_log_dirs_request *request,
+                                void (*done)(struct rpc_call *call,
+                                             const struct client_result *result));
 struct describe_log_dirs_request_topic free_space_topic(const struct replica *replica,
                                                         struct arena *arena);
 

@@ -104,7 +104,7 @@ void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, i
     ASSERT(session_ms > 0);
     bool stale = session_expired(isolation, env_now_ms(manager->env)) &&
                  since_ms < isolation->stale_before_ms;
-    if (manager->config.transport == NULL || manager->closed != NULL || stale) {
+    if (manager->config.rpc == NULL || manager->closed != NULL || stale) {
         return;
     }
     if (isolation->detected_ms >= 0) {

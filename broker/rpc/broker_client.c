@@ -1,107 +1,55 @@
-/* Sends replication requests to other brokers.
- *
- * Happy path: look up the broker's address in the metadata image, send the request and pass the
+/* Happy path: look up the broker's address in the metadata image, send the request and pass the
  * response to the caller. Fetched records point into the response frame.
  *
- * Failure modes: a request fails, always asynchronously, if the broker has no address, its address
- * changes, the connection fails or the request times out. A timeout also abandons an unfinished
- * connection attempt. A broker responds in order and may hold a cancelled Fetch for a long time, so
- * a request that would wait behind one uses a new connection. */
+ * Failure modes: see rpc.h. A timeout also abandons an unfinished connection attempt. A broker
+ * responds in order and may hold a cancelled Fetch for a long time, so a request that would wait
+ * behind one uses a new connection. */
 #include "broker/rpc/broker_client.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
+#include <stdio.h>
 
-#include "broker/connections/network_offload.h"
 #include "broker/rpc/node_client.h"
-#include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/wire/messages.h"
 
 /* A response that keeps arriving may take this many times the request's timeout. */
 enum { TRANSFER_TIMEOUTS_MAX = 20 };
 
-/* A connection to another broker. Each kind of replication traffic (enum replica_channel) has its
- * own connection. */
-struct peer_conn {
+struct rpc_connection {
     struct list node; /* Entry in the list of active or of retired connections. */
     struct node_client *peer;
-    env_conn offloaded; /* The last connection of `peer` that was offered to a network thread. */
+    env_conn reported; /* The last connection of `peer` that was passed to fetcher_connected. */
     int32_t broker_id;
-    enum replica_channel channel;
-    char host[NODE_HOST_MAX];
+    enum rpc_channel channel;
+    char host[256];
     uint16_t port;
-    struct list calls; /* The requests on this connection that are waiting for a response. */
+    struct list calls; /* The calls on this connection that are waiting for a response. */
 };
 
-/* The state of one pending request to another broker or to the controller. */
-struct pending_call {
-    /* Entry in the list of pending requests of a connection or of the controller, or in the list of
-     * failed requests. */
-    struct list node;
-    struct replica_client *client;
-    struct replica_call *call;
-    struct peer_conn *conn; /* NULL if the request goes to the controller or has already failed. */
-    struct env_timer timer;
-    /* The next three fields are used only for requests to the controller. */
-    bool to_controller;
-    struct api_call controller;
-    struct arena arena;
-    /* The error of a failed request, kept until its callback runs. */
-    enum err error;
-    char why[120];
-};
-
-struct replica_client {
-    struct broker *broker;
-    struct replica_transport vtable;
+struct broker_client {
+    struct rpc rpc;
+    struct broker_client_config config;
     struct list conns;
     /* Connections to free later, because a client cannot be freed from its own callback. */
     struct list retired;
-    struct list failed; /* Failed requests whose callbacks have not run yet. */
-    struct list controller_calls;
+    struct list other_calls; /* The calls that have no connection. */
     struct env_post cleanup;
+    bool is_closed;
 };
 
-static void pending_free(struct pending_call *pending)
+static struct broker_client *client_of(struct rpc *rpc)
 {
-    env_timer_cancel(pending->client->broker->env, &pending->timer);
-    list_remove(&pending->node);
-    arena_free(&pending->arena);
-    mem_free(pending);
+    return CONTAINER_OF(rpc, struct broker_client, rpc);
 }
 
-static void finish(struct pending_call *pending, const struct replica_call_result *reply)
+static struct rpc_call *first_call(const struct list *calls)
 {
-    struct replica_call *call = pending->call;
-    ASSERT(call->transport_state == pending);
-    call->transport_state = NULL;
-    if (pending->to_controller) {
-        /* The response is in the call's arena, so run the callback before freeing the arena. */
-        call->done(call, reply);
-        pending_free(pending);
-        return;
-    }
-    pending_free(pending);
-    call->done(call, reply);
+    return list_empty(calls) ? NULL : CONTAINER_OF(calls->next, struct rpc_call, node);
 }
 
-__attribute__((format(printf, 3, 4))) static void fail_later(struct pending_call *pending,
-                                                             enum err error, const char *fmt, ...)
-{
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(pending->why, sizeof pending->why, fmt, args);
-    va_end(args);
-    pending->error = error;
-    pending->conn = NULL;
-    env_timer_cancel(pending->client->broker->env, &pending->timer);
-    list_remove(&pending->node);
-    list_push(&pending->client->failed, &pending->node);
-    env_post(pending->client->broker->env, &pending->client->cleanup);
-}
-
-static void conn_free(struct peer_conn *conn)
+static void conn_free(struct rpc_connection *conn)
 {
     ASSERT(list_empty(&conn->calls));
     list_remove(&conn->node);
@@ -111,53 +59,47 @@ static void conn_free(struct peer_conn *conn)
 
 static void on_cleanup(struct env_post *post)
 {
-    struct replica_client *client = CONTAINER_OF(post, struct replica_client, cleanup);
-    while (!list_empty(&client->retired)) {
-        conn_free(CONTAINER_OF(client->retired.next, struct peer_conn, node));
-    }
-    /* Work on a separate list, because a callback may add more failed requests. */
-    struct list failed;
-    list_init(&failed);
-    list_splice(&failed, &client->failed);
-    while (!list_empty(&failed)) {
-        struct pending_call *pending = CONTAINER_OF(failed.next, struct pending_call, node);
+    struct broker_client *client = CONTAINER_OF(post, struct broker_client, cleanup);
+    struct list *node;
+    while ((node = list_pop(&client->retired)) != NULL) {
+        struct rpc_connection *conn = CONTAINER_OF(node, struct rpc_connection, node);
         struct err_text why;
-        err_set(&why, "%s", pending->why);
-        struct replica_call_result reply = {.error = pending->error, .reason = why.text};
-        finish(pending, &reply);
+        err_set(&why, "broker %" PRId32 " is no longer at %s:%u", conn->broker_id, conn->host,
+                (unsigned)conn->port);
+        while (!list_empty(&conn->calls)) {
+            rpc_fail(first_call(&conn->calls), ERR_CLOSED, why.text);
+        }
+        conn_free(conn);
     }
 }
 
-/* Fails all pending requests on the connection and schedules the connection to be closed. */
-static void retire(struct replica_client *client, struct peer_conn *conn)
+/* Schedules the connection to be closed, and its calls to fail. */
+static void retire(struct broker_client *client, struct rpc_connection *conn)
 {
-    while (!list_empty(&conn->calls)) {
-        struct pending_call *pending = CONTAINER_OF(conn->calls.next, struct pending_call, node);
-        node_client_cancel(conn->peer, pending);
-        fail_later(pending, ERR_CLOSED, "broker %" PRId32 " is no longer at %s:%u", conn->broker_id,
-                   conn->host, (unsigned)conn->port);
+    LIST_FOREACH(node, &conn->calls) {
+        node_client_cancel(conn->peer, CONTAINER_OF(node, struct rpc_call, node));
     }
     list_remove(&conn->node);
     list_push(&client->retired, &conn->node);
-    env_post(client->broker->env, &client->cleanup);
+    env_post(client->rpc.env, &client->cleanup);
 }
 
-static struct peer_conn *conn_find(const struct replica_client *client, int32_t broker_id,
-                                   enum replica_channel channel)
+static struct rpc_connection *conn_find(const struct broker_client *client,
+                                        const struct rpc_call *call)
 {
     LIST_FOREACH(node, &client->conns) {
-        struct peer_conn *conn = CONTAINER_OF(node, struct peer_conn, node);
-        if (conn->broker_id == broker_id && conn->channel == channel) {
+        struct rpc_connection *conn = CONTAINER_OF(node, struct rpc_connection, node);
+        if (conn->broker_id == call->broker_id && conn->channel == call->channel) {
             return conn;
         }
     }
     return NULL;
 }
 
-static struct peer_conn *conn_new(struct replica_client *client, const struct replica_call *call,
-                                  const struct image_endpoint *endpoint)
+static struct rpc_connection *conn_new(struct broker_client *client, const struct rpc_call *call,
+                                       const struct image_endpoint *endpoint)
 {
-    struct peer_conn *conn = mem_zalloc(sizeof *conn);
+    struct rpc_connection *conn = mem_zalloc(sizeof *conn);
     char name[320];
     conn->broker_id = call->broker_id;
     conn->channel = call->channel;
@@ -165,23 +107,22 @@ static struct peer_conn *conn_new(struct replica_client *client, const struct re
     snprintf(conn->host, sizeof conn->host, "%s", endpoint->host);
     snprintf(name, sizeof name, "broker %" PRId32 " at %s:%u", conn->broker_id, conn->host,
              (unsigned)conn->port);
-    conn->peer =
-        node_client_new(client->broker->env, &client->broker->settings->inter_broker_channel, name,
-                        conn->host, conn->port);
+    conn->peer = node_client_new(client->rpc.env, &client->config.settings->inter_broker_channel,
+                                 name, conn->host, conn->port);
     list_init(&conn->calls);
     list_push(&client->conns, &conn->node);
     return conn;
 }
 
 /* Returns the connection to use for `call`, or NULL if the broker has no address. */
-static struct peer_conn *conn_for_call(struct replica_client *client,
-                                       const struct replica_call *call)
+static struct rpc_connection *conn_for_call(struct broker_client *client,
+                                            const struct rpc_call *call)
 {
-    const struct broker *broker = client->broker;
-    const struct image_broker *peer = image_broker(broker->image, call->broker_id);
+    const struct image_broker *peer = image_broker(client->config.image, call->broker_id);
+    const char *listener = client->config.settings->inter_broker_listener;
     const struct image_endpoint *endpoint =
-        peer != NULL ? image_broker_endpoint(peer, broker->settings->inter_broker_listener) : NULL;
-    struct peer_conn *conn = conn_find(client, call->broker_id, call->channel);
+        peer != NULL ? image_broker_endpoint(peer, listener) : NULL;
+    struct rpc_connection *conn = conn_find(client, call);
     if (conn != NULL) {
         bool moved = endpoint == NULL || endpoint->port != conn->port ||
                      strcmp(endpoint->host, conn->host) != 0;
@@ -194,210 +135,149 @@ static struct peer_conn *conn_for_call(struct replica_client *client,
     return endpoint != NULL ? conn_new(client, call, endpoint) : NULL;
 }
 
-static void on_response(void *ctx, const struct client_result *received)
+static void on_response(void *ctx, const struct client_result *result)
 {
-    const struct pending_call *pending = ctx;
-    struct peer_conn *conn = pending->conn;
-    if (received->error == ERR_NONE && pending->call->api_key == WIRE_FETCH &&
-        !env_conn_equal(conn->offloaded, node_client_conn(conn->peer))) {
-        conn->offloaded = node_client_conn(conn->peer);
-        network_offload_fetcher(pending->client->broker, conn->offloaded, received->version);
+    struct rpc_call *call = ctx;
+    struct rpc_connection *conn = call->connection;
+    const struct broker_client_config *config = &client_of(call->rpc)->config;
+    if (result->error == ERR_NONE && call->api_key == WIRE_FETCH &&
+        config->fetcher_connected != NULL &&
+        !env_conn_equal(conn->reported, node_client_conn(conn->peer))) {
+        conn->reported = node_client_conn(conn->peer);
+        config->fetcher_connected(config->ctx, conn->reported, result->version);
     }
-    struct replica_call_result reply = {.error = received->error,
-                                        .reason = received->error_message,
-                                        .version = received->version,
-                                        .response = received->response,
-                                        .frame = received->frame};
-    finish(ctx, &reply);
+    rpc_complete(call, result);
 }
 
-/* Fails a request that has timed out. This timer is needed because the timeout in node_client does
- * not include the time spent connecting. It is extended while a response is arriving: a large batch
- * on a slow link would otherwise fail every Fetch, and with it the other partitions. */
+int64_t rpc_progress_ms(const struct rpc_call *call)
+{
+    return call->connection != NULL ? node_client_progress_ms(call->connection->peer) : INT64_MIN;
+}
+
+/* Returns NULL for a call to another broker. */
+static const struct rpc_handler *handler_of(const struct rpc_call *call)
+{
+    const struct broker_client_config *config = &client_of(call->rpc)->config;
+    return call->broker_id == RPC_CONTROLLER              ? &config->controller
+           : call->broker_id == config->settings->node_id ? &config->this_broker
+                                                          : NULL;
+}
+
+static void cancel_call(struct rpc_call *call)
+{
+    if (call->connection != NULL) {
+        node_client_cancel(call->connection->peer, call);
+    } else if (call->handler_state != NULL) {
+        handler_of(call)->cancel(call->handler_state);
+    }
+}
+
+/* This timer is needed because the timeout in node_client does not include the time spent
+ * connecting. It is extended while a response is arriving: a large batch on a slow link would
+ * otherwise fail every Fetch, and with it the other partitions. */
 static void on_timeout(struct env_timer *timer)
 {
-    struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, timer);
-    struct peer_conn *conn = pending->conn;
-    struct env *env = pending->client->broker->env;
-    int64_t due_ms = node_client_progress_ms(conn->peer) + pending->call->timeout_ms;
-    if (due_ms > env_now_ms(env)) {
-        env_timer_set(env, timer, due_ms);
+    struct rpc_call *call = CONTAINER_OF(timer, struct rpc_call, timer);
+    struct rpc_connection *conn = call->connection;
+    int64_t due_ms = rpc_progress_ms(call) + call->timeout_ms;
+    if (due_ms > env_now_ms(call->rpc->env)) {
+        env_timer_set(call->rpc->env, timer, due_ms);
         return;
     }
     struct err_text why;
-    err_set(&why, "broker %" PRId32 " at %s:%u did not respond within %lld ms", conn->broker_id,
-            conn->host, (unsigned)conn->port, (long long)pending->call->timeout_ms);
-    node_client_cancel(conn->peer, pending);
-    list_remove(&pending->node);
-    if (list_empty(&conn->calls) && !node_client_is_ready(conn->peer)) {
-        retire(pending->client, conn);
-    }
-    struct replica_call_result reply = {.error = ERR_TIMEOUT, .reason = why.text};
-    finish(pending, &reply);
-}
-
-static void arm_timeout(struct pending_call *pending, void (*fire)(struct env_timer *timer))
-{
-    struct env *env = pending->client->broker->env;
-    pending->timer.fire = fire;
-    env_timer_after(env, &pending->timer, pending->call->timeout_ms);
-}
-
-static void send_to_broker(struct replica_client *client, struct pending_call *pending)
-{
-    struct replica_call *call = pending->call;
-    ASSERT(call->broker_id != client->broker->node_id);
-    pending->conn = conn_for_call(client, call);
-    if (pending->conn == NULL) {
-        fail_later(pending, ERR_UNREACHABLE,
-                   "broker %" PRId32 " has not registered a listener named %s", call->broker_id,
-                   client->broker->settings->inter_broker_listener);
-        return;
-    }
-    list_push(&pending->conn->calls, &pending->node);
-    struct client_request request =
-        client_request_of(call->api_key, call->request, call->timeout_ms * TRANSFER_TIMEOUTS_MAX,
-                          on_response, pending);
-    request.min_version = call->min_version;
-    request.max_version = call->max_version;
-    node_client_send(pending->conn->peer, &request);
-    arm_timeout(pending, on_timeout);
-}
-
-static void on_controller_response(struct api_call *controller)
-{
-    struct pending_call *pending = controller->ctx;
-    struct replica_call_result reply = {
-        .reason = "", .version = controller->version, .response = controller->response};
-    finish(pending, &reply);
-}
-
-static void on_controller_timeout(struct env_timer *timer)
-{
-    struct pending_call *pending = CONTAINER_OF(timer, struct pending_call, timer);
-    node_controller_cancel(pending->client->broker, &pending->controller);
-    struct replica_call_result reply = {.error = ERR_TIMEOUT,
-                                        .reason = "timed out waiting for the active controller"};
-    finish(pending, &reply);
-}
-
-static void send_to_controller(struct replica_client *client, struct pending_call *pending)
-{
-    struct broker *broker = client->broker;
-    const struct replica_call *call = pending->call;
-    const struct wire_message *message = wire_api_of(call->api_key)->response;
-    ASSERT(call->min_version == call->max_version);
-    if (!controller_handles(call->api_key)) {
-        fail_later(pending, ERR_UNSUPPORTED, "the controller does not serve API %d", call->api_key);
-        return;
-    }
-    list_push(&client->controller_calls, &pending->node);
-    pending->to_controller = true;
-    pending->controller = (struct api_call){.api_key = call->api_key,
-                                            .version = call->max_version,
-                                            .request = call->request,
-                                            .arena = &pending->arena,
-                                            .done = on_controller_response,
-                                            .ctx = pending};
-    pending->controller.response = arena_alloc(&pending->arena, wire_message_size(message));
-    wire_defaults(message, pending->controller.response);
-    arm_timeout(pending, on_controller_timeout);
-    node_controller_submit(broker, &pending->controller);
-}
-
-static void send_call(void *ctx, struct replica_call *call)
-{
-    struct replica_client *client = ctx;
-    ASSERT(call->done != NULL && call->timeout_ms > 0);
-    struct pending_call *pending = mem_zalloc(sizeof *pending);
-    pending->client = client;
-    pending->call = call;
-    list_init(&pending->node);
-    call->transport_state = pending;
-    if (call->broker_id == REPLICA_CONTROLLER) {
-        send_to_controller(client, pending);
+    cancel_call(call);
+    list_remove(&call->node);
+    if (conn == NULL) {
+        err_set(&why, "timed out waiting for %s",
+                call->broker_id == RPC_CONTROLLER ? "the active controller" : "this broker");
     } else {
-        send_to_broker(client, pending);
+        err_set(&why, "broker %" PRId32 " at %s:%u did not respond within %lld ms", conn->broker_id,
+                conn->host, (unsigned)conn->port, (long long)call->timeout_ms);
+        if (list_empty(&conn->calls) && !node_client_is_ready(conn->peer)) {
+            retire(client_of(call->rpc), conn);
+        }
+    }
+    rpc_fail(call, ERR_TIMEOUT, why.text);
+}
+
+static void on_missing_address(struct env_timer *timer)
+{
+    struct rpc_call *call = CONTAINER_OF(timer, struct rpc_call, timer);
+    struct err_text why;
+    err_set(&why, "broker %" PRId32 " has not registered a listener named %s", call->broker_id,
+            client_of(call->rpc)->config.settings->inter_broker_listener);
+    rpc_fail(call, ERR_UNREACHABLE, why.text);
+}
+
+static void send_call(struct rpc *rpc, struct rpc_call *call)
+{
+    struct broker_client *client = client_of(rpc);
+    const struct rpc_handler *handler = handler_of(call);
+    ASSERT(call->principal == NULL || handler == &client->config.this_broker);
+    call->connection = handler == NULL && !client->is_closed ? conn_for_call(client, call) : NULL;
+    list_push(call->connection != NULL ? &call->connection->calls : &client->other_calls,
+              &call->node);
+    if (client->is_closed) {
+        return;
+    }
+    if (handler != NULL) {
+        call->handler_state = handler->start(handler->ctx, call);
+    } else if (call->connection != NULL) {
+        struct client_request request =
+            client_request_of(call->api_key, call->request,
+                              call->timeout_ms * TRANSFER_TIMEOUTS_MAX, on_response, call);
+        request.min_version = call->min_version;
+        request.max_version = call->max_version;
+        node_client_send(call->connection->peer, &request);
+    } else {
+        call->timer.fire = on_missing_address;
+        env_timer_after(rpc->env, &call->timer, 0);
+        return;
+    }
+    if (call->timeout_ms > 0) {
+        call->timer.fire = on_timeout;
+        env_timer_after(rpc->env, &call->timer, call->timeout_ms);
     }
 }
 
-static void cancel_call(void *ctx, struct replica_call *call)
+struct rpc *broker_client_new(struct env *env, const struct broker_client_config *config)
 {
-    struct replica_client *client = ctx;
-    struct pending_call *pending = call->transport_state;
-    ASSERT(pending != NULL && pending->call == call);
-    call->transport_state = NULL;
-    if (pending->to_controller) {
-        node_controller_cancel(client->broker, &pending->controller);
-    } else if (pending->conn != NULL) {
-        node_client_cancel(pending->conn->peer, pending);
-    }
-    pending_free(pending);
-}
-
-static int64_t call_progress_ms(void *ctx, const struct replica_call *call)
-{
-    const struct pending_call *pending = call->transport_state;
-    (void)ctx;
-    return pending->conn != NULL ? node_client_progress_ms(pending->conn->peer) : INT64_MIN;
-}
-
-struct replica_client *replica_client_new(struct broker *broker)
-{
-    struct replica_client *client = mem_zalloc(sizeof *client);
-    client->broker = broker;
-    client->vtable = (struct replica_transport){
-        .send = send_call, .cancel = cancel_call, .progress_ms = call_progress_ms, .ctx = client};
+    struct broker_client *client = mem_zalloc(sizeof *client);
+    client->rpc = (struct rpc){.env = env, .send = send_call, .cancel = cancel_call};
+    client->config = *config;
     list_init(&client->conns);
     list_init(&client->retired);
-    list_init(&client->failed);
-    list_init(&client->controller_calls);
+    list_init(&client->other_calls);
     env_post_init(&client->cleanup, on_cleanup);
-    return client;
+    return &client->rpc;
 }
 
-const struct replica_transport *replica_client_vtable(const struct replica_client *client)
-{
-    return &client->vtable;
-}
-
-static void drop_calls(struct list *calls)
+static void cancel_all(struct list *calls)
 {
     while (!list_empty(calls)) {
-        pending_free(CONTAINER_OF(calls->next, struct pending_call, node));
+        rpc_cancel(first_call(calls));
     }
 }
 
-static void drop_conns(struct list *wires)
+void broker_client_close(struct rpc *rpc)
 {
-    while (!list_empty(wires)) {
-        struct peer_conn *conn = CONTAINER_OF(wires->next, struct peer_conn, node);
-        drop_calls(&conn->calls);
-        conn_free(conn);
-    }
-}
-
-void replica_client_close(struct replica_client *client)
-{
-    drop_conns(&client->conns);
-    drop_conns(&client->retired);
-    ASSERT(list_empty(&client->failed) && list_empty(&client->controller_calls));
-}
-
-void replica_client_free(struct replica_client *client)
-{
-    if (client == NULL) {
+    if (rpc == NULL) {
         return;
     }
-    drop_conns(&client->conns);
-    drop_conns(&client->retired);
-    drop_calls(&client->failed);
-    while (!list_empty(&client->controller_calls)) {
-        struct pending_call *pending =
-            CONTAINER_OF(client->controller_calls.next, struct pending_call, node);
-        node_controller_cancel(client->broker, &pending->controller);
-        pending_free(pending);
+    struct broker_client *client = client_of(rpc);
+    client->is_closed = true;
+    cancel_all(&client->other_calls);
+    list_splice(&client->conns, &client->retired);
+    LIST_FOREACH(node, &client->conns) {
+        struct rpc_connection *conn = CONTAINER_OF(node, struct rpc_connection, node);
+        cancel_all(&conn->calls);
+        conn_free(conn);
     }
-    env_post_cancel(client->broker->env, &client->cleanup);
-    mem_free(client);
+    env_post_cancel(rpc->env, &client->cleanup);
+}
+
+void broker_client_free(struct rpc *rpc)
+{
+    broker_client_close(rpc);
+    mem_free(rpc != NULL ? client_of(rpc) : NULL);
 }

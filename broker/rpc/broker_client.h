@@ -1,24 +1,38 @@
-/* Implements broker/replica/transport.h: sends the replica manager's requests to partition leaders
- * and to the active controller.
+/* The implementation of struct rpc in a node.
  *
  * There is one connection per broker and channel, opened on demand. The address is the broker's
  * inter.broker.listener.name endpoint in the current metadata image. */
 #ifndef BROKER_RPC_BROKER_CLIENT_H
 #define BROKER_RPC_BROKER_CLIENT_H
 
-#include "broker/replica/transport.h"
+#include "broker/config/broker_config.h"
+#include "broker/metadata/image.h"
+#include "broker/rpc/rpc.h"
 
-struct broker;
-struct replica_client;
+/* A higher module that takes over the calls to one destination. */
+struct rpc_handler {
+    /* Returns the argument for `cancel`, and ends the call with rpc_complete() in a later callback.
+     */
+    void *(*start)(void *ctx, struct rpc_call *call);
+    void (*cancel)(void *state);
+    void *ctx;
+};
 
-struct replica_client *replica_client_new(struct broker *broker);
-/* Returns the transport for the replica manager. It is valid until replica_client_free(). */
-const struct replica_transport *replica_client_vtable(const struct replica_client *client);
-/* Closes every connection. replicas_close() must already have completed or cancelled all
- * requests. */
-void replica_client_close(struct replica_client *client);
-/* Frees the client, which may be NULL, and drops pending requests without running their callbacks.
- * Call this after replicas_free(). */
-void replica_client_free(struct replica_client *client);
+/* The pointers must outlive the client. */
+struct broker_client_config {
+    const struct broker_settings *settings;
+    const struct image *image;
+    struct rpc_handler this_broker;
+    struct rpc_handler controller;
+    /* Called at the first Fetch response on each connection. May be NULL. */
+    void (*fetcher_connected)(void *ctx, env_conn conn, int16_t fetch_version);
+    void *ctx;
+};
+
+struct rpc *broker_client_new(struct env *env, const struct broker_client_config *config);
+/* Cancels all calls and closes the connections. Later calls never end, unless they are cancelled.
+ * Both functions accept NULL. */
+void broker_client_close(struct rpc *rpc);
+void broker_client_free(struct rpc *rpc);
 
 #endif

@@ -1,140 +1,263 @@
-/* Creates topics on demand, for auto.create.topics.enable and for internal topics (Kafka's
- * AutoTopicCreationManager). At most one CreateTopics request per topic is in flight. */
+#include "broker/rpc/topic_creator.h"
+
 #include <string.h>
 
+#include "broker/config/broker_config.h"
 #include "broker/env/audit.h"
-#include "broker/server/internal_topics.h"
-#include "broker/server/server_internal.h"
+#include "broker/env/warning_limit.h"
+#include "broker/metadata/internal_topics.h"
+#include "common/base/hash.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
-static void auto_topic_free(struct auto_topic *topic)
+enum { PENDING_MAX_BYTES = 16 << 20, FAILURES_MAX = 1000, MESSAGE_MAX_BYTES = 1000 };
+/* This outlasts the request's own timeout_ms, after which the controller client responds. */
+enum { CALL_TIMEOUT_MS = 70000 };
+
+struct pending_creation {
+    struct topic_creator *creator;
+    const char *name;
+    const char *requester;
+    const char *replication_setting; /* The setting that gave the replication factor, or NULL. */
+    int64_t error_ttl_ms;
+    struct arena arena;
+    struct rpc_call call;
+    UT_hash_handle hh;
+};
+
+struct failed_creation {
+    char *name;
+    char *message;
+    int64_t expiry_ms;
+    UT_hash_handle hh;
+};
+
+struct topic_creator {
+    struct env *env;
+    struct topic_creator_config config;
+    struct pending_creation *pending; /* Keyed by name. */
+    size_t pending_bytes;
+    struct failed_creation *failures; /* Keyed by name, oldest first. */
+    struct warning_limit warning;
+    bool is_stopped;
+};
+
+static void free_pending(struct pending_creation *topic)
 {
-    HASH_DEL(topic->broker->auto_topics, topic);
+    rpc_cancel(&topic->call);
+    HASH_DEL(topic->creator->pending, topic);
+    topic->creator->pending_bytes -= sizeof *topic + topic->arena.used_bytes;
     arena_free(&topic->arena);
-    mem_free(topic->name);
     mem_free(topic);
 }
 
-static void on_created(struct api_call *call)
+static void free_failure(struct topic_creator *creator, struct failed_creation *failure)
 {
-    struct auto_topic *topic = CONTAINER_OF(call, struct auto_topic, call);
-    const struct create_topics_response *response = call->response;
-    int16_t error = response->topics.count == 1 ? response->topics.items[0].error_code : KAFKA_NONE;
-    if (error == KAFKA_NONE) {
+    HASH_DEL(creator->failures, failure);
+    mem_free(failure->name);
+    mem_free(failure->message);
+    mem_free(failure);
+}
+
+static void remember_failure(const struct pending_creation *topic, struct wire_str message)
+{
+    struct topic_creator *creator = topic->creator;
+    struct failed_creation *failure = NULL;
+    HASH_FIND_STR(creator->failures, topic->name, failure);
+    if (failure != NULL || HASH_COUNT(creator->failures) == FAILURES_MAX) {
+        free_failure(creator, failure != NULL ? failure : creator->failures);
+    }
+    size_t size = message.size < MESSAGE_MAX_BYTES ? (size_t)message.size : MESSAGE_MAX_BYTES;
+    while (size < (size_t)message.size && size > 0 && (message.data[size] & 0xC0) == 0x80) {
+        size--; /* Do not cut a UTF-8 sequence. */
+    }
+    failure = mem_zalloc(sizeof *failure);
+    failure->name = mem_strdup(topic->name);
+    failure->message = memcpy(mem_zalloc(size + 1), message.data, size);
+    failure->expiry_ms = env_deadline_ms(env_now_ms(creator->env), topic->error_ttl_ms);
+    HASH_ADD_KEYPTR(hh, creator->failures, failure->name, (unsigned)strlen(failure->name), failure);
+}
+
+const char *topic_creator_last_error(const struct topic_creator *creator, const char *name)
+{
+    struct failed_creation *failure = NULL;
+    HASH_FIND_STR(creator->failures, name, failure);
+    return failure != NULL && env_now_ms(creator->env) < failure->expiry_ms ? failure->message
+                                                                            : NULL;
+}
+
+static void report_failure(struct pending_creation *topic, int16_t error, struct wire_str message)
+{
+    struct env *env = topic->creator->env;
+    bool has_remedy =
+        error == KAFKA_INVALID_REPLICATION_FACTOR && topic->replication_setting != NULL;
+    logger_line(env_logger(env), warning_limit_level(env, &topic->creator->warning, error),
+                "cannot auto-create topic %s: %s%s%.*s%s%s", topic->name, kafka_error_name(error),
+                message.size > 0 ? ": " : "", message.size > 0 ? (int)message.size : 0,
+                message.size > 0 ? message.data : "",
+                has_remedy ? "; start more brokers, or lower " : "",
+                has_remedy ? topic->replication_setting : "");
+    if (topic->error_ttl_ms > 0) {
+        remember_failure(topic, message.size > 0 ? message : wire_str(kafka_error_name(error)));
+    }
+}
+
+static void on_response(struct rpc_call *call, const struct client_result *result)
+{
+    struct pending_creation *topic = CONTAINER_OF(call, struct pending_creation, call);
+    const struct create_topics_response *response = result->response;
+    int16_t error = KAFKA_UNKNOWN_SERVER_ERROR;
+    struct wire_str message = wire_str(result->error_message);
+    if (response != NULL && response->topics.count == 1) {
+        error = response->topics.items[0].error_code;
+        message = response->topics.items[0].error_message;
+    }
+    if (error != KAFKA_NONE && error != KAFKA_TOPIC_ALREADY_EXISTS) {
+        report_failure(topic, error, message);
+    } else if (error == KAFKA_NONE && call->principal == NULL) {
+        /* The controller audits what it creates in a client's name. */
         struct audit_batch audit = {0};
         audit_add(&audit, topic->requester, "auto-created topic %s", topic->name);
-        audit_write(topic->broker->env, &audit, true);
-    } else if (error != KAFKA_TOPIC_ALREADY_EXISTS) {
-        struct wire_str message = response->topics.items[0].error_message;
-        const char *remedy = error == KAFKA_INVALID_REPLICATION_FACTOR
-                                 ? arena_printf(&topic->arena, "; start more brokers, or lower %s",
-                                                topic->replication_setting)
-                                 : "";
-        logger_line(env_logger(topic->broker->env),
-                    node_warning_level(topic->broker, &topic->broker->auto_create_warning, error),
-                    "cannot auto-create topic %s: %s%s%.*s%s", topic->name, kafka_error_name(error),
-                    message.size > 0 ? ": " : "", message.size > 0 ? (int)message.size : 0,
-                    message.size > 0 ? message.data : "", remedy);
+        audit_write(topic->creator->env, &audit, true);
     }
-    auto_topic_free(topic);
+    free_pending(topic);
 }
 
-enum { INTERNAL_CONFIGS_MAX = 5 };
-
-/* The first three fields are the names of broker settings. */
-struct internal_topic {
-    const char *partitions;
-    const char *replication_factor;
-    const char *segment_bytes;
-    const char *compression;
-};
-
-static const struct internal_topic offsets_topic = {"offsets.topic.num.partitions",
-                                                    "offsets.topic.replication.factor",
-                                                    "offsets.topic.segment.bytes", "producer"};
-static const struct internal_topic transaction_topic = {
-    "transaction.state.log.num.partitions", "transaction.state.log.replication.factor",
-    "transaction.state.log.segment.bytes", "uncompressed"};
-
-static void add_config(struct create_topics_request_topic *out, const char *name, const char *value)
+static void describe_internal_topic(struct pending_creation *topic,
+                                    const struct internal_topic *internal,
+                                    struct create_topics_request_topic *out)
 {
-    out->configs.items[out->configs.count].name = wire_str(name);
-    out->configs.items[out->configs.count++].value = wire_str(value);
-}
-
-/* Configures an internal topic as Kafka does. */
-static void fill_internal_topic(struct auto_topic *topic, const struct internal_topic *kind,
-                                struct create_topics_request_topic *out)
-{
-    const struct settings *values = topic->broker->settings->values;
-    struct arena *arena = &topic->arena;
-    int32_t segment_bytes = settings_int(values, kind->segment_bytes);
-    topic->replication_setting = kind->replication_factor;
-    out->num_partitions = settings_int(values, kind->partitions);
-    out->replication_factor =
-        internal_topics_replication_factor(topic->broker, kind->replication_factor);
-    out->configs.items = arena_array(arena, INTERNAL_CONFIGS_MAX, sizeof *out->configs.items);
-    add_config(out, "cleanup.policy", "compact");
-    add_config(out, "compression.type", kind->compression);
-    add_config(out, "segment.bytes", arena_printf(arena, "%d", segment_bytes));
-}
-
-static void fill_transaction_topic(struct auto_topic *topic,
-                                   struct create_topics_request_topic *out)
-{
-    int32_t min_isr =
-        settings_int(topic->broker->settings->values, "transaction.state.log.min.isr");
-    fill_internal_topic(topic, &transaction_topic, out);
-    add_config(out, "unclean.leader.election.enable", "false");
-    add_config(out, "min.insync.replicas", arena_printf(&topic->arena, "%d", min_isr));
+    const struct topic_creator_config *creator = &topic->creator->config;
+    const struct settings *values = creator->settings->values;
+    const char *factor = internal->replication_factor_setting;
+    bool is_lowered = !settings_is_set(values, factor) && creator->is_single_node(creator->ctx);
+    topic->replication_setting = factor;
+    out->num_partitions = settings_int(values, internal->partitions_setting);
+    out->replication_factor = (int16_t)(is_lowered ? 1 : settings_int(values, factor));
+    out->configs.items =
+        arena_array(&topic->arena, INTERNAL_TOPIC_CONFIGS_MAX, sizeof *out->configs.items);
+    for (int i = 0; i < INTERNAL_TOPIC_CONFIGS_MAX && internal->configs[i].name != NULL; i++) {
+        const struct internal_topic_config *config = &internal->configs[i];
+        out->configs.items[i].name = wire_str(config->name);
+        out->configs.items[i].value =
+            wire_str(config->value != NULL ? config->value
+                                           : arena_printf(&topic->arena, "%d",
+                                                          settings_int(values, config->setting)));
+        out->configs.count++;
+    }
 }
 
 /* Returns this broker's value of num.partitions or default.replication.factor if it is set
  * explicitly. Otherwise returns -1, which makes the controller use its own default (KIP-464). */
-static int32_t creation_default(const struct broker *broker, const char *name)
+static int32_t creation_default(const struct settings *values, const char *name)
 {
-    const struct settings *values = broker->settings->values;
     return settings_is_set(values, name) ? settings_int(values, name) : -1;
 }
 
-void node_auto_create(void *ctx, const char *name, const char *requester)
+static void describe_topic(struct pending_creation *topic, const struct topic_creation *creation,
+                           struct create_topics_request_topic *out)
 {
-    struct broker *broker = ctx;
-    struct auto_topic *topic = NULL;
-    HASH_FIND_STR(broker->auto_topics, name, topic);
-    if (topic != NULL || !node_serves(broker->phase)) {
-        return;
+    const struct settings *values = topic->creator->config.settings->values;
+    struct arena *arena = &topic->arena;
+    out->num_partitions = creation->partitions > 0 ? creation->partitions
+                                                   : creation_default(values, "num.partitions");
+    out->replication_factor = creation->replication_factor;
+    if (creation->replication_factor <= 0) {
+        topic->replication_setting = "default.replication.factor";
+        out->replication_factor = (int16_t)creation_default(values, topic->replication_setting);
     }
-    topic = mem_zalloc(sizeof *topic);
-    topic->name = mem_strdup(name);
-    topic->requester = arena_strdup(&topic->arena, requester);
-    topic->replication_setting = "default.replication.factor";
-    topic->broker = broker;
-    HASH_ADD_KEYPTR(hh, broker->auto_topics, topic->name, (unsigned)strlen(topic->name), topic);
+    out->configs.count = creation->config_count;
+    out->configs.items = arena_array(arena, (size_t)out->configs.count, sizeof *out->configs.items);
+    for (int32_t i = 0; i < creation->config_count; i++) {
+        out->configs.items[i].name = wire_str(wire_str_dup(arena, creation->configs[i].name));
+        out->configs.items[i].value = wire_str(wire_str_dup(arena, creation->configs[i].value));
+    }
+}
+
+static const void *build_request(struct pending_creation *topic,
+                                 const struct topic_creation *creation)
+{
+    const struct internal_topic *internal = internal_topic_by_name(topic->name);
     struct create_topics_request *request = arena_alloc(&topic->arena, sizeof *request);
     wire_defaults(&wire_create_topics_request, request);
     request->topics.count = 1;
-    request->topics.items = arena_array(&topic->arena, 1, sizeof *request->topics.items);
-    request->topics.items[0].name = wire_str(topic->name);
-    request->topics.items[0].num_partitions = creation_default(broker, "num.partitions");
-    request->topics.items[0].replication_factor =
-        (int16_t)creation_default(broker, "default.replication.factor");
-    if (strcmp(name, "__consumer_offsets") == 0) {
-        fill_internal_topic(topic, &offsets_topic, &request->topics.items[0]);
-    } else if (strcmp(name, "__transaction_state") == 0) {
-        fill_transaction_topic(topic, &request->topics.items[0]);
+    request->topics.items = arena_alloc(&topic->arena, sizeof *request->topics.items);
+    request->topics.items->name = wire_str(topic->name);
+    if (internal != NULL) {
+        describe_internal_topic(topic, internal, request->topics.items);
+    } else {
+        describe_topic(topic, creation, request->topics.items);
     }
-    node_controller_request(broker, &topic->call, &topic->arena, WIRE_CREATE_TOPICS, request,
-                            on_created);
+    return request;
 }
 
-void node_auto_topics_free(struct broker *broker)
+void topic_creator_create(struct topic_creator *creator, const struct topic_creation *creation)
 {
-    struct auto_topic *topic;
-    struct auto_topic *next;
-    HASH_ITER(hh, broker->auto_topics, topic, next)
-    {
-        node_controller_cancel(broker, &topic->call);
-        auto_topic_free(topic);
+    struct pending_creation *topic = NULL;
+    HASH_FIND_STR(creator->pending, creation->name, topic);
+    /* No client may hold up the creation of an internal topic by filling the limit. */
+    bool is_full = creator->pending_bytes >= PENDING_MAX_BYTES &&
+                   internal_topic_by_name(creation->name) == NULL;
+    if (topic != NULL || creator->is_stopped || is_full ||
+        (creation->error_ttl_ms > 0 && topic_creator_last_error(creator, creation->name) != NULL)) {
+        return;
     }
+    topic = mem_zalloc(sizeof *topic);
+    topic->creator = creator;
+    topic->name = arena_strdup(&topic->arena, creation->name);
+    topic->error_ttl_ms = creation->error_ttl_ms;
+    topic->call = (struct rpc_call){.broker_id = RPC_CONTROLLER,
+                                    .api_key = WIRE_CREATE_TOPICS,
+                                    .max_version = wire_message_max(&wire_create_topics_request),
+                                    .request = build_request(topic, creation),
+                                    .timeout_ms = CALL_TIMEOUT_MS,
+                                    .done = on_response};
+    if (creation->principal != NULL) {
+        /* This broker forwards the request in an Envelope, as if the client had sent it. */
+        topic->call.broker_id = creator->config.settings->node_id;
+        topic->call.principal = arena_strdup(&topic->arena, creation->principal);
+        topic->call.client_host = arena_strdup(&topic->arena, creation->client_host);
+    } else {
+        topic->requester = arena_strdup(&topic->arena, creation->requester);
+    }
+    HASH_ADD_KEYPTR(hh, creator->pending, topic->name, (unsigned)strlen(topic->name), topic);
+    creator->pending_bytes += sizeof *topic + topic->arena.used_bytes;
+    rpc_send(creator->config.rpc, &topic->call);
+}
+
+struct topic_creator *topic_creator_new(struct env *env, const struct topic_creator_config *config)
+{
+    struct topic_creator *creator = mem_alloc(sizeof *creator);
+    *creator = (struct topic_creator){.env = env, .config = *config};
+    return creator;
+}
+
+void topic_creator_stop(struct topic_creator *creator)
+{
+    if (creator == NULL) {
+        return;
+    }
+    struct pending_creation *topic;
+    struct pending_creation *next;
+    creator->is_stopped = true;
+    HASH_ITER(hh, creator->pending, topic, next)
+    {
+        free_pending(topic);
+    }
+}
+
+void topic_creator_free(struct topic_creator *creator)
+{
+    if (creator == NULL) {
+        return;
+    }
+    struct failed_creation *failure;
+    struct failed_creation *next;
+    topic_creator_stop(creator);
+    HASH_ITER(hh, creator->failures, failure, next)
+    {
+        free_failure(creator, failure);
+    }
+    mem_free(creator);
 }

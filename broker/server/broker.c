@@ -1,16 +1,14 @@
-/* Creates, stops and frees a node, and turns a fatal error into an exit code. */
-#include <stdarg.h>
-
+/* Creates, stops and frees a node. */
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
-#include "broker/security/jwks_cache.h"
+#include "broker/rpc/batch.h"
+#include "broker/rpc/topic_creator.h"
 #include "broker/log/batch_cache.h"
-#include "broker/connections/network_offload.h"
+#include "broker/connections/listener_tls.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/broker_client.h"
-#include "common/base/assert.h"
 #include "common/base/mem.h"
 
 static void on_step(struct env_post *post)
@@ -18,65 +16,10 @@ static void on_step(struct env_post *post)
     struct broker *broker = CONTAINER_OF(post, struct broker, step);
     void (*step)(struct broker *) = broker->next_step;
     broker->next_step = NULL;
-    ASSERT(step != NULL);
-    step(broker);
-}
-
-void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker))
-{
-    broker->next_step = step;
-    env_post(broker->env, &broker->step);
-}
-
-enum logger_level node_warning_level(struct broker *broker, struct warning_limit *limit,
-                                     int16_t error)
-{
-    enum { INTERVAL_MS = 30000 };
-    if (error != limit->error) {
-        *limit = (struct warning_limit){.error = error};
-    }
-    bool is_first = logger_limit_is_first(&limit->rate, env_now_ms(broker->env), INTERVAL_MS);
-    return is_first ? LOGGER_WARN : LOGGER_DEBUG;
-}
-
-static enum logger_level listener_warning_level(const struct node_listener *listener,
-                                                struct logger_limit *limit, const char *events)
-{
-    enum { LOGGED_PER_WINDOW = 50, WINDOW_MS = 10000 };
-    int64_t now_ms = env_now_ms(listener->broker->env);
-    (void)logger_limit_is_first(limit, now_ms, WINDOW_MS);
-    if (limit->count == LOGGED_PER_WINDOW + 1) {
-        logger_warn(env_logger(listener->broker->env),
-                    "listener %s: too many %s; those of the next %lld ms are "
-                    "logged at DEBUG level",
-                    listener->name, events, (long long)(limit->window_end_ms - now_ms));
-    }
-    return limit->count <= LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG;
-}
-
-enum logger_level node_auth_failure_level(struct node_listener *listener)
-{
-    listener->failed_authentications++;
-    return listener_warning_level(listener, &listener->failures, "authentication failures");
-}
-
-enum logger_level node_rejection_level(struct node_listener *listener)
-{
-    return listener_warning_level(listener, &listener->rejections, "rejected requests");
-}
-
-void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
-{
-    if (broker->why[0] == '\0') {
-        va_list args;
-        va_start(args, fmt);
-        vsnprintf(broker->why, sizeof broker->why, fmt, args);
-        va_end(args);
-        broker->exit_code = code;
-    }
-    if (broker->phase < BROKER_STOPPING) {
-        broker->phase = BROKER_STOPPING;
-        node_schedule_step(broker, node_stop_begin);
+    if (step != NULL) {
+        step(broker);
+    } else {
+        node_stop_begin(broker);
     }
 }
 
@@ -90,11 +33,13 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     broker_settings_clear_dynamic(settings);
     broker->callbacks = *callbacks;
     broker->node_id = settings->node_id;
-    list_init(&broker->conns);
     node_configure_memory(broker);
-    network_offload_configure(broker);
-    broker->request_memory = request_memory_new(broker);
-    client_backlog_init(broker);
+    broker->sockets = (struct socket_server){.env = env,
+                                             .settings = settings,
+                                             .api = &broker->api,
+                                             .heartbeats_ended = liveness_probe_on_disconnect,
+                                             .ctx = broker};
+    socket_server_init(&broker->sockets);
     list_init(&broker->probes);
     list_init(&broker->producer_ids.waiting);
     env_post_init(&broker->step, on_step);
@@ -125,18 +70,34 @@ void broker_stop(struct broker *broker)
         settings_bool(broker->settings->values, "controlled.shutdown.enable") &&
         node_begin_controlled_shutdown(broker)) {
         broker->phase = BROKER_CONTROLLED_SHUTDOWN;
-    } else if (broker->phase < BROKER_STOPPING) {
-        broker->phase = BROKER_STOPPING; /* This also cuts short a controlled shutdown. */
-        node_schedule_step(broker, node_stop_begin);
+    } else {
+        phase_request_stop(broker); /* This also cuts short a controlled shutdown. */
     }
+}
+
+void broker_reload_certificates(struct broker *broker)
+{
+    listener_tls_reload_all(&broker->sockets);
+}
+
+/* Frees what the handlers keep about clients. The connections must be gone. */
+static void free_client_state(struct broker *broker)
+{
+    fetch_sessions_free(broker->api.fetch_sessions);
+    broker->api.fetch_sessions = NULL;
+    scheduler_set_quota_callback(broker->env, NULL, NULL);
+    client_quotas_free(broker->api.quotas);
+    broker->api.quotas = NULL;
+    client_table_free(broker->api.clients);
+    broker->api.clients = NULL;
 }
 
 void broker_free(struct broker *broker)
 {
-    node_conns_free(broker);
-    request_memory_free(broker->request_memory);
-    client_backlog_free(broker);
+    socket_server_free(&broker->sockets);
+    free_client_state(broker);
     node_cancel_tasks(broker);
+    broker_client_close(broker->rpc);
     hung_disks_free(broker);
     node_publication_free(broker);
     if (broker->groups != NULL) {
@@ -146,11 +107,13 @@ void broker_free(struct broker *broker)
     if (broker->replicas != NULL) {
         replicas_free(broker->replicas);
     }
-    replica_client_free(broker->replica_client);
+    rpc_batcher_free(broker->batcher);
+    topic_creator_free(broker->topic_creator);
+    broker_client_free(broker->rpc);
     if (broker->controller != NULL) {
         controller_free(broker->controller);
     }
-    node_controller_conns_free(broker);
+    controller_client_close(&broker->controller_client);
     quorum_client_free(broker->peers);
     if (broker->quorum != NULL) {
         quorum_free(broker->quorum);
@@ -159,9 +122,6 @@ void broker_free(struct broker *broker)
         log_dir_free(broker->dirs[i]);
     }
     batch_cache_free(broker->batch_cache);
-    for (int i = 0; i < broker->listener_count; i++) {
-        listener_tls_free(&broker->listeners[i]);
-    }
     api_statistics_stop(&broker->api);
     api_free_orphans(&broker->api);
     authorizer_free(broker->api.authorizer);
@@ -171,10 +131,7 @@ void broker_free(struct broker *broker)
     image_free(broker->image);
     image_free(broker->loading);
     image_free(broker->bootstrap);
-    image_free(broker->startup_credentials);
-    for (int i = 0; i < broker->listener_count; i++) {
-        jwks_cache_free(broker->listeners[i].sasl.keys);
-    }
+    image_free(broker->sockets.startup_credentials);
     node_preflight_free(broker);
     node_format_free(broker);
     memory_budget_close(broker->env);
@@ -194,12 +151,12 @@ const char *broker_cluster_id(const struct broker *broker)
 /* Returns the first client listener or, on a controller-only node, the first listener. */
 static const struct node_listener *client_listener(const struct broker *broker)
 {
-    for (int i = 0; i < broker->listener_count; i++) {
-        if (broker->listeners[i].kind == API_BROKER) {
-            return &broker->listeners[i];
+    for (int i = 0; i < broker->sockets.listener_count; i++) {
+        if (broker->sockets.listeners[i].kind == API_BROKER) {
+            return &broker->sockets.listeners[i];
         }
     }
-    return broker->listener_count > 0 ? &broker->listeners[0] : NULL;
+    return broker->sockets.listener_count > 0 ? &broker->sockets.listeners[0] : NULL;
 }
 
 uint16_t broker_port(const struct broker *broker)

@@ -72,9 +72,6 @@ void broker_stop(struct broker *broker);
 /* Reads the keystores and truststores again, and logs the result for each TLS listener. Established
  * connections stay open. A listener whose new stores are unusable keeps the previous ones. */
 void broker_reload_certificates(struct broker *broker);
-/* Checks the TLS settings and files without starting a node. Blocks while it reads the files. */
-enum err broker_check_certificates(struct env *env, const struct broker_settings *settings,
-                                   struct err_text *text);
 /* Returns true if the node stopped while a hung disk was blocking jobs. These still use the node's
  * memory, so the process must exit without freeing it. */
 bool broker_has_abandoned_jobs(const struct broker *broker);

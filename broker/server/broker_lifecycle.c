@@ -36,9 +36,9 @@ enum {
     SHUTDOWN_MAX_MS = 30000
 };
 
-static void on_timer(struct env_timer *timer)
+static void resend(void *ctx)
 {
-    struct broker *broker = CONTAINER_OF(timer, struct broker, registration.timer);
+    struct broker *broker = ctx;
     if (broker->registration.phase == REGISTRATION_NONE) {
         node_register(broker);
     } else {
@@ -48,8 +48,7 @@ static void on_timer(struct env_timer *timer)
 
 static void arm_timer(struct broker *broker, int64_t delay_ms)
 {
-    broker->registration.timer.fire = on_timer;
-    env_timer_after(broker->env, &broker->registration.timer, delay_ms);
+    controller_request_resend_after(&broker->registration.request, broker->env, delay_ms);
 }
 
 static const char *registration_hint(int16_t error)
@@ -111,16 +110,15 @@ void node_start_registration_timeout(struct broker *broker)
     }
 }
 
-static void on_registered(struct api_call *call)
+static void on_registered(void *ctx, const void *body)
 {
-    struct broker *broker = call->ctx;
+    struct broker *broker = ctx;
     struct registration *self = &broker->registration;
-    const struct broker_registration_response *response = call->response;
+    const struct broker_registration_response *response = body;
     int16_t error = response->error_code;
     int64_t epoch = response->broker_epoch;
-    arena_free(&self->arena);
     if (error == KAFKA_NONE) {
-        self->failures = 0;
+        self->request.failures = 0;
         self->broker_epoch = epoch;
         self->phase = REGISTRATION_ACCEPTED;
         env_timer_cancel(broker->env, &self->initial_timer);
@@ -148,20 +146,21 @@ static void on_registered(struct api_call *call)
                   kafka_error_name(error), registration_hint(error));
         return;
     }
-    logger_line(env_logger(broker->env), node_warning_level(broker, &self->warning, error),
+    logger_line(env_logger(broker->env),
+                warning_limit_level(broker->env, &self->request.warning, error),
                 "registration of broker %d failed: %s%s; retrying", broker->node_id,
                 kafka_error_name(error), registration_hint(error));
-    arm_timer(broker, (int64_t)REGISTER_RETRY_MS << self->failures);
-    self->failures += self->failures < REGISTER_DOUBLE_MAX;
+    controller_request_back_off(&self->request, broker->env, REGISTER_RETRY_MS,
+                                REGISTER_DOUBLE_MAX);
 }
 
 static void fill_listeners(struct broker *broker, struct broker_registration_request *request)
 {
-    struct arena *arena = &broker->registration.arena;
-    request->listeners.items =
-        arena_array(arena, (size_t)broker->listener_count, sizeof *request->listeners.items);
-    for (int i = 0; i < broker->listener_count; i++) {
-        const struct node_listener *listener = &broker->listeners[i];
+    struct arena *arena = &broker->registration.request.arena;
+    request->listeners.items = arena_array(arena, (size_t)broker->sockets.listener_count,
+                                           sizeof *request->listeners.items);
+    for (int i = 0; i < broker->sockets.listener_count; i++) {
+        const struct node_listener *listener = &broker->sockets.listeners[i];
         if (listener->kind == API_BROKER) {
             int32_t n = request->listeners.count++;
             request->listeners.items[n].name = wire_str(listener->name);
@@ -177,7 +176,7 @@ static void fill_features(struct broker *broker, struct broker_registration_requ
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
     request->features.items =
-        arena_array(&broker->registration.arena, count, sizeof *request->features.items);
+        arena_array(&broker->registration.request.arena, count, sizeof *request->features.items);
     request->features.count = (int32_t)count;
     for (size_t i = 0; i < count; i++) {
         request->features.items[i].name = wire_str(features[i].name);
@@ -188,8 +187,9 @@ static void fill_features(struct broker *broker, struct broker_registration_requ
 
 static void fill_online_dirs(struct broker *broker, struct broker_registration_request *request)
 {
-    request->log_dirs.items = arena_array(&broker->registration.arena, (size_t)broker->dir_count,
-                                          sizeof *request->log_dirs.items);
+    request->log_dirs.items =
+        arena_array(&broker->registration.request.arena, (size_t)broker->dir_count,
+                    sizeof *request->log_dirs.items);
     request->log_dirs.count = 0;
     for (int i = 0; i < broker->dir_count; i++) {
         if (!log_dir_failed(broker->dirs[i])) {
@@ -224,8 +224,8 @@ void node_register(struct broker *broker)
         return;
     }
     self->phase = REGISTRATION_PENDING;
-    struct broker_registration_request *request = arena_alloc(&self->arena, sizeof *request);
-    wire_defaults(&wire_broker_registration_request, request);
+    struct broker_registration_request *request =
+        controller_request_begin(&self->request, WIRE_BROKER_REGISTRATION, resend, broker);
     request->broker_id = broker->node_id;
     request->cluster_id = wire_str(broker->cluster_id);
     request->incarnation_id = self->incarnation_id;
@@ -234,8 +234,7 @@ void node_register(struct broker *broker)
     fill_listeners(broker, request);
     fill_features(broker, request);
     fill_online_dirs(broker, request);
-    node_controller_request(broker, &self->call, &self->arena, WIRE_BROKER_REGISTRATION, request,
-                            on_registered);
+    controller_request_send(&self->request, broker->rpc, on_registered);
 }
 
 struct peer_counts {
@@ -277,8 +276,7 @@ static void end_controlled_shutdown(struct broker *broker, enum logger_level lev
                 broker->node_id, why);
     self->shutting_down = false;
     env_timer_cancel(broker->env, &self->shutdown_timer);
-    broker->phase = BROKER_STOPPING;
-    node_schedule_step(broker, node_stop_begin);
+    phase_request_stop(broker);
 }
 
 static void on_shutdown_timeout(struct env_timer *timer)
@@ -337,19 +335,17 @@ static void on_registration_lost(struct broker *broker, int16_t error)
     arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
 }
 
-static void on_heartbeat(struct api_call *call)
+static void on_heartbeat(void *ctx, const void *body)
 {
-    struct broker *broker = call->ctx;
+    struct broker *broker = ctx;
     struct registration *self = &broker->registration;
-    const struct broker_heartbeat_response *response = call->response;
+    const struct broker_heartbeat_response *response = body;
     int16_t error = response->error_code;
     bool should_shut_down = response->should_shut_down;
     bool fenced = response->is_fenced;
     if (error == KAFKA_NONE) {
-        hung_disks_on_response(broker, call->request, response);
+        hung_disks_on_response(broker, self->request.call.request, response);
     }
-    arena_free(&self->arena);
-    self->heartbeat_in_flight = false;
     bool replaced = error == KAFKA_STALE_BROKER_EPOCH || error == KAFKA_BROKER_ID_NOT_REGISTERED;
     if (replaced && self->phase >= REGISTRATION_LIVE) {
         on_registration_lost(broker, error);
@@ -366,7 +362,8 @@ static void on_heartbeat(struct api_call *call)
         return;
     }
     if (error != KAFKA_NONE) {
-        logger_line(env_logger(broker->env), node_warning_level(broker, &self->warning, error),
+        logger_line(env_logger(broker->env),
+                    warning_limit_level(broker->env, &self->request.warning, error),
                     "heartbeat of broker %d failed: %s; retrying", broker->node_id,
                     kafka_error_name(error));
         arm_timer(broker, REGISTER_RETRY_MS);
@@ -394,7 +391,7 @@ static void on_heartbeat(struct api_call *call)
  * (KIP-858). A failure of the metadata directory stops the node instead. */
 static void fill_offline_dirs(struct broker *broker, struct broker_heartbeat_request *request)
 {
-    struct arena *arena = &broker->registration.arena;
+    struct arena *arena = &broker->registration.request.arena;
     broker->registration.reported_failed_dirs = 0;
     request->offline_log_dirs.items =
         arena_array(arena, (size_t)broker->dir_count, sizeof *request->offline_log_dirs.items);
@@ -413,8 +410,8 @@ static void fill_offline_dirs(struct broker *broker, struct broker_heartbeat_req
 static void fill_cordoned_dirs(struct broker *broker, struct broker_heartbeat_request *request)
 {
     request->cordoned_log_dirs.count = 0;
-    request->cordoned_log_dirs.items =
-        arena_array(&broker->registration.arena, (size_t)broker->dir_count, sizeof(struct uuid));
+    request->cordoned_log_dirs.items = arena_array(&broker->registration.request.arena,
+                                                   (size_t)broker->dir_count, sizeof(struct uuid));
     for (int i = 0; i < broker->dir_count; i++) {
         const struct uuid *id = log_dir_id(broker->dirs[i]);
         if (node_dir_is_cordoned(broker, broker->dirs[i]) && !uuid_is_zero(id)) {
@@ -434,8 +431,8 @@ static void add_if_unreachable(void *ctx, const struct replication_link *link)
 static void fill_unreachable_brokers(struct broker *broker,
                                      struct broker_heartbeat_request *request)
 {
-    request->unreachable_brokers.items =
-        arena_array(&broker->registration.arena, CONTROLLER_UNREACHABLE_MAX, sizeof(int32_t));
+    request->unreachable_brokers.items = arena_array(&broker->registration.request.arena,
+                                                     CONTROLLER_UNREACHABLE_MAX, sizeof(int32_t));
     replicas_each_link(broker->replicas, add_if_unreachable, request);
 }
 
@@ -470,16 +467,14 @@ void node_send_heartbeat(struct broker *broker)
     if (stopping || self->phase < REGISTRATION_FENCED) {
         return;
     }
-    if (self->heartbeat_in_flight) {
+    if (rpc_is_pending(&self->request.call)) {
         self->heartbeat_outdated = true;
         return;
     }
-    self->heartbeat_in_flight = true;
     self->heartbeat_ms = env_now_ms(broker->env);
     self->heartbeat_outdated = false;
-    env_timer_cancel(broker->env, &self->timer);
-    struct broker_heartbeat_request *request = arena_alloc(&self->arena, sizeof *request);
-    wire_defaults(&wire_broker_heartbeat_request, request);
+    struct broker_heartbeat_request *request =
+        controller_request_begin(&self->request, WIRE_BROKER_HEARTBEAT, resend, broker);
     fill_offline_dirs(broker, request);
     fill_unreachable_brokers(broker, request);
     if (image_feature_level(broker->image, "metadata.version") >= METADATA_VERSION_WITH_CORDONS) {
@@ -496,8 +491,7 @@ void node_send_heartbeat(struct broker *broker)
     int32_t min_isr = settings_int(broker->settings->values, "min.insync.replicas");
     request->min_insync_replicas = min_isr > 1 ? min_isr : 0;
     hung_disks_fill_heartbeat(broker, request);
-    node_controller_request(broker, &self->call, &self->arena, WIRE_BROKER_HEARTBEAT, request,
-                            on_heartbeat);
+    controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 
 /* Sends a heartbeat as soon as another broker enters controlled shutdown. That broker cannot stop
@@ -542,7 +536,7 @@ void node_registration_image_changed(struct broker *broker)
         node_ready(broker);
     } else if (self->phase == REGISTRATION_LIVE && registered->fenced && !self->shutting_down) {
         logger_line(env_logger(broker->env),
-                    node_warning_level(broker, &broker->fenced_warning, KAFKA_NONE),
+                    warning_limit_level(broker->env, &broker->fenced_warning, KAFKA_NONE),
                     "broker %d was fenced by the controller", broker->node_id);
         node_send_heartbeat(broker);
     }
@@ -608,10 +602,7 @@ void node_registration_stop(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     self->shutting_down = false;
-    env_timer_cancel(broker->env, &self->timer);
     env_timer_cancel(broker->env, &self->initial_timer);
     env_timer_cancel(broker->env, &self->shutdown_timer);
-    node_controller_cancel(broker, &self->call);
-    self->heartbeat_in_flight = false;
-    arena_free(&self->arena);
+    controller_request_cancel(&self->request, broker->env);
 }

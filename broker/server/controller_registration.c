@@ -15,38 +15,35 @@
 /* Fewer reversions could be delayed requests of a process that has exited. */
 enum { RETRY_MS = 1000, REVERSIONS_MAX = 3 };
 
-static void on_retry(struct env_timer *timer)
+static void resend(void *broker)
 {
-    node_register_controller(CONTAINER_OF(timer, struct broker, controller_registration.retry));
+    node_register_controller(broker);
 }
 
-static void on_registered(struct api_call *call)
+static void on_registered(void *ctx, const void *response)
 {
-    struct broker *broker = call->ctx;
+    struct broker *broker = ctx;
     struct controller_registration *self = &broker->controller_registration;
-    const struct controller_registration_response *response = call->response;
-    int16_t error = response->error_code;
-    self->in_flight = false;
-    arena_free(&self->arena);
+    int16_t error = ((const struct controller_registration_response *)response)->error_code;
     if (error != KAFKA_NONE) {
-        logger_line(env_logger(broker->env), node_warning_level(broker, &self->warning, error),
+        logger_line(env_logger(broker->env),
+                    warning_limit_level(broker->env, &self->request.warning, error),
                     "registration of controller %d failed: %s; retrying", broker->node_id,
                     kafka_error_name(error));
     }
     /* Check the registration again later even after success, in case its metadata record was lost
      * in a quorum leader change. */
-    self->retry.fire = on_retry;
-    env_timer_after(broker->env, &self->retry, RETRY_MS);
+    controller_request_resend_after(&self->request, broker->env, RETRY_MS);
 }
 
 static int32_t fill_listeners(struct broker *broker,
                               struct controller_registration_request *request)
 {
-    struct arena *arena = &broker->controller_registration.arena;
-    request->listeners.items =
-        arena_array(arena, (size_t)broker->listener_count + 1, sizeof *request->listeners.items);
-    for (int i = 0; i < broker->listener_count; i++) {
-        const struct node_listener *listener = &broker->listeners[i];
+    struct arena *arena = &broker->controller_registration.request.arena;
+    request->listeners.items = arena_array(arena, (size_t)broker->sockets.listener_count + 1,
+                                           sizeof *request->listeners.items);
+    for (int i = 0; i < broker->sockets.listener_count; i++) {
+        const struct node_listener *listener = &broker->sockets.listeners[i];
         if (listener->kind == API_CONTROLLER) {
             int32_t n = request->listeners.count++;
             request->listeners.items[n].name = wire_str(listener->name);
@@ -62,8 +59,8 @@ static void fill_features(struct broker *broker, struct controller_registration_
 {
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
-    request->features.items =
-        arena_array(&broker->controller_registration.arena, count, sizeof *request->features.items);
+    request->features.items = arena_array(&broker->controller_registration.request.arena, count,
+                                          sizeof *request->features.items);
     request->features.count = (int32_t)count;
     for (size_t i = 0; i < count; i++) {
         request->features.items[i].name = wire_str(features[i].name);
@@ -83,8 +80,7 @@ static bool needs_registration(const struct broker *broker)
         return false;
     }
     return (broker->settings->roles & BROKER_ROLE_CONTROLLER) && broker->phase < BROKER_STOPPING &&
-           !broker->controller_registration.in_flight &&
-           !env_timer_armed(&broker->controller_registration.retry) &&
+           controller_request_is_idle(&broker->controller_registration.request) &&
            quorum_leader(broker->quorum) >= 0 &&
            image_feature_level(broker->image, "metadata.version") > 0;
 }
@@ -121,26 +117,15 @@ void node_register_controller(struct broker *broker)
     if (!needs_registration(broker)) {
         return;
     }
-    struct controller_registration_request *request = arena_alloc(&self->arena, sizeof *request);
-    wire_defaults(&wire_controller_registration_request, request);
+    struct controller_registration_request *request =
+        controller_request_begin(&self->request, WIRE_CONTROLLER_REGISTRATION, resend, broker);
     /* A single-node cluster may have no controller listener, and then has nothing to register. */
     if (fill_listeners(broker, request) == 0) {
-        arena_free(&self->arena);
+        arena_free(&self->request.arena);
         return;
     }
     fill_features(broker, request);
     request->controller_id = broker->node_id;
     request->incarnation_id = broker->registration.incarnation_id;
-    self->in_flight = true;
-    node_controller_request(broker, &self->call, &self->arena, WIRE_CONTROLLER_REGISTRATION,
-                            request, on_registered);
-}
-
-void node_register_controller_stop(struct broker *broker)
-{
-    struct controller_registration *self = &broker->controller_registration;
-    env_timer_cancel(broker->env, &self->retry);
-    node_controller_cancel(broker, &self->call);
-    self->in_flight = false;
-    arena_free(&self->arena);
+    controller_request_send(&self->request, broker->rpc, on_registered);
 }

@@ -50,7 +50,7 @@ static int by_directory(const void *a, const void *b)
  * groups partitions by directory and then by topic. */
 static void fill_request(struct assignments *self, struct assign_replicas_to_dirs_request *request)
 {
-    struct arena *arena = &self->arena;
+    struct arena *arena = &self->request.arena;
     request_directory *directories = arena_array(arena, self->count, sizeof *directories);
     request_topic *topics = arena_array(arena, self->count, sizeof *topics);
     request_partition *partitions = arena_array(arena, self->count, sizeof *partitions);
@@ -74,19 +74,15 @@ static void fill_request(struct assignments *self, struct assign_replicas_to_dir
     }
 }
 
-static void on_retry(struct env_timer *timer)
+static void resend(void *broker)
 {
-    struct broker *broker = CONTAINER_OF(timer, struct broker, assignments.retry);
     node_assign_directories(broker);
 }
 
 static void schedule_retry(struct broker *broker)
 {
-    struct assignments *self = &broker->assignments;
-    int64_t wait_ms = (int64_t)RETRY_MS << self->failures;
-    self->failures += self->failures < RETRY_DOUBLE_MAX;
-    self->retry.fire = on_retry;
-    env_timer_after(broker->env, &self->retry, wait_ms);
+    controller_request_back_off(&broker->assignments.request, broker->env, RETRY_MS,
+                                RETRY_DOUBLE_MAX);
 }
 
 /* Applies the results for one topic. Returns the number of rejected partitions and stores the last
@@ -126,7 +122,7 @@ static void apply_response(struct broker *broker,
                     "reported the log directories of %" PRId32 " partition(s) to the controller",
                     accepted);
     }
-    if (rejected > 0 && self->failures == 0) {
+    if (rejected > 0 && self->request.failures == 0) {
         logger_warn(
             env_logger(broker->env),
             "the controller rejected the log directory assignment of %" PRId32
@@ -139,27 +135,25 @@ static void apply_response(struct broker *broker,
     if (rejected > 0 || accepted == 0) {
         schedule_retry(broker);
     } else {
-        self->failures = 0;
+        self->request.failures = 0;
     }
 }
 
-static void on_response(struct api_call *call)
+static void on_response(void *ctx, const void *body)
 {
-    struct broker *broker = call->ctx;
+    struct broker *broker = ctx;
     struct assignments *self = &broker->assignments;
-    const struct assign_replicas_to_dirs_response *response = call->response;
-    self->in_flight = false;
+    const struct assign_replicas_to_dirs_response *response = body;
     if (response->error_code != KAFKA_NONE) {
         logger_line(
             env_logger(broker->env),
-            node_warning_level(broker, &self->warning, response->error_code),
+            warning_limit_level(broker->env, &self->request.warning, response->error_code),
             "cannot report the log directories of %zu partition(s) to the controller: %s; retrying",
             self->count, kafka_error_name(response->error_code));
         schedule_retry(broker);
     } else {
         apply_response(broker, response);
     }
-    arena_free(&self->arena);
     self->items = NULL;
     self->count = 0;
     node_assign_directories(broker);
@@ -168,35 +162,24 @@ static void on_response(struct api_call *call)
 void node_assign_directories(struct broker *broker)
 {
     struct assignments *self = &broker->assignments;
-    if (self->in_flight || env_timer_armed(&self->retry) || broker->phase >= BROKER_STOPPING ||
+    if (!controller_request_is_idle(&self->request) || broker->phase >= BROKER_STOPPING ||
         broker->registration.phase < REGISTRATION_FENCED ||
         broker->registration.phase == REGISTRATION_LOST ||
         image_feature_level(broker->image, "metadata.version") <
             METADATA_VERSION_WITH_DIRECTORIES) {
         return;
     }
-    self->items = arena_array(&self->arena, ASSIGNMENTS_MAX, sizeof *self->items);
+    self->items = arena_array(&self->request.arena, ASSIGNMENTS_MAX, sizeof *self->items);
     self->count = 0;
     if (replicas_misplaced(broker->replicas, ASSIGNMENTS_MAX, add_assignment, self) == 0) {
-        self->failures = 0;
-        arena_free(&self->arena);
+        self->request.failures = 0;
+        arena_free(&self->request.arena);
         return;
     }
-    struct assign_replicas_to_dirs_request *request = arena_alloc(&self->arena, sizeof *request);
-    wire_defaults(&wire_assign_replicas_to_dirs_request, request);
+    struct assign_replicas_to_dirs_request *request =
+        controller_request_begin(&self->request, WIRE_ASSIGN_REPLICAS_TO_DIRS, resend, broker);
     request->broker_id = broker->node_id;
     request->broker_epoch = broker->registration.broker_epoch;
     fill_request(self, request);
-    self->in_flight = true;
-    node_controller_request(broker, &self->call, &self->arena, WIRE_ASSIGN_REPLICAS_TO_DIRS,
-                            request, on_response);
-}
-
-void node_assignments_stop(struct broker *broker)
-{
-    struct assignments *self = &broker->assignments;
-    node_controller_cancel(broker, &self->call);
-    self->in_flight = false;
-    env_timer_cancel(broker->env, &self->retry);
-    arena_free(&self->arena);
+    controller_request_send(&self->request, broker->rpc, on_response);
 }

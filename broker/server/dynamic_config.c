@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "broker/config/resource_config.h"
+#include "broker/connections/listener_tls.h"
 #include "broker/connections/network_offload.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
@@ -125,14 +126,14 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
                         name[0] == '\0' ? SETTING_LAYER_CLUSTER : SETTING_LAYER_BROKER);
             changed = true;
             if (name[0] != '\0') {
-                broker_reload_certificates(broker);
+                listener_tls_reload_all(&broker->sockets);
             }
         }
     }
     if (changed) {
         broker_settings_refresh(broker->settings);
         node_configure_memory(broker);
-        network_offload_configure(broker);
+        network_offload_configure(&broker->sockets);
         node_report_cordoned_dirs(broker);
         for (int i = 0; i < broker->all_dir_count; i++) {
             node_configure_log_dir(broker, broker->dirs[i]);

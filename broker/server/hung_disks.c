@@ -312,8 +312,8 @@ void hung_disks_fill_heartbeat(struct broker *broker, struct broker_heartbeat_re
 {
     struct hung_disks *self = broker->hung_disks;
     request->hung_log_dirs.count = 0;
-    request->hung_log_dirs.items =
-        arena_array(&broker->registration.arena, (size_t)broker->dir_count, sizeof(struct uuid));
+    request->hung_log_dirs.items = arena_array(&broker->registration.request.arena,
+                                               (size_t)broker->dir_count, sizeof(struct uuid));
     for (int i = 0; i < broker->dir_count; i++) {
         if (self->dirs[i].is_hung && !log_dir_failed(broker->dirs[i])) {
             request->hung_log_dirs.items[request->hung_log_dirs.count++] =

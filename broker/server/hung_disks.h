@@ -20,7 +20,7 @@ int64_t hung_disks_stall_ms(const struct broker *broker, int dir);
 /* Returns true while the node cannot store, and so cannot apply, new metadata. */
 bool hung_disks_has_metadata(const struct broker *broker);
 
-/* Adds the report, allocated from broker->registration.arena. May also set want_fence. */
+/* Adds the report, allocated from broker->registration.request.arena. May also set want_fence. */
 void hung_disks_fill_heartbeat(struct broker *broker, struct broker_heartbeat_request *request);
 /* Handles a response without an error. */
 void hung_disks_on_response(struct broker *broker, const struct broker_heartbeat_request *request,

@@ -4,30 +4,15 @@
 
 #include "broker/server/server_internal.h"
 
-static const struct {
-    const char *name;
-    const char *setting;
-    const char *contents;
-} topics[NODE_INTERNAL_TOPICS] = {
-    {"__consumer_offsets", "offsets.topic.replication.factor", "committed offsets"},
-    {"__transaction_state", "transaction.state.log.replication.factor", "transaction state"},
-};
-
 /* The number of registered brokers alone proves nothing, because others may be about to start. The
  * first node of a dynamic quorum is its only voter for a while, but it lists the other controllers
  * as bootstrap servers. */
-static bool is_single_node(const struct broker *broker)
+bool internal_topics_is_single_node(void *ctx)
 {
+    const struct broker *broker = ctx;
     const struct quorum_voter_set *set = quorum_voters(broker->quorum);
     return set->count == 1 && set->voters[0].id == broker->node_id &&
            broker->settings->bootstrap_servers.count <= 1 && image_broker_count(broker->image) == 1;
-}
-
-int16_t internal_topics_replication_factor(const struct broker *broker, const char *name)
-{
-    const struct settings *values = broker->settings->values;
-    bool lowered = !settings_is_set(values, name) && is_single_node(broker);
-    return (int16_t)(lowered ? 1 : settings_int(values, name));
 }
 
 static int32_t fewest_replicas(const struct image_topic *topic)
@@ -53,20 +38,22 @@ static bool may_affect(const struct image_delta *delta, const char *topic)
 void internal_topics_check_replication(struct broker *broker, const struct image_delta *delta)
 {
     int32_t brokers = (int32_t)image_broker_count(broker->image);
-    for (int i = 0; i < NODE_INTERNAL_TOPICS; i++) {
-        if (!may_affect(delta, topics[i].name)) {
+    for (int i = 0; i < INTERNAL_TOPIC_COUNT; i++) {
+        const struct internal_topic *topic = &internal_topics[i];
+        if (!may_affect(delta, topic->name)) {
             continue;
         }
-        int32_t configured = settings_int(broker->settings->values, topics[i].setting);
+        int32_t configured =
+            settings_int(broker->settings->values, topic->replication_factor_setting);
         int32_t wanted = configured < brokers ? configured : brokers;
-        int32_t replicas = fewest_replicas(image_topic_by_name(broker->image, topics[i].name));
+        int32_t replicas = fewest_replicas(image_topic_by_name(broker->image, topic->name));
         if (replicas < wanted && broker->advised_replication_factors[i] != wanted) {
             logger_warn(env_logger(broker->env),
                         "topic %s has partitions with only %d replica(s), although the cluster has "
                         "%d brokers and %s is %d. A broker failure can lose %s. Run: barnabas "
                         "topic set-replicas %s %d",
-                        topics[i].name, replicas, brokers, topics[i].setting, configured,
-                        topics[i].contents, topics[i].name, wanted);
+                        topic->name, replicas, brokers, topic->replication_factor_setting,
+                        configured, topic->contents, topic->name, wanted);
         }
         broker->advised_replication_factors[i] = replicas < wanted ? wanted : 0;
     }

@@ -106,7 +106,7 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
     } else {
         logger_info(env_logger(broker->env),
                     "broker %" PRId32 " could not be probed for liveness (%s); waiting for a "
-                                      "heartbeat or the session timeout",
+                    "heartbeat or the session timeout",
                     probe->broker_id, why);
     }
     probe_free(probe);
@@ -181,8 +181,9 @@ static bool should_probe(const struct broker *broker, const struct image_broker 
     return peer != NULL && !peer->fenced && peer->id != broker->node_id;
 }
 
-void liveness_probe_on_disconnect(struct broker *broker, int32_t broker_id, int64_t broker_epoch)
+void liveness_probe_on_disconnect(void *ctx, int32_t broker_id, int64_t broker_epoch)
 {
+    struct broker *broker = ctx;
     if (broker->phase >= BROKER_STOPPING || !controller_active(broker->controller)) {
         return;
     }

@@ -13,6 +13,7 @@
 #include "broker/metadata/image_slices.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metrics/counters.h"
+#include "broker/rpc/batch.h"
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/metadata_compatibility.h"
@@ -51,6 +52,7 @@ static void publish_image(struct broker *broker, const struct image_delta *delta
         settings_int(broker->settings->values, "producer.id.expiration.ms"));
     counters_remove_deleted(broker->env->counters, delta);
     internal_topics_check_replication(broker, delta);
+    rpc_batcher_image_changed(broker->batcher);
     groups_set_image(broker->groups, broker->image, delta);
 }
 
@@ -79,12 +81,12 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
  * recent as the ones that were read from disk. */
 static void retire_startup_credentials(struct broker *broker)
 {
-    struct image *startup = broker->startup_credentials;
+    struct image *startup = broker->sockets.startup_credentials;
     if (startup != NULL && image_feature_level(broker->image, "metadata.version") > 0 &&
         (quorum_caught_up(broker->quorum) ||
          image_offset(broker->image) >= image_offset(startup))) {
         image_free(startup);
-        broker->startup_credentials = NULL;
+        broker->sockets.startup_credentials = NULL;
     }
 }
 

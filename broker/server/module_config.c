@@ -3,7 +3,6 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/group_config.h"
 #include "broker/config/resource_config.h"
-#include "broker/rpc/broker_client.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
@@ -203,13 +202,12 @@ struct transactions_config node_transactions_config(struct broker *broker)
         .load_buffer_bytes = settings_int(values, "transaction.state.log.load.buffer.size"),
         .add_backoff_ms = settings_int(values, "add.partitions.to.txn.retry.backoff.ms"),
         .add_retry_max_ms = settings_int(values, "add.partitions.to.txn.retry.backoff.max.ms"),
-        .broker_id = broker->node_id,
         .replicas = broker->replicas,
-        .transport = replica_client_vtable(broker->replica_client),
+        .batcher = broker->batcher,
+        .topic_creator = broker->topic_creator,
         .group_coordinator = groups_coordinator(broker->groups),
         .next_producer_id = node_next_producer_id,
         .wait_producer_ids = node_wait_producer_ids,
-        .create_topic = node_auto_create,
         .ctx = broker,
     };
 }

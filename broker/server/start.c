@@ -2,12 +2,15 @@
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
 #include <string.h>
 
+#include "broker/api/local_request.h"
 #include "broker/api/throttling.h"
-#include "broker/security/jwks_cache.h"
-#include "broker/security/tls_settings.h"
-#include "broker/connections/client_authentication.h"
+#include "broker/connections/network_offload.h"
+#include "broker/rpc/batch.h"
+#include "broker/rpc/topic_creator.h"
+#include "broker/connections/listener_tls.h"
 #include "broker/server/cluster_id.h"
 #include "broker/log/batch_cache.h"
+#include "broker/server/internal_topics.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/version.h"
@@ -286,98 +289,26 @@ void node_start_dirs(struct broker *broker)
                   NODE_DIRS_MAX);
         return;
     }
+    struct err_text text = {""};
     if (broker->format_only) {
         open_dirs(broker);
-    } else if (listener_tls_load_all(broker)) {
+    } else if (listener_tls_load_all(&broker->sockets, &text) != ERR_NONE) {
+        node_fail(broker, BROKER_EXIT_USAGE, "%s", text.text);
+    } else {
         logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", version_string(),
                     broker->node_id);
         node_preflight(broker, broker->settings->metadata_dir, open_dirs);
     }
 }
 
-static void set_advertised(struct broker *broker, struct node_listener *listener)
-{
-    const struct endpoint *advertised =
-        endpoints_find(&broker->settings->advertised, listener->name);
-    const char *host =
-        advertised != NULL && advertised->host[0] != '\0' ? advertised->host : listener->host;
-    bool wildcard = host[0] == '\0' || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
-    snprintf(listener->advertised_host, sizeof listener->advertised_host, "%s",
-             wildcard ? "localhost" : host);
-    listener->advertised_port =
-        advertised != NULL && advertised->port != 0 ? advertised->port : listener->env.bound_port;
-}
-
-static const char *listen_error_hint(enum err error)
-{
-    return error == ERR_IN_USE
-               ? ": stop the process that uses the port, or set another port in listeners"
-           : error == ERR_UNREACHABLE ? ": this machine has no such address; omit the host "
-                                        "(PLAINTEXT://:9092) to listen on all interfaces"
-           : error == ERR_ACCESS      ? ": use a port above 1023 in listeners"
-                                      : "";
-}
-
-/* Host names other than localhost are not resolved, and count as reachable from the network. */
-static bool is_loopback(const char *host)
-{
-    bool is_ipv4 = host[strspn(host, "0123456789.")] == '\0';
-    return is_ipv4 ? strncmp(host, "127.", 4) == 0
-                   : strcmp(host, "::1") == 0 || strcasecmp(host, "localhost") == 0;
-}
-
-static void warn_if_unauthenticated(const struct node_listener *listener)
-{
-    const struct broker *broker = listener->broker;
-    struct channel_config channel =
-        channel_config_of(broker->settings, listener->name, listener->protocol);
-    if (is_loopback(listener->host) || security_protocol_uses_sasl(listener->protocol) ||
-        (listener->protocol == SECURITY_SSL &&
-         strcmp(tls_settings_client_auth(&channel), "required") == 0)) {
-        return;
-    }
-    logger_warn(
-        env_logger(broker->env),
-        "listener %s does not require authentication: anyone who can reach port %u on %s has %s. "
-        "Use SASL_SSL, or SSL with ssl.client.auth=required, or listen on 127.0.0.1",
-        listener->name, listener->env.bound_port,
-        listener->host[0] != '\0' ? listener->host : "any interface",
-        broker_settings_has_authorizer(broker->settings) ? "the rights of User:ANONYMOUS"
-                                                         : "full access");
-}
-
 static bool listen_all(struct broker *broker)
 {
-    const struct endpoint_list *configured = &broker->settings->listeners;
-    uint32_t max_frame_bytes =
-        (uint32_t)settings_int(broker->settings->values, "socket.request.max.bytes");
-    for (size_t i = 0; i < configured->count && broker->listener_count < NODE_LISTENERS_MAX; i++) {
-        struct node_listener *listener = &broker->listeners[broker->listener_count++];
-        struct err_text text = {""};
-        listener->broker = broker;
-        listener->kind =
-            broker_settings_is_controller_listener(broker->settings, configured->items[i].name)
-                ? API_CONTROLLER
-                : API_BROKER;
-        snprintf(listener->name, sizeof listener->name, "%s", configured->items[i].name);
-        snprintf(listener->host, sizeof listener->host, "%s", configured->items[i].host);
-        listener->port = configured->items[i].port;
-        listener->protocol = configured->items[i].protocol;
-        listener_tls_init(listener);
-        enum err error = node_listen(listener, max_frame_bytes, &text);
-        if (error != ERR_NONE) {
-            node_fail(broker, BROKER_EXIT_REFUSED, "listener %s: %s%s", listener->name, text.text,
-                      listen_error_hint(error));
-            return false;
-        }
-        listener->listening = true;
-        if (security_protocol_uses_sasl(listener->protocol)) {
-            listener->sasl.keys = jwks_cache_new(broker->env, broker->settings, listener->name);
-        }
-        set_advertised(broker, listener);
-        warn_if_unauthenticated(listener);
+    struct err_text text;
+    enum err error = socket_server_listen(&broker->sockets, &text);
+    if (error != ERR_NONE) {
+        node_fail(broker, BROKER_EXIT_REFUSED, "%s", text.text);
     }
-    return true;
+    return error == ERR_NONE;
 }
 
 static void dirs_formatted(struct broker *broker)
@@ -386,32 +317,34 @@ static void dirs_formatted(struct broker *broker)
         broker->found[i].formatted = broker->found[i].error == ERR_NONE;
     }
     if (broker->format_only) {
-        broker->phase = BROKER_STOPPING;
-        node_schedule_step(broker, node_stop_begin);
+        phase_request_stop(broker);
         return;
     }
-    if (broker->listener_count > 0 || listen_all(broker)) {
+    if (broker->sockets.listener_count > 0 || listen_all(broker)) {
         open_quorum(broker);
     }
 }
 
+/* Returns NULL unless a coordinator stores its state in the topic. */
+static struct coordinator *coordinator_of(const struct broker *broker, const char *topic)
+{
+    const struct internal_topic *internal = internal_topic_by_name(topic);
+    return internal != NULL ? broker->coordinators[internal->type] : NULL;
+}
+
 static void on_became_leader(void *ctx, struct replica *replica)
 {
-    struct broker *broker = ctx;
-    if (strcmp(replica_topic(replica), "__consumer_offsets") == 0) {
-        coordinator_lead(groups_coordinator(broker->groups), replica);
-    } else if (strcmp(replica_topic(replica), "__transaction_state") == 0) {
-        coordinator_lead(transactions_coordinator(broker->transactions), replica);
+    struct coordinator *coordinator = coordinator_of(ctx, replica_topic(replica));
+    if (coordinator != NULL) {
+        coordinator_lead(coordinator, replica);
     }
 }
 
 static void on_lost_leadership(void *ctx, const char *topic, int32_t partition)
 {
-    struct broker *broker = ctx;
-    if (strcmp(topic, "__consumer_offsets") == 0) {
-        coordinator_resign(groups_coordinator(broker->groups), partition);
-    } else if (strcmp(topic, "__transaction_state") == 0) {
-        coordinator_resign(transactions_coordinator(broker->transactions), partition);
+    struct coordinator *coordinator = coordinator_of(ctx, topic);
+    if (coordinator != NULL) {
+        coordinator_resign(coordinator, partition);
     }
 }
 
@@ -448,16 +381,11 @@ static void init_api(struct broker *broker)
         .authorizer = authorizer_new(broker->settings),
         .dirs = broker->dirs,
         .dir_count = broker->dir_count,
-        .controller_submit = node_controller_submit,
-        .controller_cancel = node_controller_cancel,
+        .controller_submit = controller_client_submit,
+        .controller_cancel = controller_client_cancel,
+        .controller_client = &broker->controller_client,
         .features = broker->supported,
         .feature_count = (int32_t)broker->feature_count,
-        .auto_create = node_auto_create,
-        .send_response = node_send_response,
-        .hold_connection = node_hold_connection,
-        .validate_ahead = node_validate_ahead,
-        .drop_connection = node_drop_connection,
-        .authenticate = authentication_handle,
         .ping = failure_detector_handle_ping,
         .ctx = broker,
     };
@@ -473,7 +401,7 @@ static void init_api(struct broker *broker)
     broker->api.quotas = client_quotas_new(broker->settings->values);
     broker->api.clients = client_table_new();
     scheduler_set_quota_callback(broker->env, throttling_on_cpu_used, &broker->api);
-    broker->api.throttle_connection = node_throttle_connection;
+    socket_server_set_callbacks(&broker->sockets);
     broker->api.fetch_sessions = fetch_sessions_new(
         broker->env, settings_int(values, "max.incremental.fetch.session.cache.slots"));
 }
@@ -503,10 +431,11 @@ static int32_t controller_endpoints(const struct broker *broker, struct quorum_e
     for (size_t i = 0; i < settings->controller_listeners.count && count < capacity; i++) {
         const char *name = settings->controller_listeners.items[i];
         const struct endpoint *advertised = endpoints_find(&settings->advertised_controllers, name);
-        for (int k = 0; advertised != NULL && k < broker->listener_count; k++) {
-            if (strcasecmp(broker->listeners[k].name, name) == 0) {
-                out[count].port =
-                    advertised->port != 0 ? advertised->port : broker->listeners[k].env.bound_port;
+        for (int k = 0; advertised != NULL && k < broker->sockets.listener_count; k++) {
+            if (strcasecmp(broker->sockets.listeners[k].name, name) == 0) {
+                out[count].port = advertised->port != 0
+                                      ? advertised->port
+                                      : broker->sockets.listeners[k].env.bound_port;
                 snprintf(out[count].name, sizeof out[count].name, "%s", advertised->name);
                 snprintf(out[count++].host, sizeof out[0].host, "%s", advertised->host);
                 break;
@@ -559,8 +488,28 @@ static struct quorum_config quorum_config_of(struct broker *broker)
     return config;
 }
 
+static void create_clients(struct broker *broker)
+{
+    struct broker_client_config client = {
+        .settings = broker->settings,
+        .image = broker->image,
+        .this_broker = {local_request_start, local_request_cancel, &broker->api},
+        .controller = controller_client_handler(&broker->controller_client),
+        .fetcher_connected = network_offload_fetcher,
+        .ctx = &broker->sockets};
+    broker->rpc = broker_client_new(broker->env, &client);
+    struct topic_creator_config creator = {broker->settings, broker->rpc,
+                                           internal_topics_is_single_node, broker};
+    broker->topic_creator = topic_creator_new(broker->env, &creator);
+    broker->batcher = rpc_batcher_new(broker->env, broker->node_id, broker->image, broker->rpc,
+                                      broker->topic_creator);
+    broker->api.topic_creator = broker->topic_creator;
+    broker->api.batcher = broker->batcher;
+}
+
 static void open_quorum(struct broker *broker)
 {
+    create_clients(broker);
     struct replicas_config replicas = {.broker_id = broker->node_id,
                                        .topic_settings = node_topic_settings,
                                        .throttle_rates = node_throttle_rates,
@@ -571,6 +520,7 @@ static void open_quorum(struct broker *broker)
                                        .misplaced = on_misplaced,
                                        .reachability_changed = node_report_unreachable_brokers,
                                        .ctx = broker,
+                                       .rpc = broker->rpc,
                                        .replication = node_replication_settings(broker)};
     replicas.retention_check_ms =
         settings_long(broker->settings->values, "log.retention.check.interval.ms");
@@ -583,12 +533,12 @@ static void open_quorum(struct broker *broker)
     controller.feature_count = broker->feature_count;
     struct controller_writer writer = node_controller_writer(broker);
     struct quorum_config quorum = quorum_config_of(broker);
-    broker->replica_client = replica_client_new(broker);
-    replicas.transport = replica_client_vtable(broker->replica_client);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
     broker->groups = groups_new(broker->env, &groups);
     struct transactions_config transactions = node_transactions_config(broker);
     broker->transactions = transactions_new(broker->env, &transactions);
+    broker->coordinators[COORDINATOR_GROUP] = groups_coordinator(broker->groups);
+    broker->coordinators[COORDINATOR_TRANSACTION] = transactions_coordinator(broker->transactions);
     broker->controller = controller_new(broker->env, &controller, &writer);
     broker->peers =
         quorum_client_new(broker->env, &broker->settings->controller_channel, broker->cluster_id);
@@ -596,6 +546,10 @@ static void open_quorum(struct broker *broker)
     broker->quorum =
         quorum_open(broker->env, node_metadata_dir(broker), &quorum, node_quorum_events(), broker);
     quorum_client_attach(broker->peers, broker->quorum);
+    broker->controller_client = (struct controller_client){.env = broker->env,
+                                                           .settings = broker->settings,
+                                                           .quorum = broker->quorum,
+                                                           .controller = broker->controller};
     broker->api.quorum = broker->quorum;
     broker->api.replicas = broker->replicas;
     broker->api.groups = broker->groups;
@@ -606,8 +560,8 @@ static void log_ready(const struct broker *broker)
 {
     struct bytes listeners = {0};
     bytes_printf(&listeners, "listening on");
-    for (int i = 0; i < broker->listener_count; i++) {
-        const struct node_listener *listener = &broker->listeners[i];
+    for (int i = 0; i < broker->sockets.listener_count; i++) {
+        const struct node_listener *listener = &broker->sockets.listeners[i];
         bytes_printf(&listeners, "%s %s://%s:%u", i > 0 ? "," : "", listener->name, listener->host,
                      listener->env.bound_port);
         if (endpoints_find(&broker->settings->advertised, listener->name) != NULL) {
@@ -630,7 +584,7 @@ void node_ready(struct broker *broker)
     for (int i = 0; i < broker->all_dir_count; i++) {
         node_configure_log_dir(broker, broker->dirs[i]); /* This starts the scrubber. */
     }
-    node_conns_serve(broker);
+    socket_server_serve(&broker->sockets);
     if (broker->callbacks.ready != NULL) {
         broker->callbacks.ready(broker->callbacks.ctx, broker);
     }

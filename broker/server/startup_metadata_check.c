@@ -116,7 +116,8 @@ static bool evaluate(struct node_preflight *check)
     }
     bool has_features = image_feature_level(check->image, "metadata.version") > 0;
     broker->is_restart = has_features || check->snapshot_damaged;
-    broker->startup_credentials = image_clone(has_features ? check->image : check->bootstrap.image);
+    broker->sockets.startup_credentials =
+        image_clone(has_features ? check->image : check->bootstrap.image);
     return bootstrap_apply(broker, &check->bootstrap, broker->is_restart);
 }
 

@@ -1,5 +1,6 @@
 /* Shutdown: stops the modules one at a time, in the reverse order of startup. Modules that never
  * started are skipped, so a failed startup uses the same path. */
+#include "broker/rpc/topic_creator.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/server/cluster_id.h"
 #include "broker/server/endpoint_reachability.h"
@@ -34,8 +35,8 @@ static void finish_shutdown(struct broker *broker)
         !scheduler_drain(broker->env, on_jobs_drained, broker)) {
         return;
     }
-    for (int i = 0; i < broker->listener_count; i++) {
-        if (!jwks_cache_stop(broker->listeners[i].sasl.keys, on_jobs_drained, broker)) {
+    for (int i = 0; i < broker->sockets.listener_count; i++) {
+        if (!jwks_cache_stop(broker->sockets.listeners[i].sasl.keys, on_jobs_drained, broker)) {
             return;
         }
     }
@@ -111,7 +112,7 @@ void node_close_dirs(struct broker *broker)
 static void on_quorum_closed(void *ctx)
 {
     struct broker *broker = ctx;
-    node_controller_conns_free(broker);
+    controller_client_close(&broker->controller_client);
     quorum_client_free(broker->peers);
     broker->peers = NULL;
     node_schedule_step(ctx, node_close_dirs);
@@ -132,7 +133,7 @@ static void close_quorum(struct broker *broker)
 static void on_replicas_closed(void *ctx)
 {
     struct broker *broker = ctx;
-    replica_client_close(broker->replica_client);
+    broker_client_close(broker->rpc);
     node_schedule_step(ctx, close_quorum);
 }
 
@@ -146,10 +147,10 @@ void node_cancel_tasks(struct broker *broker)
     failure_detector_stop(broker);
     endpoint_verifier_stop(broker);
     node_registration_stop(broker);
-    node_assignments_stop(broker);
-    node_register_controller_stop(broker);
-    node_producer_ids_free(broker);
-    node_auto_topics_free(broker);
+    controller_request_cancel(&broker->assignments.request, broker->env);
+    controller_request_cancel(&broker->controller_registration.request, broker->env);
+    controller_request_cancel(&broker->producer_ids.request, broker->env);
+    topic_creator_stop(broker->topic_creator);
 }
 
 void node_stop_begin(struct broker *broker)
@@ -158,13 +159,7 @@ void node_stop_begin(struct broker *broker)
     logger_line(env_logger(broker->env),
                 broker->exit_code != BROKER_EXIT_OK ? LOGGER_ERROR : LOGGER_INFO, "stopping%s%s",
                 broker->why[0] != '\0' ? ": " : "", broker->why);
-    for (int i = 0; i < broker->listener_count; i++) {
-        if (broker->listeners[i].listening) {
-            env_unlisten(broker->env, &broker->listeners[i].env);
-            broker->listeners[i].listening = false;
-        }
-    }
-    node_conns_close(broker);
+    socket_server_close(&broker->sockets);
     node_cancel_tasks(broker);
     if (broker->replicas == NULL) {
         close_quorum(broker);

@@ -110,10 +110,8 @@ static void flag_internal_topics(struct model *m)
     }
     for (int i = 0; i < m->topic_count; i++) {
         struct model_topic *t = &m->topics[i];
-        bool holds_state = t->internal && (strcmp(t->name, "__consumer_offsets") == 0 ||
-                                           strcmp(t->name, "__transaction_state") == 0);
         t->advised_replicas = 0;
-        for (int j = 0; holds_state && j < t->partition_count; j++) {
+        for (int j = 0; t->internal && j < t->partition_count; j++) {
             int replicas = t->partitions[j].replica_count;
             t->advised_replicas = replicas > 0 && replicas < wanted ? wanted : t->advised_replicas;
         }

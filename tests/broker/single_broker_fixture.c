@@ -1,5 +1,6 @@
 #include "tests/broker/single_broker_fixture.h"
 
+#include "broker/connections/client_connection.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -154,7 +155,7 @@ struct raw_conn *raw_conn_new_as(struct one_broker *b, uint16_t port, const char
     struct raw_conn *c = raw_conn_new_at(b, port);
     raw_conn_call(c, WIRE_API_VERSIONS, 0, request_new(WIRE_API_VERSIONS, &arena), &arena);
     struct conn *newest = NULL;
-    LIST_FOREACH(node, &b->broker->conns) {
+    LIST_FOREACH(node, &b->broker->sockets.conns) {
         struct conn *conn = CONTAINER_OF(node, struct conn, node);
         newest = strcmp(conn->peer.host, sim_node_host(b->client)) == 0 ? conn : newest;
     }

@@ -1,5 +1,6 @@
 /* Tests the order and timing of SASL on a connection, in simulated time. The rules are those of
  * SaslServerAuthenticator in Apache Kafka 4.3.1, except for the deadline, which Kafka lacks. */
+#include "broker/connections/client_connection.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
@@ -117,7 +118,7 @@ static void pipelined_requests_run_only_after_success(void **state)
     raw_conn_receive(c, WIRE_SASL_AUTHENTICATE, 2, id + 1, &arena);
     const struct produce_response *response = raw_conn_receive(c, WIRE_PRODUCE, 9, id + 2, &arena);
     assert_int_equal(response->responses.items[0].partition_responses.items[0].base_offset, 0);
-    const struct conn *newest = CONTAINER_OF(b->broker->conns.prev, struct conn, node);
+    const struct conn *newest = CONTAINER_OF(b->broker->sockets.conns.prev, struct conn, node);
     assert_string_equal(newest->principal->text, "User:ann");
 }
 

@@ -43,13 +43,13 @@ static struct operation *operation_new(struct fake_voters *t, int16_t key, void 
 static void submit(struct operation *op)
 {
     op->submitting = true;
-    node_controller_submit(op->fixture->broker, &op->call);
+    controller_client_submit(&op->fixture->broker->controller_client, &op->call);
     op->submitting = false;
 }
 
 static void operation_free(struct operation *op)
 {
-    node_controller_cancel(op->fixture->broker, &op->call);
+    controller_client_cancel(&op->fixture->broker->controller_client, &op->call);
     buf_unref(op->client.frame);
     principal_unref(op->client.context.principal);
     arena_free(&op->arena);
@@ -361,7 +361,7 @@ static void test_not_controller_for_every_api(void **state)
         assert_int_equal(fake_voters_count(t, key, 2), 2);
         /* The retry uses the same connection. */
         assert_ptr_equal(fake_voters_last(t, key)->link, conn);
-        node_controller_cancel(t->broker, &op->call);
+        controller_client_cancel(&t->broker->controller_client, &op->call);
         fake_voters_respond(fake_voters_last(t, key), refusal.response);
         fake_voters_run(t, SHORT_MS);
         operation_free(op);
@@ -535,8 +535,9 @@ static void test_cancelled(void **state)
             fake_voters_run(t, 20);
             assert_int_equal(fake_voters_count(t, WIRE_ALLOCATE_PRODUCER_IDS, 2), 1);
         }
-        node_controller_cancel(t->broker, &op->call);
-        node_controller_cancel(t->broker, &op->call); /* Cancelling twice is harmless. */
+        controller_client_cancel(&t->broker->controller_client, &op->call);
+        controller_client_cancel(&t->broker->controller_client,
+                                 &op->call); /* Cancelling twice is harmless. */
         int count = fake_voters_count(t, WIRE_ALLOCATE_PRODUCER_IDS, 0);
         if (phase == IN_FLIGHT) {
             respond_to_ids(t, fake_voters_last(t, WIRE_ALLOCATE_PRODUCER_IDS), 1000, KAFKA_NONE);
@@ -572,7 +573,7 @@ static void test_local_controller_resigns(void **state)
                             .arena = &arena,
                             .done = count_completion,
                             .ctx = &done};
-    node_controller_submit(b->broker, &call);
+    controller_client_submit(&b->broker->controller_client, &call);
     assert_int_equal(done, 0);
     quorum_resign(b->broker->quorum, quorum_epoch(b->broker->quorum), "injected by the test");
     one_broker_run(b, 10000);

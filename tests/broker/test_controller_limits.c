@@ -1,6 +1,7 @@
 /* Tests the limits on the work that one request can give the controller. */
 #include "broker/controller/controller_internal.h"
 #include "broker/quorum/quorum_internal.h"
+#include "broker/rpc/topic_creator.h"
 #include "broker/server/server_internal.h"
 #include "common/wire/reflection.h"
 #include "tests/broker/generated_requests.h"
@@ -126,12 +127,16 @@ static void test_auto_creation(void **state)
 
 static int creations;
 
-static void count_creation(void *ctx, const char *topic, const char *requester)
+static void count_creation(struct rpc *rpc, struct rpc_call *call)
 {
-    (void)ctx;
-    (void)topic;
-    (void)requester;
+    (void)rpc;
+    (void)call;
     creations++;
+}
+
+static void ignore_cancel(struct rpc_call *call)
+{
+    (void)call;
 }
 
 static void test_auto_created_partitions(void **state)
@@ -139,9 +144,14 @@ static void test_auto_created_partitions(void **state)
     struct fixture *f = *state;
     struct one_broker *node = f->broker->node;
     assert_int_equal(broker_settings_set(node->settings, "num.partitions=3000", NULL), ERR_NONE);
-    node->broker->api.auto_create = count_creation;
+    struct rpc counter = {.send = count_creation, .cancel = ignore_cancel};
+    struct api_context *api = &node->broker->api;
+    api->topic_creator = topic_creator_new(
+        api->env, &(struct topic_creator_config){.settings = api->settings, .rpc = &counter});
     call(f, generate(f, WIRE_METADATA, "topics", VARY_UNKNOWN, 5));
     assert_int_equal(creations, 3);
+    topic_creator_free(api->topic_creator);
+    api->topic_creator = node->broker->topic_creator;
 }
 
 static void test_values_of_one_resource(void **state)

@@ -1,4 +1,5 @@
 /* Tests large controller requests and responses, and clients that disconnect during them. */
+#include "broker/connections/client_connection.h"
 #include "broker/controller/controller_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
@@ -22,7 +23,7 @@ static struct create_topics_request *validate_topics(struct arena *arena)
 
 static struct request *pending_request(const struct broker *broker)
 {
-    LIST_FOREACH(node, &broker->conns) {
+    LIST_FOREACH(node, &broker->sockets.conns) {
         struct conn *conn = CONTAINER_OF(node, struct conn, node);
         struct request *first = CONTAINER_OF(conn->requests.next, struct request, node);
         if (!list_empty(&conn->requests) && first->header.api_key == WIRE_CREATE_TOPICS) {

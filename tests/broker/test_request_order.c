@@ -1,5 +1,6 @@
 /* Tests the order of pipelined requests. Apache Kafka 4.4.0 handles a connection's requests one at
  * a time (SocketServer), so each request sees what the responses before it report. */
+#include "broker/connections/client_connection.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/single_broker_fixture.h"
 
@@ -79,7 +80,7 @@ static int64_t receive_high_watermark(struct fixture *f, int32_t id)
 static int started_count(const struct fixture *f)
 {
     int count = 0;
-    LIST_FOREACH(node, &f->broker->broker->conns) {
+    LIST_FOREACH(node, &f->broker->broker->sockets.conns) {
         const struct conn *conn = CONTAINER_OF(node, struct conn, node);
         count += conn->request_count - (conn->deferred != NULL);
     }

@@ -1,15 +1,8 @@
 /* Loads and unloads shards as leadership changes, routes keys to them, and runs their timers,
  * turns and jobs. */
 #include "broker/coordinator/runtime/runtime_internal.h"
-#include "common/base/utf8.h"
 
 enum { TIMER_RETRY_MS = 500 };
-
-int32_t coordinator_partition_for(struct wire_str key, int32_t count)
-{
-    ASSERT(count > 0);
-    return utf8_java_hash_abs(key.data, key.size > 0 ? (size_t)key.size : 0) % count;
-}
 
 struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,
                                                int16_t *error)

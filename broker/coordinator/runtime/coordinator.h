@@ -16,6 +16,7 @@
 
 #include "broker/env/scheduler.h"
 #include "broker/memory/account.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/replica/replica.h"
 #include "common/base/hash.h"
 #include "common/wire/batch.h"
@@ -110,9 +111,6 @@ void coordinator_resign(struct coordinator *coordinator, int32_t partition);
 /* Unloads all partitions. Pending requests fail with COORDINATOR_NOT_AVAILABLE. */
 void coordinator_close(struct coordinator *coordinator);
 
-/* Returns the partition that stores a group ID or transactional ID, computed as in Kafka:
- * Utils.abs(key.hashCode()) % count. `count` must be positive. */
-int32_t coordinator_partition_for(struct wire_str key, int32_t count);
 /* These return the active shard for a partition or key, and set *error to NONE. Otherwise they
  * return NULL with NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or COORDINATOR_NOT_AVAILABLE. */
 struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,

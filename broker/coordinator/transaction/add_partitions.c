@@ -6,6 +6,7 @@
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/rpc/topic_creator.h"
 #include "common/base/assert.h"
 
 enum { BROKER_VERSION = 4 };
@@ -228,7 +229,9 @@ static int16_t add_group_partition(struct transaction *txn, struct memory_accoun
     if (count == 0) {
         /* The producer creates the topic afterwards, when it looks for the group coordinator, but
          * a partition must exist before it is added. */
-        config->create_topic(config->ctx, groups->machine->topic, "the transaction coordinator");
+        topic_creator_create(config->topic_creator,
+                             &(struct topic_creation){.name = groups->machine->topic,
+                                                      .requester = "the transaction coordinator"});
         return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     }
     int32_t partition = coordinator_partition_for(group_id, count);

@@ -16,11 +16,16 @@ struct txn_completion {
     int64_t started_ms;
     struct coordinator_wait decision;
     struct coordinator_timer retry;
-    struct list requests; /* The channel entries that have no response yet. */
+    struct list requests; /* The entries that have no response yet. */
     /* A producer usually begins its next transaction while the markers are being written. Until the
      * first retry, its request waits here, which saves it a backoff for CONCURRENT_TRANSACTIONS. */
     struct list delayed_calls;
     bool retried;
+};
+
+struct marker_entry {
+    struct rpc_entry base;
+    struct write_txn_markers_request_marker marker;
 };
 
 static void resume_calls(struct txn_completion *completion)
@@ -49,7 +54,7 @@ void txn_completion_free(struct transaction *txn)
     if (completion != NULL) {
         ASSERT(completion->txn == txn);
         resume_calls(completion);
-        channel_cancel_all(&completion->requests);
+        rpc_cancel_entries(&completion->requests);
         coordinator_wait_cancel(&completion->decision);
         coordinator_timer_cancel(&completion->retry);
         mem_free(completion);
@@ -108,10 +113,25 @@ static void apply_result(struct transaction *txn, struct txn_partition *partitio
     partition->marker_written = true;
 }
 
-static void on_response(struct channel_entry *entry, const void *result, const char *failure)
+static const struct write_txn_markers_response_marker *
+find_result(const struct write_txn_markers_response *response, int64_t producer_id)
 {
-    struct transaction *txn = entry->ctx;
-    const struct write_txn_markers_response_marker *marker = result;
+    for (int32_t i = 0; response != NULL && i < response->markers.count; i++) {
+        if (response->markers.items[i].producer_id == producer_id) {
+            return &response->markers.items[i];
+        }
+    }
+    return NULL;
+}
+
+static void on_response(struct rpc_entry *base, const struct client_result *result)
+{
+    const struct marker_entry *entry = CONTAINER_OF(base, struct marker_entry, base);
+    struct transaction *txn = base->ctx;
+    const struct write_txn_markers_response_marker *marker =
+        find_result(result->response, entry->marker.producer_id);
+    const char *failure =
+        result->response != NULL ? "the response omits the transaction" : result->error_message;
     ASSERT(txn->completion != NULL && entry->marker.producer_id == txn->state.producer_id);
     ASSERT(entry->marker.producer_epoch == txn->state.producer_epoch);
     for (int32_t i = 0; i < entry->marker.topics.count; i++) {
@@ -120,7 +140,7 @@ static void on_response(struct channel_entry *entry, const void *result, const c
             struct txn_partition *partition = txn_partitions_find(
                 txn->partitions, topic->name, topic->partition_indexes.items[j]);
             ASSERT(partition != NULL);
-            if (partition->sent_to == entry->broker_id) {
+            if (partition->sent_to == base->broker_id) {
                 partition->sent_to = -1;
             }
             if (marker == NULL) {
@@ -140,6 +160,37 @@ static void on_response(struct channel_entry *entry, const void *result, const c
     }
     complete_if_written(txn);
 }
+
+static const struct write_txn_markers_request_marker *marker_of(const struct rpc_entry *entry)
+{
+    return &((const struct marker_entry *)entry)->marker;
+}
+
+/* A response identifies its results by producer ID. */
+static bool may_share(const struct rpc_entry *a, const struct rpc_entry *b)
+{
+    return marker_of(a)->producer_id != marker_of(b)->producer_id;
+}
+
+static const void *build_request(struct rpc_entry *const *entries, int32_t count,
+                                 struct arena *arena)
+{
+    struct write_txn_markers_request *request = arena_alloc(arena, sizeof *request);
+    ALLOC_ITEMS(arena, request->markers, count);
+    for (int32_t i = 0; i < count; i++) {
+        request->markers.items[i] = *marker_of(entries[i]);
+    }
+    return request;
+}
+
+static const struct rpc_entry_type marker_type = {.api_key = WIRE_WRITE_TXN_MARKERS,
+                                                  .min_version = 1,
+                                                  .max_version = 2,
+                                                  .channel = RPC_CHANNEL_TXN_MARKERS,
+                                                  .entry_bytes = sizeof(struct marker_entry),
+                                                  .may_share = may_share,
+                                                  .build_request = build_request,
+                                                  .done = on_response};
 
 /* Returns the broker to which the partition's marker must be sent now, or -1. */
 static int32_t next_destination(struct transaction *txn, struct txn_partition *partition)
@@ -165,11 +216,10 @@ static int32_t next_destination(struct transaction *txn, struct txn_partition *p
 /* Sends one broker the markers that are due for the partitions from index `first` on. */
 static void send_to_broker(struct transaction *txn, int32_t broker_id, int32_t first)
 {
-    struct channel_entry *entry =
-        channel_enqueue(&txn->shard->service->channels, broker_id, WIRE_WRITE_TXN_MARKERS,
-                        &txn->completion->requests);
+    struct marker_entry *entry =
+        rpc_enqueue(txn->shard->service->config.batcher, &marker_type, &txn->completion->requests);
     struct txn_partitions due = {
-        arena_array(&entry->arena, (size_t)txn->partitions.count, sizeof *due.items), 0};
+        arena_array(&entry->base.arena, (size_t)txn->partitions.count, sizeof *due.items), 0};
     for (int32_t i = first; i < txn->partitions.count; i++) {
         if (next_destination(txn, &txn->partitions.items[i]) == broker_id) {
             txn->partitions.items[i].sent_to = broker_id;
@@ -177,15 +227,15 @@ static void send_to_broker(struct transaction *txn, int32_t broker_id, int32_t f
         }
     }
     ASSERT(due.count > 0 && txn_is_prepared(txn));
-    entry->done = on_response;
-    entry->ctx = txn;
+    entry->base.broker_id = broker_id;
+    entry->base.ctx = txn;
     entry->marker = (struct write_txn_markers_request_marker){
         .producer_id = txn->state.producer_id,
         .producer_epoch = txn->state.producer_epoch,
         .transaction_result = txn->state.transaction_status == TXN_PREPARE_COMMIT,
         .coordinator_epoch = txn->shard->base.epoch,
         .transaction_version = (int8_t)txn->state.client_transaction_version};
-    TXN_FILL_TOPICS(&entry->arena, entry->marker.topics, name, partition_indexes, due);
+    TXN_FILL_TOPICS(&entry->base.arena, entry->marker.topics, name, partition_indexes, due);
 }
 
 static void send_markers(struct transaction *txn)

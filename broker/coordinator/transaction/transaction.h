@@ -23,17 +23,15 @@ struct transactions_config {
     int32_t load_buffer_bytes; /* transaction.state.log.load.buffer.size */
     int32_t add_backoff_ms;    /* add.partitions.to.txn.retry.backoff.ms */
     int32_t add_retry_max_ms;  /* add.partitions.to.txn.retry.backoff.max.ms */
-    int32_t broker_id;
-    /* These three must outlive the transaction coordinator. */
+    /* These four must outlive the transaction coordinator. */
     struct replica_manager *replicas;
-    const struct replica_transport *transport;
+    struct rpc_batcher *batcher;
+    struct topic_creator *topic_creator;
     struct coordinator *group_coordinator;
     /* Returns an unused producer ID, or -1 if the broker has none left. wait_producer_ids then
      * requests more, and posts `ready` when they arrive. */
     int64_t (*next_producer_id)(void *ctx);
     void (*wait_producer_ids)(void *ctx, struct env_post *ready);
-    /* Starts creating an internal topic. `requester` is for the log. */
-    void (*create_topic)(void *ctx, const char *name, const char *requester);
     void *ctx;
 };
 

@@ -8,10 +8,11 @@
 
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/coordinator/runtime/pattern_match.h"
-#include "broker/coordinator/transaction/broker_channel.h"
 #include "broker/coordinator/transaction/transaction.h"
+#include "broker/rpc/batch.h"
 #include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 
 /* The values of TransactionLogValue.TransactionStatus. */
 enum txn_status {
@@ -39,7 +40,6 @@ struct transactions {
     int16_t transaction_version;
     bool verify_partitions;
     int64_t producer_expiration_ms; /* producer.id.expiration.ms */
-    struct broker_channels channels;
     struct env_post producer_ids_ready;
     struct logger_limit warning;
     struct pattern_matcher patterns;

@@ -159,11 +159,6 @@ static const struct coordinator_machine machine = {.topic = "__transaction_state
                                                    .free_item = free_txn,
                                                    .destroy = destroy_shard};
 
-static void submit_local(struct broker_channels *channels, struct coordinator_call *call)
-{
-    transactions_submit(CONTAINER_OF(channels, struct transactions, channels), call);
-}
-
 static void on_producer_ids(struct env_post *post)
 {
     (void)post; /* The client or the timeout check retries the operation that needed an ID. */
@@ -180,12 +175,7 @@ struct transactions *transactions_new(struct env *env, const struct transactions
                                               .load_buffer_bytes = config->load_buffer_bytes},
                               .env = env,
                               .config = *config,
-                              .patterns = pattern_matcher_of(env),
-                              .channels = {.env = env,
-                                           .broker_id = config->broker_id,
-                                           .transport = config->transport,
-                                           .submit_local = submit_local}};
-    list_init(&service->channels.channels);
+                              .patterns = pattern_matcher_of(env)};
     env_post_init(&service->producer_ids_ready, on_producer_ids);
     return service;
 }
@@ -193,7 +183,6 @@ struct transactions *transactions_new(struct env *env, const struct transactions
 void transactions_stop(struct transactions *service)
 {
     coordinator_close(&service->coordinator);
-    channels_close(&service->channels);
     env_post_cancel(service->env, &service->producer_ids_ready);
 }
 

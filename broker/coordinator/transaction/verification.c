@@ -52,19 +52,45 @@ int16_t txn_verification_recheck(const struct txn_verification *v,
                                                               : KAFKA_INVALID_TXN_STATE;
 }
 
-/* Returns the broker that coordinates the transaction, or -1. */
-static int32_t find_coordinator(const struct txn_verification *v)
+struct verify_entry {
+    struct rpc_entry base;
+    struct add_partitions_to_txn_request_transaction transaction;
+};
+
+static const struct add_partitions_to_txn_request_transaction *
+transaction_of(const struct rpc_entry *entry)
 {
-    const struct image_topic *topic =
-        image_topic_by_name(v->service->image, v->service->coordinator.machine->topic);
-    if (topic == NULL || topic->partition_count == 0) {
-        return -1;
-    }
-    return topic->partitions[coordinator_partition_for(v->transactional_id, topic->partition_count)]
-        ->leader;
+    return &((const struct verify_entry *)entry)->transaction;
 }
 
-static void on_response(struct channel_entry *entry, const void *result, const char *failure);
+/* A response identifies its results by transactional ID. */
+static bool may_share(const struct rpc_entry *a, const struct rpc_entry *b)
+{
+    return !wire_str_equal(transaction_of(a)->transactional_id,
+                           transaction_of(b)->transactional_id);
+}
+
+static const void *build_request(struct rpc_entry *const *entries, int32_t count,
+                                 struct arena *arena)
+{
+    struct add_partitions_to_txn_request *request = arena_alloc(arena, sizeof *request);
+    ALLOC_ITEMS(arena, request->transactions, count);
+    for (int32_t i = 0; i < count; i++) {
+        request->transactions.items[i] = *transaction_of(entries[i]);
+    }
+    return request;
+}
+
+static void on_response(struct rpc_entry *entry, const struct client_result *reply);
+
+static const struct rpc_entry_type verify_type = {.api_key = WIRE_ADD_PARTITIONS_TO_TXN,
+                                                  .min_version = 4,
+                                                  .max_version = 5,
+                                                  .channel = RPC_CHANNEL_TXN_VERIFY,
+                                                  .entry_bytes = sizeof(struct verify_entry),
+                                                  .may_share = may_share,
+                                                  .build_request = build_request,
+                                                  .done = on_response};
 
 /* Asks the coordinator about the pending partitions. Returns false if there is nothing to wait for.
  */
@@ -90,21 +116,24 @@ static bool send_request(struct txn_verification *v)
                 .topic = wire_str(replica_topic(replica)), .partition = partition->partition};
         }
     }
-    int32_t broker_id = count > 0 ? find_coordinator(v) : -1;
+    int32_t broker_id = count > 0
+                            ? internal_topic_coordinator(&internal_topics[COORDINATOR_TRANSACTION],
+                                                         v->service->image, v->transactional_id)
+                            : -1;
     if (broker_id >= 0) {
-        struct channel_entry *entry = channel_enqueue(&v->service->channels, broker_id,
-                                                      WIRE_ADD_PARTITIONS_TO_TXN, &v->requests);
+        struct verify_entry *entry =
+            rpc_enqueue(v->service->config.batcher, &verify_type, &v->requests);
         ASSERT(v->producer_id >= 0 && v->producer_epoch >= 0);
         struct txn_partitions asked = {items, (int32_t)count};
         txn_partitions_sort(&asked);
-        entry->done = on_response;
-        entry->ctx = v;
+        entry->base.broker_id = broker_id;
+        entry->base.ctx = v;
         entry->transaction = (struct add_partitions_to_txn_request_transaction){
-            .transactional_id = wire_str(wire_str_dup(&entry->arena, v->transactional_id)),
+            .transactional_id = wire_str(wire_str_dup(&entry->base.arena, v->transactional_id)),
             .producer_id = v->producer_id,
             .producer_epoch = v->producer_epoch,
             .verify_only = v->level != TXN_CLIENT_V2};
-        TXN_FILL_TOPICS(&entry->arena, entry->transaction.topics, name, partitions, asked);
+        TXN_FILL_TOPICS(&entry->base.arena, entry->transaction.topics, name, partitions, asked);
         env_timer_set(v->service->env, &v->timer, v->started_ms + VERIFICATION_TIMEOUT_MS);
     }
     mem_free(items);
@@ -114,7 +143,7 @@ static bool send_request(struct txn_verification *v)
 void txn_verification_cancel(struct txn_verification *v)
 {
     if (v->service != NULL) {
-        channel_cancel_all(&v->requests);
+        rpc_cancel_entries(&v->requests);
         env_timer_cancel(v->service->env, &v->timer);
     }
 }
@@ -198,15 +227,36 @@ static int16_t find_error(const struct txn_verification *v, const struct results
                          : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-static void on_response(struct channel_entry *entry, const void *result, const char *failure)
+/* Returns the entry's part of the response, or else NULL and a reason. */
+static const void *find_result(const struct rpc_entry *entry, const struct client_result *reply,
+                               const char **failure)
 {
+    const struct add_partitions_to_txn_response *response = reply->response;
+    if (response == NULL || response->error_code != KAFKA_NONE) {
+        *failure = response == NULL ? reply->error_message : kafka_error_name(response->error_code);
+        return NULL;
+    }
+    for (int32_t i = 0; i < response->results_by_transaction.count; i++) {
+        if (wire_str_equal(response->results_by_transaction.items[i].transactional_id,
+                           transaction_of(entry)->transactional_id)) {
+            return &response->results_by_transaction.items[i];
+        }
+    }
+    *failure = "the response omits the transaction";
+    return NULL;
+}
+
+static void on_response(struct rpc_entry *entry, const struct client_result *reply)
+{
+    const char *failure = NULL;
+    const void *result = find_result(entry, reply, &failure);
     struct txn_verification *v = entry->ctx;
     struct transactions *service = v->service;
     if (result == NULL) {
         logger_line(env_logger(service->env), txn_warning_level(service),
                     "transaction %s: cannot verify partitions with its coordinator, broker %d: %s; "
                     "the producer will retry",
-                    entry->transaction.transactional_id.data, entry->broker_id, failure);
+                    transaction_of(entry)->transactional_id.data, entry->broker_id, failure);
         finish(v);
         return;
     }

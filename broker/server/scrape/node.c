@@ -83,8 +83,8 @@ static void add_broker(struct scrape *scrape)
 
 static void add_clients(const struct broker *broker, struct samples *out)
 {
-    for (int i = 0; i < broker->listener_count; i++) {
-        const struct node_listener *listener = &broker->listeners[i];
+    for (int i = 0; i < broker->sockets.listener_count; i++) {
+        const struct node_listener *listener = &broker->sockets.listeners[i];
         const struct labels *labels = samples_label(out, NULL, "listener", listener->name);
         labels = samples_label(out, labels, "networkProcessor", "0");
         samples_add(out, METRIC_CONNECTIONS, labels, listener->conn_count);

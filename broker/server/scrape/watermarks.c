@@ -5,7 +5,6 @@
  *
  * Failure modes: a high watermark stays unknown if the partition has no leader, or if its leader
  * returns an error or misses the deadline. A follower's copy is never used, as it may be stale. */
-#include "broker/rpc/broker_client.h"
 #include "broker/server/scrape/scrape_internal.h"
 
 enum {
@@ -27,8 +26,7 @@ struct leader_query {
     struct leader_query *next;
     struct scrape *scrape;
     struct watermark *unsent;
-    struct replica_call call;
-    bool in_flight;
+    struct rpc_call call;
     struct list_offsets_request request;
     struct list_offsets_request_topic topics[PARTITIONS_PER_REQUEST];
     struct list_offsets_request_partition partitions[PARTITIONS_PER_REQUEST];
@@ -86,9 +84,7 @@ static void send_request(struct leader_query *query)
                                                     .timestamp = LATEST_TIMESTAMP};
     }
     query->call.timeout_ms = query->scrape->watermarks.deadline_ms - env_now_ms(broker->env);
-    query->in_flight = true;
-    const struct replica_transport *transport = replica_client_vtable(broker->replica_client);
-    transport->send(transport->ctx, &query->call);
+    rpc_send(broker->rpc, &query->call);
 }
 
 /* Returns the error code of a partition that failed, or 0. */
@@ -112,19 +108,18 @@ static int16_t store_offsets(struct watermarks *all, const struct list_offsets_r
     return error;
 }
 
-static void on_response(struct replica_call *call, const struct replica_call_result *result)
+static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct leader_query *query = CONTAINER_OF(call, struct leader_query, call);
     struct broker *broker = query->scrape->broker;
     struct watermarks *all = &query->scrape->watermarks;
-    query->in_flight = false;
     bool responded = result->error == ERR_NONE;
     int16_t error = responded ? store_offsets(all, result->response) : KAFKA_NETWORK_EXCEPTION;
     if (error != KAFKA_NONE) {
         logger_line(env_logger(broker->env),
-                    node_warning_level(broker, &broker->group_lag_warning, KAFKA_NONE),
+                    warning_limit_level(broker->env, &broker->group_lag_warning, KAFKA_NONE),
                     "metrics: group lag is incomplete, because ListOffsets to broker %d failed: %s",
-                    call->broker_id, responded ? kafka_error_name(error) : result->reason);
+                    call->broker_id, responded ? kafka_error_name(error) : result->error_message);
     }
     if (responded && query->unsent != NULL && env_now_ms(broker->env) < all->deadline_ms) {
         send_request(query);
@@ -142,13 +137,13 @@ static struct leader_query *query_for(struct scrape *scrape, int32_t leader)
     if (*link == NULL) {
         struct leader_query *query = arena_alloc(&scrape->samples->arena, sizeof *query);
         query->scrape = scrape;
-        query->call = (struct replica_call){.broker_id = leader,
-                                            .channel = REPLICA_CHANNEL_METRICS,
-                                            .api_key = WIRE_LIST_OFFSETS,
-                                            .min_version = 5,
-                                            .max_version = 7,
-                                            .request = &query->request,
-                                            .done = on_response};
+        query->call = (struct rpc_call){.broker_id = leader,
+                                        .channel = RPC_CHANNEL_METRICS,
+                                        .api_key = WIRE_LIST_OFFSETS,
+                                        .min_version = 5,
+                                        .max_version = 7,
+                                        .request = &query->request,
+                                        .done = on_response};
         *link = query;
     }
     return *link;
@@ -197,11 +192,7 @@ void watermarks_free(struct scrape *scrape)
 {
     for (struct leader_query *query = scrape->watermarks.queries; query != NULL;
          query = query->next) {
-        if (query->in_flight) {
-            const struct replica_transport *transport =
-                replica_client_vtable(scrape->broker->replica_client);
-            transport->cancel(transport->ctx, &query->call);
-        }
+        rpc_cancel(&query->call);
     }
     HASH_CLEAR(hh, scrape->watermarks.topics);
 }

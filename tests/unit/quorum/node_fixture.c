@@ -122,7 +122,7 @@ static void send_heartbeat(void)
                                           .version = 1,
                                           .request = &registration.heartbeat,
                                           .response = &registration.heartbeat_response,
-                                          .arena = &registration.arena,
+                                          .arena = &registration.request.arena,
                                           .done = on_registered};
     controller_submit(registration.fixture->controller, &registration.call);
 }
@@ -141,7 +141,7 @@ static void on_registered(struct api_call *call)
 
 static void submit_registration(struct node_fixture *fixture)
 {
-    arena_free(&registration.arena);
+    arena_free(&registration.request.arena);
     memset(&registration, 0, sizeof registration);
     registration.fixture = fixture;
     struct broker_registration_request *request = &registration.request;
@@ -168,7 +168,7 @@ static void submit_registration(struct node_fixture *fixture)
                                           .version = 4,
                                           .request = request,
                                           .response = &registration.response,
-                                          .arena = &registration.arena,
+                                          .arena = &registration.request.arena,
                                           .done = on_registered};
     controller_submit(fixture->controller, &registration.call);
 }
@@ -291,7 +291,7 @@ void fixture_drop(struct node_fixture *fixture)
         log_dir_free(fixture->dir);
     }
     image_free(fixture->image);
-    arena_free(&registration.arena);
+    arena_free(&registration.request.arena);
     fixture->controller = NULL;
     fixture->quorum = NULL;
     fixture->dir = NULL;

@@ -41,7 +41,7 @@ static void start_replica_manager(struct node *node)
                                      .topic_settings = cluster_settings,
                                      .throttle_rates = throttle_rates,
                                      .ctx = node,
-                                     .transport = node->transport,
+                                     .rpc = node->transport,
                                      .replication = {.lag_time_max_ms = LAG_MS,
                                                      .fetch_wait_max_ms = 100,
                                                      .fetch_max_bytes = 3000,

@@ -29,7 +29,7 @@ enum { SESSION_MS = 400, LAG_MS = 250, BROKER_PORT = 9092 };
 
 struct cluster;
 
-/* A broker's connection to one peer for one class of requests (enum replica_channel). */
+/* A broker's connection to one peer for one class of requests (enum rpc_channel). */
 struct connection {
     struct node *node;
     int32_t peer; /* A broker ID, or 0 for the controller. */
@@ -52,7 +52,7 @@ struct node {
     struct replica_manager *replicas;
     struct env_listener listener;
     struct list inbound; /* Accepted connections. */
-    struct connection links[BROKERS + 1][REPLICA_CHANNELS];
+    struct connection links[BROKERS + 1][RPC_CHANNELS];
     int32_t next_correlation;
     size_t image_at; /* The number of metadata batches applied. */
     size_t publish_at;
@@ -63,7 +63,7 @@ struct node {
     struct list produces; /* Appends that wait for an acknowledgement. */
     /* The latest high watermark of each partition since the broker started. */
     int64_t high_watermarks[PARTS_MAX];
-    struct replica_transport *transport;
+    struct rpc *transport;
 };
 
 struct part { /* The controller's state of a partition, and the offsets that the checks track. */
@@ -145,7 +145,7 @@ struct node *cluster_leader(struct cluster *c, int part);
 bool cluster_reachable(const struct node *a, const struct node *b);
 void cluster_settings(void *ctx, const char *topic, struct replica_settings *out);
 
-struct replica_transport *cluster_transport(struct node *node);
+struct rpc *cluster_transport(struct node *node);
 void cluster_transport_init(struct node *node);
 /* Frees a crashed node's outgoing requests. Call it after replicas_free. */
 void cluster_transport_drop(struct node *node);

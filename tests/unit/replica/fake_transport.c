@@ -8,8 +8,8 @@ enum { FRAME_MAX = 64 << 20 };
 struct pending_call {
     struct list node; /* Entry in the connection's list of pending requests. */
     struct connection *link;
-    struct replica_call *call; /* The caller's request, or NULL once it has been cancelled. */
-    struct buf *frame;         /* The encoded request, or NULL once it has been sent. */
+    struct rpc_call *call; /* The caller's request, or NULL once it has been cancelled. */
+    struct buf *frame;     /* The encoded request, or NULL once it has been sent. */
     int32_t correlation;
     int16_t version;
     int16_t api_key;
@@ -41,13 +41,12 @@ static void sent_free(struct pending_call *sent)
     mem_free(sent);
 }
 
-static void finish(struct pending_call *sent, const struct replica_call_result *result)
+static void finish(struct pending_call *sent, const struct client_result *result)
 {
-    struct replica_call *call = sent->call;
+    struct rpc_call *call = sent->call;
     sent_free(sent);
     if (call != NULL) {
-        call->transport_state = NULL;
-        call->done(call, result);
+        rpc_complete(call, result);
     }
 }
 
@@ -59,7 +58,7 @@ static void fail_all(struct connection *connection, enum err error, const char *
     connection->opened = false;
     connection->connected = false;
     while (!list_empty(&failed)) {
-        struct replica_call_result result = {.error = error, .reason = why};
+        struct client_result result = {.error = error, .error_message = why};
         finish(CONTAINER_OF(failed.next, struct pending_call, node), &result);
     }
 }
@@ -107,8 +106,8 @@ static void on_response(void *ctx, env_conn conn, struct buf *frame)
         void *response = arena_alloc(&arena, wire_message_size(api->response));
         assert_int_equal(wire_decode(api->response, sent->version, &in, response, &arena),
                          ERR_NONE);
-        struct replica_call_result result = {
-            .reason = "", .version = sent->version, .response = response, .frame = frame};
+        struct client_result result = {
+            .error_message = "", .version = sent->version, .response = response, .frame = frame};
         finish(sent, &result);
         cluster_check_node(connection->node);
         break;
@@ -141,10 +140,15 @@ static void unblock(struct connection *connection)
     }
 }
 
-static void transport_send(void *ctx, struct replica_call *call)
+struct node_rpc {
+    struct rpc rpc;
+    struct node *node;
+};
+
+static void transport_send(struct rpc *rpc, struct rpc_call *call)
 {
-    struct node *node = ctx;
-    int32_t peer = call->broker_id == REPLICA_CONTROLLER ? 0 : call->broker_id;
+    struct node *node = CONTAINER_OF(rpc, struct node_rpc, rpc)->node;
+    int32_t peer = call->broker_id == RPC_CONTROLLER ? 0 : call->broker_id;
     assert_in_range(peer, 0, BROKERS);
     assert_int_not_equal(peer, node->id);
     struct connection *connection = &node->links[peer][call->channel];
@@ -157,7 +161,7 @@ static void transport_send(void *ctx, struct replica_call *call)
     sent->correlation = ++node->next_correlation;
     sent->version = call->max_version;
     sent->api_key = call->api_key;
-    call->transport_state = sent;
+    call->handler_state = sent;
     wire_put_i32(&out, 0);
     wire_put_i16(&out, call->api_key);
     wire_put_i16(&out, call->max_version);
@@ -178,27 +182,24 @@ static void transport_send(void *ctx, struct replica_call *call)
     }
 }
 
-static void transport_cancel(void *ctx, struct replica_call *call)
+static void transport_cancel(struct rpc_call *call)
 {
-    struct pending_call *sent = call->transport_state;
-    (void)ctx;
+    struct pending_call *sent = call->handler_state;
     assert_ptr_equal(sent->call, call);
     sent->call = NULL;
-    call->transport_state = NULL;
 }
 
-struct replica_transport *cluster_transport(struct node *node)
+struct rpc *cluster_transport(struct node *node)
 {
-    struct replica_transport *links = mem_zalloc(sizeof *links);
-    *links =
-        (struct replica_transport){.send = transport_send, .cancel = transport_cancel, .ctx = node};
-    return links;
+    struct node_rpc *links = mem_alloc(sizeof *links);
+    *links = (struct node_rpc){{.send = transport_send, .cancel = transport_cancel}, node};
+    return &links->rpc;
 }
 
 void cluster_transport_init(struct node *node)
 {
     for (int32_t peer = 0; peer <= BROKERS; peer++) {
-        for (int channel = 0; channel < REPLICA_CHANNELS; channel++) {
+        for (int channel = 0; channel < RPC_CHANNELS; channel++) {
             struct connection *connection = &node->links[peer][channel];
             *connection = (struct connection){.node = node, .peer = peer};
             list_init(&connection->calls);
@@ -283,7 +284,7 @@ void cluster_drop_inbound(struct node *node)
 void cluster_transport_drop(struct node *node)
 {
     for (int32_t peer = 0; peer <= BROKERS; peer++) {
-        for (int channel = 0; channel < REPLICA_CHANNELS; channel++) {
+        for (int channel = 0; channel < RPC_CHANNELS; channel++) {
             struct connection *connection = &node->links[peer][channel];
             while (!list_empty(&connection->calls)) {
                 sent_free(CONTAINER_OF(connection->calls.next, struct pending_call, node));

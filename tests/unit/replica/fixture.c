@@ -82,7 +82,7 @@ void fixture_open(struct fixture *f)
                                      .became_leader = became_leader,
                                      .lost_leadership = lost_leadership,
                                      .logs_opened = on_logs_opened,
-                                     .transport = f->links,
+                                     .rpc = f->links,
                                      .ctx = f};
     config.replication.leader_recovery_timeout_ms = f->leader_recovery_timeout_ms;
     f->completed = false;

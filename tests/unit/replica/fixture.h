@@ -31,7 +31,7 @@ struct fixture {
     struct groups *groups;
     int64_t next_record;
     /* The transport that the next fixture_open gives to the replica manager, or NULL. */
-    const struct replica_transport *links;
+    struct rpc *links;
     int32_t min_isr;
     int32_t leader_recovery_timeout_ms; /* Takes effect at the next fixture_open. */
     bool unclean_election;

@@ -8,29 +8,31 @@ static const int32_t pair[] = {1, LEADER};
 
 struct peer {
     struct fixture *w;
-    struct replica_transport links;
-    struct replica_call *fetch;
-    struct replica_call *lookup;
+    struct rpc links;
+    struct rpc_call *fetch;
+    struct rpc_call *lookup;
     int32_t session; /* The session ID to put in Fetch responses. */
 };
 
-static struct replica_call **slot_for(struct peer *peer, const struct replica_call *call)
+static struct rpc_call **slot_for(struct peer *peer, const struct rpc_call *call)
 {
     return call->api_key == WIRE_LIST_OFFSETS ? &peer->lookup : &peer->fetch;
 }
 
-static void on_send(void *ctx, struct replica_call *call)
+static void on_send(struct rpc *rpc, struct rpc_call *call)
 {
+    struct peer *test = CONTAINER_OF(rpc, struct peer, links);
     if (call->broker_id == LEADER) {
-        assert_null(*slot_for(ctx, call));
-        *slot_for(ctx, call) = call;
+        assert_null(*slot_for(test, call));
+        *slot_for(test, call) = call;
     }
 }
 
-static void on_cancel(void *ctx, struct replica_call *call)
+static void on_cancel(struct rpc_call *call)
 {
+    struct peer *test = CONTAINER_OF(call->rpc, struct peer, links);
     if (call->broker_id == LEADER) {
-        *slot_for(ctx, call) = NULL;
+        *slot_for(test, call) = NULL;
     }
 }
 
@@ -40,13 +42,13 @@ static bool has_pending_fetch(void *ctx)
     return peer->fetch != NULL;
 }
 
-static void reply(struct replica_call **place, const void *response)
+static void reply(struct rpc_call **place, const void *response)
 {
-    struct replica_call *call = *place;
-    struct replica_call_result result = {.reason = "", .version = 0, .response = response};
+    struct rpc_call *call = *place;
+    struct client_result result = {.error_message = "", .version = 0, .response = response};
     assert_non_null(call);
     *place = NULL;
-    call->done(call, &result);
+    rpc_complete(call, &result);
 }
 
 /* Responds to the pending fetch. A NULL `partition` gives an empty response. */
@@ -130,7 +132,7 @@ static void test_become_leader_during_truncation(void **state)
     (void)state;
     struct fixture *f = fixture_new(1);
     struct peer peer = {.w = f};
-    peer.links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = &peer};
+    peer.links = (struct rpc){.send = on_send, .cancel = on_cancel};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     append_batch(f, fixture_replica(f, id, 0), 1);
     append_batch(f, fixture_replica(f, id, 0), RECORDS);
@@ -167,7 +169,7 @@ static void test_later_epoch_batches_are_ignored(void **state)
     (void)state;
     struct fixture *f = fixture_new(3);
     struct peer peer = {.w = f};
-    peer.links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = &peer};
+    peer.links = (struct rpc){.send = on_send, .cancel = on_cancel};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     fixture_close(f);
     f->links = &peer.links;
@@ -199,7 +201,7 @@ static void test_later_epoch_batches_are_ignored(void **state)
 /* Makes this broker follow both partitions of a new topic, and waits for its first Fetch. */
 static struct uuid follow_two_partitions(struct fixture *f, struct peer *peer)
 {
-    peer->links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = peer};
+    peer->links = (struct rpc){.send = on_send, .cancel = on_cancel};
     fixture_close(f);
     f->links = &peer->links;
     fixture_open(f);
@@ -305,7 +307,7 @@ static void test_outdated_log_is_copied_again(void **state)
     (void)state;
     struct fixture *f = fixture_new(5);
     struct peer peer = {.w = f};
-    peer.links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = &peer};
+    peer.links = (struct rpc){.send = on_send, .cancel = on_cancel};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     fixture_close(f);
     f->links = &peer.links;
@@ -344,7 +346,7 @@ static void test_rejoined_partition_stays_in_session(void **state)
     (void)state;
     struct fixture *f = fixture_new(4);
     struct peer peer = {.w = f, .session = 5};
-    peer.links = (struct replica_transport){.send = on_send, .cancel = on_cancel, .ctx = &peer};
+    peer.links = (struct rpc){.send = on_send, .cancel = on_cancel};
     struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
     fixture_close(f);
     f->links = &peer.links;

@@ -9,15 +9,15 @@ static const int32_t three_brokers[] = {1, 2, 3};
 static const int32_t with_another[] = {1, 3};
 
 struct isr_test {
-    struct replica_transport links;
-    struct replica_call *alter;
+    struct rpc links;
+    struct rpc_call *alter;
     struct fixture *w;
     struct uuid id;
 };
 
-static void on_send(void *ctx, struct replica_call *call)
+static void on_send(struct rpc *rpc, struct rpc_call *call)
 {
-    struct isr_test *test = ctx;
+    struct isr_test *test = CONTAINER_OF(rpc, struct isr_test, links);
     if (call->api_key == WIRE_DESCRIBE_LOG_DIRS) {
         return; /* A stalled follower does not report its free space either. */
     }
@@ -26,9 +26,9 @@ static void on_send(void *ctx, struct replica_call *call)
     test->alter = call;
 }
 
-static void on_cancel(void *ctx, struct replica_call *call)
+static void on_cancel(struct rpc_call *call)
 {
-    struct isr_test *test = ctx;
+    struct isr_test *test = CONTAINER_OF(call->rpc, struct isr_test, links);
     if (call->api_key == WIRE_DESCRIBE_LOG_DIRS) {
         return;
     }
@@ -39,8 +39,8 @@ static void on_cancel(void *ctx, struct replica_call *call)
 /* Sets up broker 1 as the leader and only ISR member, and broker 2 as unfenced. */
 static void set_up(struct isr_test *test, uint64_t seed)
 {
-    *test = (struct isr_test){.links = {.send = on_send, .cancel = on_cancel, .ctx = test},
-                              .w = fixture_new(seed)};
+    *test =
+        (struct isr_test){.links = {.send = on_send, .cancel = on_cancel}, .w = fixture_new(seed)};
     struct record_list list = {0};
     test->id = fixture_topic(test->w, "orders", 1, three_brokers, 3);
     fixture_close(test->w);
@@ -142,11 +142,11 @@ static void respond(struct isr_test *test, int16_t error, int32_t leader_epoch,
     topic.partitions.count = 1;
     response.topics.items = &topic;
     response.topics.count = 1;
-    struct replica_call_result result = {.reason = "", .response = &response};
-    struct replica_call *call = test->alter;
+    struct client_result result = {.error_message = "", .response = &response};
+    struct rpc_call *call = test->alter;
     assert_non_null(call);
     test->alter = NULL;
-    call->done(call, &result);
+    rpc_complete(call, &result);
     fixture_run(test->w, 10);
 }
 

@@ -11,34 +11,36 @@ struct scene {
     struct fixture *f;
     struct uuid id;
     struct replica *replica;
-    struct replica_transport links;
-    struct replica_call *fetch[BROKERS + 1];
-    struct replica_call *query[BROKERS + 1];
+    struct rpc links;
+    struct rpc_call *fetch[BROKERS + 1];
+    struct rpc_call *query[BROKERS + 1];
 };
 
-static struct replica_call **slot_for(struct scene *s, const struct replica_call *call)
+static struct rpc_call **slot_for(struct scene *s, const struct rpc_call *call)
 {
     assert_in_range(call->broker_id, 2, BROKERS);
     return call->api_key == WIRE_FETCH ? &s->fetch[call->broker_id] : &s->query[call->broker_id];
 }
 
-static void on_send(void *ctx, struct replica_call *call)
+static void on_send(struct rpc *rpc, struct rpc_call *call)
 {
-    assert_null(*slot_for(ctx, call));
-    *slot_for(ctx, call) = call;
+    struct scene *test = CONTAINER_OF(rpc, struct scene, links);
+    assert_null(*slot_for(test, call));
+    *slot_for(test, call) = call;
 }
 
-static void on_cancel(void *ctx, struct replica_call *call)
+static void on_cancel(struct rpc_call *call)
 {
-    *slot_for(ctx, call) = NULL;
+    struct scene *test = CONTAINER_OF(call->rpc, struct scene, links);
+    *slot_for(test, call) = NULL;
 }
 
-static void reply(struct scene *s, struct replica_call **slot, const void *response)
+static void reply(struct scene *s, struct rpc_call **slot, const void *response)
 {
-    struct replica_call *call = *slot;
+    struct rpc_call *call = *slot;
     assert_non_null(call);
     *slot = NULL;
-    call->done(call, &(struct replica_call_result){.reason = "", .response = response});
+    rpc_complete(call, &(struct client_result){.error_message = "", .response = response});
     fixture_run(s->f, 600);
 }
 
@@ -123,8 +125,7 @@ static void begin(struct scene *s, int64_t high_watermark, int32_t eligible)
 {
     static const int32_t replicas[] = {2, 1, 3};
     struct record_list list = {0};
-    *s = (struct scene){.f = fixture_new(1),
-                        .links = {.send = on_send, .cancel = on_cancel, .ctx = s}};
+    *s = (struct scene){.f = fixture_new(1), .links = {.send = on_send, .cancel = on_cancel}};
     struct fixture *f = s->f;
     fixture_topic(f, "formatted", 1, &all[1], 1);
     fixture_close(f);

@@ -8,9 +8,10 @@
 #include <cmocka.h>
 
 #include "broker/metadata/record_serde.h"
-#include "broker/server/server_internal.h"
 #include "broker/rpc/broker_client.h"
 #include "common/base/mem.h"
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
 #include "tests/sim/env/sim.h"
 
 enum { PORT = 9092, OTHER_PORT = 9094, CONNS_MAX = 8, REQUESTS_MAX = 16 };
@@ -35,9 +36,9 @@ struct fixture {
     struct sim *sim;
     struct sim_node *us;
     struct sim_node *peer;
-    struct broker *broker;
+    struct image *image;
     struct broker_settings settings;
-    struct replica_client *links;
+    struct rpc *links;
     int64_t next_offset;
     struct env_listener listeners[2];
     struct peer_conn conns[CONNS_MAX];
@@ -164,7 +165,7 @@ static void apply(struct fixture *s, enum record_key key, int16_t version, const
     struct err_text text = {""};
     record_list_add(&list, key, version, message);
     struct wire_bytes record = record_list_at(&list, 0);
-    if (image_apply_record(s->broker->image, &delta, record.data, (size_t)record.size,
+    if (image_apply_record(s->image, &delta, record.data, (size_t)record.size,
                            s->next_offset++, 1, 0, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
@@ -198,18 +199,16 @@ static struct fixture *fixture_new(void)
     listen_at(s, 0, PORT, on_accepted_here);
     listen_at(s, 1, OTHER_PORT, on_accepted_there);
     s->settings.inter_broker_listener = "BROKERS";
-    s->broker = mem_zalloc(sizeof *s->broker);
-    s->broker->env = sim_node_env(s->us);
-    s->broker->node_id = 1;
-    s->broker->settings = &s->settings;
-    s->broker->image = image_new();
-    s->links = replica_client_new(s->broker);
+    s->settings.node_id = 1;
+    s->image = image_new();
+    struct broker_client_config config = {.settings = &s->settings, .image = s->image};
+    s->links = broker_client_new(sim_node_env(s->us), &config);
     return s;
 }
 
 static void fixture_free(struct fixture *s)
 {
-    replica_client_free(s->links);
+    broker_client_free(s->links);
     sim_run_for(s->sim, 100);
     for (int i = 0; i < s->conn_count; i++) {
         assert_true(s->conns[i].closed); /* The client must not leak a connection. */
@@ -217,14 +216,13 @@ static void fixture_free(struct fixture *s)
     for (int i = 0; i < s->request_count; i++) {
         buf_unref(s->requests[i].frame);
     }
-    image_free(s->broker->image);
-    mem_free(s->broker);
+    image_free(s->image);
     sim_free(s->sim);
     mem_free(s);
 }
 
 struct caller {
-    struct replica_call call;
+    struct rpc_call call;
     struct fetch_request fetch;
     struct fixture *fixture;
     bool sending; /* True while sending, to check that the callback never runs synchronously. */
@@ -238,9 +236,8 @@ struct caller {
 };
 
 static void send_call(struct fixture *s, struct caller *caller);
-static void cancel(struct fixture *s, struct caller *caller);
 
-static void on_done(struct replica_call *call, const struct replica_call_result *got)
+static void on_done(struct rpc_call *call, const struct client_result *got)
 {
     struct caller *caller = CONTAINER_OF(call, struct caller, call);
     assert_false(caller->sending);
@@ -248,21 +245,21 @@ static void on_done(struct replica_call *call, const struct replica_call_result 
     caller->error = got->error;
     caller->version = got->version;
     if (got->error == ERR_NONE) {
-        assert_string_equal(got->reason, "");
+        assert_string_equal(got->error_message, "");
         caller->code = ((const struct fetch_response *)got->response)->error_code;
         caller->framed = got->frame != NULL;
     } else {
-        assert_true(strlen(got->reason) > 0);
+        assert_true(strlen(got->error_message) > 0);
     }
     if (caller->next != NULL) {
         send_call(caller->fixture, caller->next);
     }
     if (caller->other != NULL) {
-        cancel(caller->fixture, caller->other);
+        rpc_cancel(&caller->other->call);
     }
 }
 
-static struct caller new_caller(enum replica_channel channel)
+static struct caller new_caller(enum rpc_channel channel)
 {
     struct caller caller = {.call = {.broker_id = 2,
                                      .channel = channel,
@@ -278,18 +275,11 @@ static struct caller new_caller(enum replica_channel channel)
 
 static void send_call(struct fixture *s, struct caller *caller)
 {
-    const struct replica_transport *links = replica_client_vtable(s->links);
     caller->fixture = s;
     caller->call.request = &caller->fetch;
     caller->sending = true;
-    links->send(links->ctx, &caller->call);
+    rpc_send(s->links, &caller->call);
     caller->sending = false;
-}
-
-static void cancel(struct fixture *s, struct caller *caller)
-{
-    const struct replica_transport *links = replica_client_vtable(s->links);
-    links->cancel(links->ctx, &caller->call);
 }
 
 static void run(struct fixture *s, int64_t for_ms)
@@ -301,9 +291,9 @@ static void test_channels(void **state)
 {
     (void)state;
     struct fixture *s = fixture_new();
-    struct caller durable = new_caller(REPLICA_CHANNEL_DURABLE);
-    struct caller others = new_caller(REPLICA_CHANNEL_OTHERS);
-    struct caller again = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller durable = new_caller(RPC_CHANNEL_DURABLE);
+    struct caller others = new_caller(RPC_CHANNEL_OTHERS);
+    struct caller again = new_caller(RPC_CHANNEL_DURABLE);
     register_peer(s, "BROKERS", PORT);
     send_call(s, &durable);
     send_call(s, &others);
@@ -339,7 +329,7 @@ static void test_large_response_on_slow_link(void **state)
     (void)state;
     enum { SIZE = 3 << 20, PIECE = 1 << 20 };
     struct fixture *s = fixture_new();
-    struct caller caller = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller caller = new_caller(RPC_CHANNEL_DURABLE);
     register_peer(s, "BROKERS", PORT);
     send_call(s, &caller);
     run(s, 200);
@@ -369,8 +359,8 @@ static void test_version_negotiation(void **state)
 {
     (void)state;
     struct fixture *s = fixture_new();
-    struct caller first = new_caller(REPLICA_CHANNEL_DURABLE);
-    struct caller second = new_caller(REPLICA_CHANNEL_OTHERS);
+    struct caller first = new_caller(RPC_CHANNEL_DURABLE);
+    struct caller second = new_caller(RPC_CHANNEL_OTHERS);
     register_peer(s, "BROKERS", PORT);
     s->fetch_max = 16;
     send_call(s, &first);
@@ -389,9 +379,9 @@ static void test_unknown_endpoint(void **state)
 {
     (void)state;
     struct fixture *s = fixture_new();
-    struct caller a = new_caller(REPLICA_CHANNEL_DURABLE);
-    struct caller b = new_caller(REPLICA_CHANNEL_DURABLE);
-    struct caller c = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller a = new_caller(RPC_CHANNEL_DURABLE);
+    struct caller b = new_caller(RPC_CHANNEL_DURABLE);
+    struct caller c = new_caller(RPC_CHANNEL_DURABLE);
     send_call(s, &a); /* The peer is not registered yet. */
     run(s, 10);
     assert_int_equal(a.done, 1);
@@ -399,12 +389,12 @@ static void test_unknown_endpoint(void **state)
     register_peer(s, "ELSEWHERE", PORT);
     send_call(s, &b);
     send_call(s, &c);
-    cancel(s, &c);
+    rpc_cancel(&c.call);
     run(s, 10);
     assert_int_equal(b.done, 1);
     assert_int_equal(b.error, ERR_UNREACHABLE);
     assert_int_equal(c.done, 0);
-    a = new_caller(REPLICA_CHANNEL_DURABLE);
+    a = new_caller(RPC_CHANNEL_DURABLE);
     send_call(s, &a); /* Free the client before it can report that this request failed. */
     fixture_free(s);
 }
@@ -415,9 +405,9 @@ static void test_address_change(void **state)
 {
     (void)state;
     struct fixture *s = fixture_new();
-    struct caller a = new_caller(REPLICA_CHANNEL_LOOKUP);
-    struct caller delayed = new_caller(REPLICA_CHANNEL_LOOKUP);
-    struct caller next = new_caller(REPLICA_CHANNEL_LOOKUP);
+    struct caller a = new_caller(RPC_CHANNEL_LOOKUP);
+    struct caller delayed = new_caller(RPC_CHANNEL_LOOKUP);
+    struct caller next = new_caller(RPC_CHANNEL_LOOKUP);
     a.next = &next;
     register_peer(s, "BROKERS", PORT);
     send_call(s, &a);
@@ -448,15 +438,15 @@ static void test_abandoned_request(void **state)
     (void)state;
     for (int how = 0; how < 2; how++) {
         struct fixture *s = fixture_new();
-        struct caller delayed = new_caller(REPLICA_CHANNEL_DURABLE);
-        struct caller next = new_caller(REPLICA_CHANNEL_DURABLE);
-        struct caller third = new_caller(REPLICA_CHANNEL_DURABLE);
+        struct caller delayed = new_caller(RPC_CHANNEL_DURABLE);
+        struct caller next = new_caller(RPC_CHANNEL_DURABLE);
+        struct caller third = new_caller(RPC_CHANNEL_DURABLE);
         register_peer(s, "BROKERS", PORT);
         delayed.call.timeout_ms = how == 0 ? 4000 : 300;
         send_call(s, &delayed);
         run(s, 200);
         if (how == 0) {
-            cancel(s, &delayed);
+            rpc_cancel(&delayed.call);
         } else {
             run(s, 200);
             assert_int_equal(delayed.error, ERR_TIMEOUT);
@@ -486,9 +476,9 @@ static void test_connection_failures(void **state)
 {
     (void)state;
     struct fixture *s = fixture_new();
-    struct caller a = new_caller(REPLICA_CHANNEL_DURABLE);
-    struct caller b = new_caller(REPLICA_CHANNEL_DURABLE);
-    struct caller c = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller a = new_caller(RPC_CHANNEL_DURABLE);
+    struct caller b = new_caller(RPC_CHANNEL_DURABLE);
+    struct caller c = new_caller(RPC_CHANNEL_DURABLE);
     register_peer(s, "BROKERS", 9999); /* Nothing listens on this port. */
     send_call(s, &a);
     run(s, 500);
@@ -508,7 +498,7 @@ static void test_connection_failures(void **state)
     respond_to_fetch(s, 1, 5);
     run(s, 200);
     assert_int_equal(c.code, 5);
-    replica_client_close(s->links);
+    broker_client_close(s->links);
     fixture_free(s);
 }
 
@@ -517,8 +507,8 @@ static void test_connect_timeout(void **state)
 {
     (void)state;
     struct fixture *s = fixture_new();
-    struct caller a = new_caller(REPLICA_CHANNEL_DURABLE);
-    struct caller b = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller a = new_caller(RPC_CHANNEL_DURABLE);
+    struct caller b = new_caller(RPC_CHANNEL_DURABLE);
     register_peer(s, "BROKERS", PORT);
     sim_net_timeouts(s->sim, 60000, 60000);
     sim_partition(s->us, s->peer, true);
@@ -545,8 +535,8 @@ static void test_cancel_from_callback(void **state)
 {
     (void)state;
     struct fixture *s = fixture_new();
-    struct caller a = new_caller(REPLICA_CHANNEL_DURABLE);
-    struct caller b = new_caller(REPLICA_CHANNEL_DURABLE);
+    struct caller a = new_caller(RPC_CHANNEL_DURABLE);
+    struct caller b = new_caller(RPC_CHANNEL_DURABLE);
     register_peer(s, "BROKERS", 9999);
     a.other = &b;
     send_call(s, &a);

@@ -1,0 +1,1 @@
+module(forwarding USES api rpc controller quorum security config env wire base)

@@ -1,0 +1,69 @@
+#include "broker/metadata/internal_topics.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/utf8.h"
+
+/* The configs are those with which Kafka 4.4.0 creates the topics. */
+const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT] = {
+    {.type = COORDINATOR_GROUP,
+     .name = "__consumer_offsets",
+     .keys = "groups",
+     .contents = "committed offsets",
+     .partitions_setting = "offsets.topic.num.partitions",
+     .replication_factor_setting = "offsets.topic.replication.factor",
+     .configs = {{"cleanup.policy", .value = "compact"},
+                 {"compression.type", .value = "producer"},
+                 {"segment.bytes", .setting = "offsets.topic.segment.bytes"}}},
+    {.type = COORDINATOR_TRANSACTION,
+     .name = "__transaction_state",
+     .keys = "transactional ids",
+     .contents = "transaction state",
+     .partitions_setting = "transaction.state.log.num.partitions",
+     .replication_factor_setting = "transaction.state.log.replication.factor",
+     .configs = {{"cleanup.policy", .value = "compact"},
+                 {"compression.type", .value = "uncompressed"},
+                 {"segment.bytes", .setting = "transaction.state.log.segment.bytes"},
+                 {"unclean.leader.election.enable", .value = "false"},
+                 {"min.insync.replicas", .setting = "transaction.state.log.min.isr"}}},
+    {.type = COORDINATOR_SHARE,
+     .name = "__share_group_state",
+     .keys = "share groups",
+     .contents = "acknowledgements",
+     .partitions_setting = "share.coordinator.state.topic.num.partitions",
+     .replication_factor_setting = "share.coordinator.state.topic.replication.factor",
+     .configs = {{"cleanup.policy", .value = "delete"},
+                 {"compression.type", .value = "producer"},
+                 {"segment.bytes", .setting = "share.coordinator.state.topic.segment.bytes"},
+                 {"min.insync.replicas", .setting = "share.coordinator.state.topic.min.isr"},
+                 {"retention.ms", .value = "-1"}}},
+};
+
+const struct internal_topic *internal_topic_by_name(const char *name)
+{
+    for (int i = 0; i < INTERNAL_TOPIC_COUNT; i++) {
+        if (strcmp(name, internal_topics[i].name) == 0) {
+            return &internal_topics[i];
+        }
+    }
+    return NULL;
+}
+
+int32_t coordinator_partition_for(struct wire_str key, int32_t count)
+{
+    ASSERT(count > 0);
+    return utf8_java_hash_abs(key.data, key.size > 0 ? (size_t)key.size : 0) % count;
+}
+
+int32_t internal_topic_coordinator(const struct internal_topic *topic, const struct image *image,
+                                   struct wire_str key)
+{
+    const struct image_topic *found = image_topic_by_name(image, topic->name);
+    if (found == NULL || found->partition_count == 0) {
+        return -1;
+    }
+    const struct image_partition *partition =
+        found->partitions[coordinator_partition_for(key, found->partition_count)];
+    return partition != NULL ? partition->leader : -1;
+}

@@ -1,0 +1,42 @@
+/* The table of Kafka's internal topics, which hold the state of the coordinators. */
+#ifndef BROKER_METADATA_INTERNAL_TOPICS_H
+#define BROKER_METADATA_INTERNAL_TOPICS_H
+
+#include "broker/metadata/image.h"
+#include "common/wire/wire.h"
+
+/* The values are the key types of FindCoordinator. */
+enum coordinator_type { COORDINATOR_GROUP, COORDINATOR_TRANSACTION, COORDINATOR_SHARE };
+enum { INTERNAL_TOPIC_COUNT = 3, INTERNAL_TOPIC_CONFIGS_MAX = 5 };
+
+/* A topic config with which the topic is created: a fixed value, or that of a broker setting. */
+struct internal_topic_config {
+    const char *name;
+    const char *value;
+    const char *setting;
+};
+
+struct internal_topic {
+    enum coordinator_type type;
+    const char *name;
+    const char *keys;     /* What is mapped to its partitions, for messages: "groups". */
+    const char *contents; /* What is lost with it, for messages: "committed offsets". */
+    const char *partitions_setting;
+    const char *replication_factor_setting;
+    struct internal_topic_config
+        configs[INTERNAL_TOPIC_CONFIGS_MAX]; /* Unused ones have no name. */
+};
+
+/* Indexed by enum coordinator_type. */
+extern const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT];
+
+/* Returns NULL if the topic is not internal. */
+const struct internal_topic *internal_topic_by_name(const char *name);
+/* Returns the partition that stores a key, computed as in Kafka: Utils.abs(key.hashCode()) % count.
+ * `count` must be positive. */
+int32_t coordinator_partition_for(struct wire_str key, int32_t count);
+/* Returns the broker that coordinates a key, or -1 if the topic or the leader is missing. */
+int32_t internal_topic_coordinator(const struct internal_topic *topic, const struct image *image,
+                                   struct wire_str key);
+
+#endif

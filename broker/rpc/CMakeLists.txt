@@ -1,0 +1,1 @@
+module(rpc USES sasl_client client quorum metadata config env sasl wire base)

@@ -1,0 +1,328 @@
+#include "broker/rpc/batch.h"
+
+#include <string.h>
+
+#include "broker/rpc/topic_creator.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+
+enum { ENTRIES_PER_REQUEST_MAX = 256, REQUEST_TIMEOUT_MS = 10000 };
+enum { BACKOFF_MS = 25, BACKOFF_DOUBLINGS_MAX = 4 };
+
+/* The entries of one type and lane for another broker or, if `is_local`, one entry for this broker.
+ * A queue exists only while it has entries. */
+struct batch_queue {
+    struct list node;
+    struct rpc_batcher *batcher;
+    const struct rpc_entry_type *type;
+    char *lane;
+    bool is_local;
+    struct list waiting;
+    struct list sent;
+    struct rpc_call call;
+    struct arena arena; /* Holds the request. */
+};
+
+struct rpc_batcher {
+    struct env *env;
+    int32_t broker_id;
+    const struct image *image;
+    struct rpc *rpc;
+    struct topic_creator *creator;
+    struct list unrouted;
+    struct list remote_queues;
+    struct env_post flush;
+    struct env_post check_routes;
+};
+
+static struct rpc_entry *entry_of(struct list *node)
+{
+    return CONTAINER_OF(node, struct rpc_entry, node);
+}
+
+static void free_entry(struct rpc_entry *entry)
+{
+    struct arena arena = entry->arena; /* The entry is in its own arena. */
+    env_timer_cancel(entry->batcher->env, &entry->timer);
+    list_remove(&entry->node);
+    arena_free(&arena);
+}
+
+static void free_queue(struct batch_queue *queue)
+{
+    ASSERT(list_empty(&queue->waiting));
+    rpc_cancel(&queue->call);
+    LIST_FOREACH(node, &queue->sent) {
+        ASSERT(list_empty(&entry_of(node)->owner_node)); /* The entry has been cancelled. */
+        free_entry(entry_of(node));
+    }
+    list_remove(&queue->node);
+    arena_free(&queue->arena);
+    mem_free(queue->lane);
+    mem_free(queue);
+}
+
+static void route_later(struct rpc_entry *entry)
+{
+    list_push(&entry->batcher->unrouted, &entry->node);
+    env_post(entry->batcher->env, &entry->batcher->flush);
+}
+
+static void on_backoff_end(struct env_timer *timer)
+{
+    route_later(CONTAINER_OF(timer, struct rpc_entry, timer));
+}
+
+/* Retries or completes an entry that is in no queue. */
+static void end_attempt(struct rpc_entry *entry, const struct client_result *result)
+{
+    struct env *env = entry->batcher->env;
+    const struct rpc_entry_type *type = entry->type;
+    int32_t doublings =
+        entry->attempts < BACKOFF_DOUBLINGS_MAX ? entry->attempts : BACKOFF_DOUBLINGS_MAX;
+    int64_t retry_at_ms = env_now_ms(env) + (BACKOFF_MS << doublings);
+    entry->attempts++;
+    if (list_empty(&entry->owner_node)) {
+        free_entry(entry);
+    } else if (retry_at_ms - entry->queued_ms <= entry->retry_ms &&
+               (result->error != ERR_NONE ||
+                (type->should_retry != NULL && type->should_retry(entry, result->response)))) {
+        env_timer_set(env, &entry->timer, retry_at_ms);
+    } else {
+        list_remove(&entry->owner_node);
+        type->done(entry, result);
+        free_entry(entry);
+    }
+}
+
+static void on_response(struct rpc_call *call, const struct client_result *result)
+{
+    struct batch_queue *queue = CONTAINER_OF(call, struct batch_queue, call);
+    struct rpc_batcher *batcher = queue->batcher;
+    struct list *node;
+    while ((node = list_pop(&queue->sent)) != NULL) {
+        entry_of(node)->queue = NULL;
+        end_attempt(entry_of(node), result);
+    }
+    arena_free(&queue->arena);
+    if (result->error != ERR_NONE) {
+        /* The waiting entries may have another destination by now. */
+        list_splice(&batcher->unrouted, &queue->waiting);
+    }
+    if (!list_empty(&queue->waiting) || !list_empty(&batcher->unrouted)) {
+        env_post(batcher->env, &batcher->flush);
+    }
+    if (list_empty(&queue->waiting)) {
+        free_queue(queue);
+    }
+}
+
+static bool may_join(struct rpc_entry *const *entries, int32_t count, const struct rpc_entry *entry)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (entry->type->may_share == NULL || !entry->type->may_share(entries[i], entry)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void send_request(struct batch_queue *queue)
+{
+    struct rpc_entry *entries[ENTRIES_PER_REQUEST_MAX];
+    int32_t count = 0;
+    LIST_FOREACH(node, &queue->waiting) {
+        if (count == ENTRIES_PER_REQUEST_MAX) {
+            break;
+        }
+        if (may_join(entries, count, entry_of(node))) {
+            list_remove(node);
+            list_push(&queue->sent, node);
+            entry_of(node)->queue = queue;
+            entries[count++] = entry_of(node);
+        }
+    }
+    ASSERT(count > 0);
+    queue->call.request = queue->type->build_request(entries, count, &queue->arena);
+    rpc_send(queue->batcher->rpc, &queue->call);
+}
+
+static struct batch_queue *queue_for(const struct rpc_entry *entry)
+{
+    struct rpc_batcher *batcher = entry->batcher;
+    const struct rpc_entry_type *type = entry->type;
+    struct wire_str lane = type->lane != NULL ? type->lane(entry) : wire_str("");
+    LIST_FOREACH(node, &batcher->remote_queues) {
+        struct batch_queue *queue = CONTAINER_OF(node, struct batch_queue, node);
+        if (queue->call.broker_id == entry->broker_id && queue->type == type &&
+            wire_str_is(lane, queue->lane)) {
+            return queue;
+        }
+    }
+    struct batch_queue *queue = mem_alloc(sizeof *queue);
+    *queue = (struct batch_queue){.batcher = batcher,
+                                  .type = type,
+                                  .is_local = entry->broker_id == batcher->broker_id,
+                                  .call = {.broker_id = entry->broker_id,
+                                           .channel = type->channel,
+                                           .api_key = type->api_key,
+                                           .min_version = type->min_version,
+                                           .max_version = type->max_version,
+                                           .timeout_ms = REQUEST_TIMEOUT_MS,
+                                           .done = on_response}};
+    list_init(&queue->node);
+    list_init(&queue->waiting);
+    list_init(&queue->sent);
+    if (!queue->is_local) {
+        queue->lane = memcpy(mem_zalloc((size_t)lane.size + 1), lane.data, (size_t)lane.size);
+        list_push(&batcher->remote_queues, &queue->node);
+    }
+    return queue;
+}
+
+static int32_t find_destination(const struct rpc_entry *entry)
+{
+    const struct rpc_batcher *batcher = entry->batcher;
+    if (entry->coordinator != NULL) {
+        if (image_topic_by_name(batcher->image, entry->coordinator->name) == NULL) {
+            struct topic_creation creation = {.name = entry->coordinator->name,
+                                              .requester = "the broker"};
+            topic_creator_create(batcher->creator, &creation);
+        }
+        return internal_topic_coordinator(entry->coordinator, batcher->image, entry->key);
+    }
+    if (entry->topic != NULL) {
+        const struct image_topic *topic = image_topic_by_name(batcher->image, entry->topic);
+        bool exists = topic != NULL && entry->partition >= 0 &&
+                      entry->partition < topic->partition_count &&
+                      topic->partitions[entry->partition] != NULL;
+        return exists ? topic->partitions[entry->partition]->leader : -1;
+    }
+    return entry->broker_id;
+}
+
+static void route(struct rpc_entry *entry)
+{
+    entry->broker_id = find_destination(entry);
+    if (entry->broker_id < 0) {
+        end_attempt(entry, &(struct client_result){
+                               .error = ERR_UNREACHABLE,
+                               .error_message = "the partition does not exist or has no leader",
+                               .not_sent = true});
+        return;
+    }
+    struct batch_queue *queue = queue_for(entry);
+    list_push(&queue->waiting, &entry->node);
+    if (queue->is_local) {
+        send_request(queue);
+    }
+}
+
+static void on_flush(struct env_post *post)
+{
+    struct rpc_batcher *batcher = CONTAINER_OF(post, struct rpc_batcher, flush);
+    /* A separate list ends the loop, even if every failure queues another entry. */
+    struct list unrouted;
+    list_init(&unrouted);
+    list_splice(&unrouted, &batcher->unrouted);
+    struct list *next;
+    while ((next = list_pop(&unrouted)) != NULL) {
+        route(entry_of(next));
+    }
+    LIST_FOREACH(node, &batcher->remote_queues) {
+        struct batch_queue *queue = CONTAINER_OF(node, struct batch_queue, node);
+        if (list_empty(&queue->sent) && list_empty(&queue->waiting)) {
+            free_queue(queue);
+        } else if (list_empty(&queue->sent)) {
+            send_request(queue);
+        }
+    }
+}
+
+static bool has_moved_entry(struct batch_queue *queue)
+{
+    LIST_FOREACH(node, &queue->sent) {
+        if (find_destination(entry_of(node)) != queue->call.broker_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A former leader may be frozen, in which case only the timeout would end its requests. */
+static void on_check_routes(struct env_post *post)
+{
+    struct rpc_batcher *batcher = CONTAINER_OF(post, struct rpc_batcher, check_routes);
+    LIST_FOREACH(node, &batcher->remote_queues) {
+        struct batch_queue *queue = CONTAINER_OF(node, struct batch_queue, node);
+        if (has_moved_entry(queue)) {
+            rpc_cancel(&queue->call);
+            on_response(&queue->call,
+                        &(struct client_result){.error = ERR_STALE,
+                                                .error_message = "the leader has changed"});
+        }
+    }
+}
+
+void rpc_batcher_image_changed(struct rpc_batcher *batcher)
+{
+    if (!list_empty(&batcher->remote_queues)) {
+        env_post(batcher->env, &batcher->check_routes);
+    }
+}
+
+void *rpc_enqueue(struct rpc_batcher *batcher, const struct rpc_entry_type *type,
+                  struct list *owner)
+{
+    ASSERT(type->entry_bytes >= sizeof(struct rpc_entry));
+    struct arena arena = {0};
+    struct rpc_entry *entry = arena_alloc(&arena, type->entry_bytes);
+    entry->arena = arena;
+    entry->type = type;
+    entry->batcher = batcher;
+    entry->queued_ms = env_now_ms(batcher->env);
+    entry->timer.fire = on_backoff_end;
+    list_push(owner, &entry->owner_node);
+    route_later(entry);
+    return entry;
+}
+
+void rpc_cancel_entries(struct list *owner)
+{
+    struct list *node;
+    while ((node = list_pop(owner)) != NULL) {
+        struct rpc_entry *entry = CONTAINER_OF(node, struct rpc_entry, owner_node);
+        if (entry->queue == NULL) {
+            free_entry(entry);
+        } else if (entry->queue->is_local) {
+            free_queue(entry->queue);
+        }
+    }
+}
+
+struct rpc_batcher *rpc_batcher_new(struct env *env, int32_t broker_id, const struct image *image,
+                                    struct rpc *rpc, struct topic_creator *creator)
+{
+    struct rpc_batcher *batcher = mem_alloc(sizeof *batcher);
+    *batcher = (struct rpc_batcher){
+        .env = env, .broker_id = broker_id, .image = image, .rpc = rpc, .creator = creator};
+    list_init(&batcher->unrouted);
+    list_init(&batcher->remote_queues);
+    env_post_init(&batcher->flush, on_flush);
+    env_post_init(&batcher->check_routes, on_check_routes);
+    return batcher;
+}
+
+void rpc_batcher_free(struct rpc_batcher *batcher)
+{
+    if (batcher == NULL) {
+        return;
+    }
+    ASSERT(list_empty(&batcher->unrouted));
+    LIST_FOREACH(node, &batcher->remote_queues) {
+        free_queue(CONTAINER_OF(node, struct batch_queue, node));
+    }
+    env_post_cancel(batcher->env, &batcher->flush);
+    env_post_cancel(batcher->env, &batcher->check_routes);
+    mem_free(batcher);
+}

@@ -1,0 +1,54 @@
+/* Creates topics on demand: for auto.create.topics.enable, and internal, Streams and dead-letter
+ * topics. Event-loop thread only. A caller sees success in the metadata image.
+ *
+ * Source: Kafka's AutoTopicCreationManager. */
+#ifndef BROKER_RPC_TOPIC_CREATOR_H
+#define BROKER_RPC_TOPIC_CREATOR_H
+
+#include "broker/rpc/rpc.h"
+
+struct topic_creator;
+
+struct topic_creation_config {
+    struct wire_str name;
+    struct wire_str value;
+};
+
+struct topic_creation {
+    const char *name;   /* An internal topic takes the next four fields from the broker settings. */
+    int32_t partitions; /* 0 or -1 selects num.partitions. */
+    int16_t replication_factor; /* 0 or -1 selects default.replication.factor. */
+    const struct topic_creation_config *configs;
+    int32_t config_count;
+    const char *requester; /* Names the cause in the audit log, unless `principal` is set. */
+    /* The client, such as "User:alice", and its IP address. The controller applies its ACLs (Create
+     * on the cluster or the topic) and its quota. NULL creates the topic as the broker. */
+    const char *principal;
+    const char *client_host;
+    /* For this long after a failure, its message is kept and the topic is not requested again. */
+    int64_t error_ttl_ms;
+};
+
+/* Starts a creation, unless one is in progress for the name or its error is still kept. Everything
+ * is copied. Does nothing while too many creations are in progress, so callers ask again. */
+void topic_creator_create(struct topic_creator *creator, const struct topic_creation *creation);
+/* Returns the controller's message for the topic's last failure, or NULL if none is kept. It is
+ * valid until the caller returns to the event loop. The 1,000 latest failures are kept. */
+const char *topic_creator_last_error(const struct topic_creator *creator, const char *name);
+
+struct broker_settings;
+struct topic_creator_config {
+    const struct broker_settings *settings;
+    struct rpc *rpc;
+    /* Returns true if this node is the whole cluster. Internal topics then get one replica, unless
+     * their replication factor is set. */
+    bool (*is_single_node)(void *ctx);
+    void *ctx;
+};
+
+struct topic_creator *topic_creator_new(struct env *env, const struct topic_creator_config *config);
+/* Cancels the creations in progress, and ignores later ones. Both functions accept NULL. */
+void topic_creator_stop(struct topic_creator *creator);
+void topic_creator_free(struct topic_creator *creator);
+
+#endif

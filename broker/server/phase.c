@@ -1,0 +1,31 @@
+/* Moves a node to its next stage of startup or shutdown. Any part of the server may call these
+ * functions, which therefore call none of it: broker.c runs the stage from the event loop. */
+#include <stdarg.h>
+
+#include "broker/server/server_internal.h"
+
+void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker))
+{
+    broker->next_step = step;
+    env_post(broker->env, &broker->step);
+}
+
+void phase_request_stop(struct broker *broker)
+{
+    if (broker->phase < BROKER_STOPPING) {
+        broker->phase = BROKER_STOPPING;
+        node_schedule_step(broker, NULL);
+    }
+}
+
+void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
+{
+    if (broker->why[0] == '\0') {
+        va_list args;
+        va_start(args, fmt);
+        vsnprintf(broker->why, sizeof broker->why, fmt, args);
+        va_end(args);
+        broker->exit_code = code;
+    }
+    phase_request_stop(broker);
+}
