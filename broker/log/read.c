@@ -178,7 +178,8 @@ static bool transfer_result(struct read_task *t, struct segment *segment)
         t->bytes = NULL;
     } else if (read->copy_max_bytes == 0) {
         read->file = env_file_ref(t->file);
-    } else if (segment != NULL && segment->file != NULL && file_pins_add(t->task.log, segment)) {
+    } else if (segment != NULL && segment->file != NULL &&
+               sendfile_tracker_add(t->task.log, segment)) {
         read->file = env_file_ref(segment->file);
     } else {
         return false;
@@ -308,7 +309,7 @@ static bool must_copy(struct log *log, const struct log_read *read, const struct
         return true;
     }
     bool is_pinned = segment->file != NULL && !list_empty(&segment->pin_node);
-    return read->copy_max_bytes > 0 && !is_pinned && !file_pins_available(log->dir);
+    return read->copy_max_bytes > 0 && !is_pinned && !sendfile_tracker_available(log->dir);
 }
 
 static bool read_segment(struct log *log, struct log_read *read, struct segment *segment,
@@ -326,7 +327,7 @@ static bool read_segment(struct log *log, struct log_read *read, struct segment 
     bool completed = !read->recheck &&
                      log_read_cached(log, read, segment, segment->file != NULL && !copies, &limit);
     if (completed && read->size > 0 && read->bytes == NULL) {
-        bool pinned = read->copy_max_bytes == 0 || file_pins_add(log, segment);
+        bool pinned = read->copy_max_bytes == 0 || sendfile_tracker_add(log, segment);
         ASSERT(pinned);
         read->file = env_file_ref(segment->file);
     }

@@ -60,7 +60,7 @@ static void roll_finished(struct task *task)
     env_file_unref(t->file);
     t->file = NULL;
     if (segment->file == NULL) {
-        file_pins_sweep(log->dir); /* Close the file if it was evicted during this job. */
+        sendfile_tracker_sweep(log->dir); /* Close the file if it was evicted during this job. */
     }
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot flush rolled segment %lld of %s", (long long)t->base_offset,

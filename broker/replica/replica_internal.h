@@ -329,7 +329,7 @@ bool hung_disk_blocks_append(const struct replica *replica);
  * follower that the ISR needs for min.insync.replicas is not held back. */
 bool hung_disk_blocks_fetch(const struct replica *replica);
 
-void isolation_init(struct replica_manager *manager);
+void stale_leader_init(struct replica_manager *manager);
 /* Returns true if this leader has lost contact with the controller and all in-sync followers, so it
  * may have been replaced without knowing. */
 bool replica_is_isolated(const struct replica *replica);

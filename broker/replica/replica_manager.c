@@ -470,7 +470,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     full_followers_init(manager);
     list_init(&manager->repairs.waiting);
     dir_moves_init(manager);
-    isolation_init(manager);
+    stale_leader_init(manager);
     dir_assignment_init(manager);
     env_post_init(&manager->opened_post, on_opened_post);
     env_post_init(&manager->closed_post, on_closed_post);

@@ -91,7 +91,7 @@ static void on_check_timer(struct env_timer *timer)
     env_timer_after(manager->env, timer, CHECK_INTERVAL_MS);
 }
 
-void isolation_init(struct replica_manager *manager)
+void stale_leader_init(struct replica_manager *manager)
 {
     manager->isolation =
         (struct isolation){.expires_ms = INT64_MAX, .stale_before_ms = -1, .detected_ms = -1};

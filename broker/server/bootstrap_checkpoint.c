@@ -60,10 +60,10 @@ bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *reco
         return true;
     }
     if (error == ERR_UNSUPPORTED) {
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "%s would create a cluster with unsupported metadata: %s. Format an empty "
-                  "directory with `barnabasd format --cluster-id ID` and use that instead",
-                  records->path, cause.text);
+        server_fail(broker, BROKER_EXIT_REFUSED,
+                    "%s would create a cluster with unsupported metadata: %s. Format an empty "
+                    "directory with `barnabasd format --cluster-id ID` and use that instead",
+                    records->path, cause.text);
         return false;
     }
     if (error != ERR_NONE && superseded) {
@@ -73,10 +73,10 @@ bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *reco
         return true;
     }
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "cannot read %s: %s. Delete this file if the cluster already exists; otherwise "
-                  "empty the directory and format it again",
-                  records->path, cause.text);
+        server_fail(broker, BROKER_EXIT_REFUSED,
+                    "cannot read %s: %s. Delete this file if the cluster already exists; otherwise "
+                    "empty the directory and format it again",
+                    records->path, cause.text);
         return false;
     }
     broker->bootstrap = image_clone(records->image);

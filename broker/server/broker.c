@@ -19,7 +19,7 @@ static void on_step(struct env_post *post)
     if (step != NULL) {
         step(broker);
     } else {
-        node_stop_begin(broker);
+        stop_begin(broker);
     }
 }
 
@@ -33,7 +33,7 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
     broker_settings_clear_dynamic(settings);
     broker->callbacks = *callbacks;
     broker->node_id = settings->node_id;
-    node_configure_memory(broker);
+    module_config_apply_memory(broker);
     broker->sockets = (struct socket_server){.env = env,
                                              .settings = settings,
                                              .api = &broker->api,
@@ -50,7 +50,7 @@ struct broker *broker_start(struct env *env, struct broker_settings *settings,
                                  settings_string(settings->values, "metrics.listener")[0] != '\0');
     broker->api.statistics.started_ms = env_now_ms(env);
     hung_disks_start(broker);
-    node_schedule_step(broker, node_start_dirs);
+    server_schedule_step(broker, start_open_dirs);
     return broker;
 }
 
@@ -68,10 +68,10 @@ void broker_stop(struct broker *broker)
 {
     if (broker->phase == BROKER_RUNNING &&
         settings_bool(broker->settings->values, "controlled.shutdown.enable") &&
-        node_begin_controlled_shutdown(broker)) {
+        broker_lifecycle_begin_controlled_shutdown(broker)) {
         broker->phase = BROKER_CONTROLLED_SHUTDOWN;
     } else {
-        phase_request_stop(broker); /* This also cuts short a controlled shutdown. */
+        server_request_stop(broker); /* This also cuts short a controlled shutdown. */
     }
 }
 
@@ -96,10 +96,10 @@ void broker_free(struct broker *broker)
 {
     socket_server_free(&broker->sockets);
     free_client_state(broker);
-    node_cancel_tasks(broker);
+    stop_cancel_tasks(broker);
     broker_client_close(broker->rpc);
     hung_disks_free(broker);
-    node_publication_free(broker);
+    metadata_publisher_free(broker);
     if (broker->groups != NULL) {
         transactions_free(broker->transactions);
         groups_free(broker->groups);
@@ -132,8 +132,8 @@ void broker_free(struct broker *broker)
     image_free(broker->loading);
     image_free(broker->bootstrap);
     image_free(broker->sockets.startup_credentials);
-    node_preflight_free(broker);
-    node_format_free(broker);
+    startup_check_free(broker);
+    format_free(broker);
     memory_budget_close(broker->env);
     mem_free(broker);
 }

@@ -40,9 +40,9 @@ static void resend(void *ctx)
 {
     struct broker *broker = ctx;
     if (broker->registration.phase == REGISTRATION_NONE) {
-        node_register(broker);
+        broker_lifecycle_register(broker);
     } else {
-        node_send_heartbeat(broker);
+        broker_lifecycle_send_heartbeat(broker);
     }
 }
 
@@ -70,11 +70,12 @@ static void fail_as_duplicate(struct broker *broker, const char *cause)
     if (other != NULL && other->endpoint_count > 0) {
         err_set(&address, " at %s:%u", other->endpoints[0].host, other->endpoints[0].port);
     }
-    node_fail(broker, BROKER_EXIT_REFUSED,
-              "node.id %d is in use by another broker%s, which %s (DUPLICATE_BROKER_REGISTRATION). "
-              "Give this node an unused node.id and empty log directories, or stop the other "
-              "broker first if this node replaces it",
-              broker->node_id, address.text, cause);
+    server_fail(
+        broker, BROKER_EXIT_REFUSED,
+        "node.id %d is in use by another broker%s, which %s (DUPLICATE_BROKER_REGISTRATION). "
+        "Give this node an unused node.id and empty log directories, or stop the other "
+        "broker first if this node replaces it",
+        broker->node_id, address.text, cause);
 }
 
 static void on_initial_timeout(struct env_timer *timer)
@@ -92,21 +93,22 @@ static void on_initial_timeout(struct env_timer *timer)
     }
     err_set(&text, "the controller responded with %s%s", kafka_error_name(error),
             registration_hint(error));
-    node_fail(broker, BROKER_EXIT_FAILED,
-              "broker %d could not register within initial.broker.registration.timeout.ms (%d ms): "
-              "%s. Check that a majority of the controllers is running and reachable and that "
-              "node.id is unique, or raise the timeout",
-              broker->node_id, timeout_ms,
-              error == KAFKA_NONE ? "no active controller responded" : text.text);
+    server_fail(
+        broker, BROKER_EXIT_FAILED,
+        "broker %d could not register within initial.broker.registration.timeout.ms (%d ms): "
+        "%s. Check that a majority of the controllers is running and reachable and that "
+        "node.id is unique, or raise the timeout",
+        broker->node_id, timeout_ms,
+        error == KAFKA_NONE ? "no active controller responded" : text.text);
 }
 
-void node_start_registration_timeout(struct broker *broker)
+void broker_lifecycle_start_timeout(struct broker *broker)
 {
     if ((broker->settings->roles & BROKER_ROLE_BROKER) && !broker->format_only) {
         broker->registration.initial_timer.fire = on_initial_timeout;
         env_timer_after(broker->env, &broker->registration.initial_timer,
-                        node_setting_at_least_one(broker->settings->values,
-                                                  "initial.broker.registration.timeout.ms"));
+                        module_config_positive(broker->settings->values,
+                                               "initial.broker.registration.timeout.ms"));
     }
 }
 
@@ -122,8 +124,8 @@ static void on_registered(void *ctx, const void *body)
         self->broker_epoch = epoch;
         self->phase = REGISTRATION_ACCEPTED;
         env_timer_cancel(broker->env, &self->initial_timer);
-        node_registration_image_changed(broker);
-        node_register_controller(broker);
+        broker_lifecycle_image_changed(broker);
+        controller_registration_update(broker);
         return;
     }
     self->phase = REGISTRATION_NONE;
@@ -141,9 +143,9 @@ static void on_registered(void *ctx, const void *body)
     }
     if (unsupported || error == KAFKA_INCONSISTENT_CLUSTER_ID ||
         error == KAFKA_INVALID_REGISTRATION) {
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "the controller rejected the registration of broker %d: %s%s", broker->node_id,
-                  kafka_error_name(error), registration_hint(error));
+        server_fail(broker, BROKER_EXIT_REFUSED,
+                    "the controller rejected the registration of broker %d: %s%s", broker->node_id,
+                    kafka_error_name(error), registration_hint(error));
         return;
     }
     logger_line(env_logger(broker->env),
@@ -213,13 +215,13 @@ static int64_t previous_epoch(const struct broker *broker)
     return epoch;
 }
 
-void node_register(struct broker *broker)
+void broker_lifecycle_register(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     /* If the broker is already registered, send a heartbeat now. The controller detects a broker
      * crash by the closing of its heartbeat connection, so a newly elected controller needs that
      * connection early. */
-    node_send_heartbeat(broker);
+    broker_lifecycle_send_heartbeat(broker);
     if (self->phase != REGISTRATION_NONE || broker->phase >= BROKER_STOPPING) {
         return;
     }
@@ -276,7 +278,7 @@ static void end_controlled_shutdown(struct broker *broker, enum logger_level lev
                 broker->node_id, why);
     self->shutting_down = false;
     env_timer_cancel(broker->env, &self->shutdown_timer);
-    phase_request_stop(broker);
+    server_request_stop(broker);
 }
 
 static void on_shutdown_timeout(struct env_timer *timer)
@@ -325,7 +327,7 @@ static void on_registration_lost(struct broker *broker, int16_t error)
         return;
     }
     if (!unregistered && !(broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
-        node_fail(broker, BROKER_EXIT_FAILED, "broker %d: %s", broker->node_id, why);
+        server_fail(broker, BROKER_EXIT_FAILED, "broker %d: %s", broker->node_id, why);
         return;
     }
     if (self->phase != REGISTRATION_LOST) {
@@ -358,7 +360,7 @@ static void on_heartbeat(void *ctx, const void *body)
                     "registration of broker %d was replaced (%s); registering again",
                     broker->node_id, kafka_error_name(error));
         self->phase = REGISTRATION_NONE;
-        node_register(broker);
+        broker_lifecycle_register(broker);
         return;
     }
     if (error != KAFKA_NONE) {
@@ -381,7 +383,7 @@ static void on_heartbeat(void *ctx, const void *body)
         wait_for_controller(broker);
         arm_timer(broker, SHUTDOWN_RETRY_MS);
     } else if (self->heartbeat_outdated) {
-        node_send_heartbeat(broker);
+        broker_lifecycle_send_heartbeat(broker);
     } else {
         arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
     }
@@ -414,7 +416,7 @@ static void fill_cordoned_dirs(struct broker *broker, struct broker_heartbeat_re
                                                    (size_t)broker->dir_count, sizeof(struct uuid));
     for (int i = 0; i < broker->dir_count; i++) {
         const struct uuid *id = log_dir_id(broker->dirs[i]);
-        if (node_dir_is_cordoned(broker, broker->dirs[i]) && !uuid_is_zero(id)) {
+        if (module_config_dir_is_cordoned(broker, broker->dirs[i]) && !uuid_is_zero(id)) {
             request->cordoned_log_dirs.items[request->cordoned_log_dirs.count++] = *id;
         }
     }
@@ -458,7 +460,7 @@ static bool is_metadata_stalled(struct broker *broker)
     return now - self->stalled_since_ms >= session_ms;
 }
 
-void node_send_heartbeat(struct broker *broker)
+void broker_lifecycle_send_heartbeat(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     /* Send no heartbeats once the node is stopping. This function can still be called while the
@@ -482,7 +484,7 @@ void node_send_heartbeat(struct broker *broker)
     }
     request->broker_id = broker->node_id;
     request->broker_epoch = self->broker_epoch;
-    request->current_metadata_offset = node_published_offset(broker);
+    request->current_metadata_offset = metadata_publisher_offset(broker);
     bool opening =
         !self->replicas_opened && env_now_ms(broker->env) - self->opening_since_ms < OPENING_MS;
     self->metadata_stalled = is_metadata_stalled(broker);
@@ -503,11 +505,11 @@ static void acknowledge_peer_shutdown(struct broker *broker)
     bool changed = others.shutting_down > 0 && others.shutdown_epochs != self->peer_shutdown_epochs;
     self->peer_shutdown_epochs = others.shutdown_epochs;
     if (changed && self->phase == REGISTRATION_LIVE) {
-        node_send_heartbeat(broker);
+        broker_lifecycle_send_heartbeat(broker);
     }
 }
 
-void node_registration_image_changed(struct broker *broker)
+void broker_lifecycle_image_changed(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     const struct image_broker *registered = image_broker(broker->image, broker->node_id);
@@ -523,22 +525,22 @@ void node_registration_image_changed(struct broker *broker)
         /* On the first registration, pass the whole metadata image to the replica manager and the
          * group coordinator. After a re-registration they already have it. */
         if (!broker->publishing) {
-            node_publish_all(broker);
+            metadata_publisher_start(broker);
         }
-        node_write_durability_markers(broker);
+        durability_write_markers(broker);
         self->replicas_opened = replicas_logs_opened(broker->replicas);
         self->opening_since_ms = env_now_ms(broker->env);
-        node_send_heartbeat(broker);
-        node_assign_directories(broker);
+        broker_lifecycle_send_heartbeat(broker);
+        dir_assignments_report(broker);
     }
     if (self->phase == REGISTRATION_FENCED && !registered->fenced) {
         self->phase = REGISTRATION_LIVE;
-        node_ready(broker);
+        start_serving(broker);
     } else if (self->phase == REGISTRATION_LIVE && registered->fenced && !self->shutting_down) {
         logger_line(env_logger(broker->env),
                     warning_limit_level(broker->env, &broker->fenced_warning, KAFKA_NONE),
                     "broker %d was fenced by the controller", broker->node_id);
-        node_send_heartbeat(broker);
+        broker_lifecycle_send_heartbeat(broker);
     }
     acknowledge_peer_shutdown(broker);
     /* If this is the last unfenced broker, end controlled shutdown now. The quorum may have lost
@@ -550,42 +552,42 @@ void node_registration_image_changed(struct broker *broker)
     }
 }
 
-void node_on_replicas_opened(struct broker *broker)
+void broker_lifecycle_on_replicas_opened(struct broker *broker)
 {
     if (!broker->registration.replicas_opened) {
         broker->registration.replicas_opened = true;
-        node_log_load_summary(broker);
-        node_send_heartbeat(broker);
+        status_log_load_summary(broker);
+        broker_lifecycle_send_heartbeat(broker);
     }
 }
 
-void node_report_failed_dirs(struct broker *broker)
+void broker_lifecycle_report_failed_dirs(struct broker *broker)
 {
     int failed = 0;
     for (int i = 0; i < broker->dir_count; i++) {
         failed += log_dir_failed(broker->dirs[i]);
     }
     if (failed > broker->registration.reported_failed_dirs) {
-        node_send_heartbeat(broker);
+        broker_lifecycle_send_heartbeat(broker);
     }
 }
 
-void node_report_unreachable_brokers(void *broker)
+void broker_lifecycle_report_unreachable_brokers(void *broker)
 {
-    node_send_heartbeat(broker);
+    broker_lifecycle_send_heartbeat(broker);
 }
 
-void node_report_cordoned_dirs(struct broker *broker)
+void broker_lifecycle_report_cordoned_dirs(struct broker *broker)
 {
     const struct image_broker *registered = image_broker(broker->image, broker->node_id);
     if (registered != NULL &&
         (registered->cordoned_log_dir_count > 0 ||
          settings_list(broker->settings->values, "cordoned.log.dirs").count > 0)) {
-        node_send_heartbeat(broker);
+        broker_lifecycle_send_heartbeat(broker);
     }
 }
 
-bool node_begin_controlled_shutdown(struct broker *broker)
+bool broker_lifecycle_begin_controlled_shutdown(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     if (self->phase != REGISTRATION_LIVE || count_peers(broker).unfenced == 0) {
@@ -594,11 +596,11 @@ bool node_begin_controlled_shutdown(struct broker *broker)
     self->shutting_down = true;
     self->shutdown_deadline_ms = env_now_ms(broker->env) + SHUTDOWN_MAX_MS;
     wait_for_controller(broker);
-    node_send_heartbeat(broker);
+    broker_lifecycle_send_heartbeat(broker);
     return true;
 }
 
-void node_registration_stop(struct broker *broker)
+void broker_lifecycle_stop(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     self->shutting_down = false;

@@ -282,9 +282,9 @@ void cluster_id_resolve(struct broker *broker, void (*then)(struct broker *broke
         uuid_format(&id, broker->cluster_id);
         then(broker);
     } else if (broker->format_only) {
-        node_fail(broker, BROKER_EXIT_USAGE,
-                  "format: all nodes of a cluster need the same cluster id: add --cluster-id ID, "
-                  "or start without `format` to get the id from the voters");
+        server_fail(broker, BROKER_EXIT_USAGE,
+                    "format: all nodes of a cluster need the same cluster id: add --cluster-id ID, "
+                    "or start without `format` to get the id from the voters");
     } else {
         query_voters(broker, then);
     }

@@ -17,7 +17,7 @@ enum { RETRY_MS = 1000, REVERSIONS_MAX = 3 };
 
 static void resend(void *broker)
 {
-    node_register_controller(broker);
+    controller_registration_update(broker);
 }
 
 static void on_registered(void *ctx, const void *response)
@@ -102,15 +102,15 @@ static void detect_duplicate(struct broker *broker)
         self->predecessor = self->seen;
     }
     if (self->reversions >= REVERSIONS_MAX) {
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "node.id %d is in use by another controller, which is still running. Give this "
-                  "node an unused node.id and an empty metadata directory, or stop the other "
-                  "controller first if this node replaces it",
-                  broker->node_id);
+        server_fail(broker, BROKER_EXIT_REFUSED,
+                    "node.id %d is in use by another controller, which is still running. Give this "
+                    "node an unused node.id and an empty metadata directory, or stop the other "
+                    "controller first if this node replaces it",
+                    broker->node_id);
     }
 }
 
-void node_register_controller(struct broker *broker)
+void controller_registration_update(struct broker *broker)
 {
     struct controller_registration *self = &broker->controller_registration;
     detect_duplicate(broker);

@@ -76,7 +76,7 @@ static void fill_request(struct assignments *self, struct assign_replicas_to_dir
 
 static void resend(void *broker)
 {
-    node_assign_directories(broker);
+    dir_assignments_report(broker);
 }
 
 static void schedule_retry(struct broker *broker)
@@ -156,10 +156,10 @@ static void on_response(void *ctx, const void *body)
     }
     self->items = NULL;
     self->count = 0;
-    node_assign_directories(broker);
+    dir_assignments_report(broker);
 }
 
-void node_assign_directories(struct broker *broker)
+void dir_assignments_report(struct broker *broker)
 {
     struct assignments *self = &broker->assignments;
     if (!controller_request_is_idle(&self->request) || broker->phase >= BROKER_STOPPING ||

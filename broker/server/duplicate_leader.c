@@ -23,11 +23,12 @@ static bool on_response(void *ctx, const struct voter *voter, const struct clien
         return false;
     }
     if (log->leader_id == broker->node_id && quorum_leader(broker->quorum) < 0) {
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "node.id %d is in use by another node, which leads the metadata quorum according "
-                  "to %s:%u. Give this node an unused node.id and empty log directories, or stop "
-                  "the other node first if this one replaces it",
-                  broker->node_id, voter->host, voter->port);
+        server_fail(
+            broker, BROKER_EXIT_REFUSED,
+            "node.id %d is in use by another node, which leads the metadata quorum according "
+            "to %s:%u. Give this node an unused node.id and empty log directories, or stop "
+            "the other node first if this one replaces it",
+            broker->node_id, voter->host, voter->port);
     }
     return true;
 }

@@ -40,7 +40,7 @@ static void remove_markers(struct broker *broker)
     }
 }
 
-int64_t node_flush_messages(struct broker *broker, int64_t wanted)
+int64_t durability_flush_messages(struct broker *broker, int64_t wanted)
 {
     struct durability_state *self = &broker->durability;
     if (wanted == 1) {
@@ -53,7 +53,7 @@ int64_t node_flush_messages(struct broker *broker, int64_t wanted)
     return self->marked ? 1 : wanted;
 }
 
-void node_write_durability_markers(struct broker *broker)
+void durability_write_markers(struct broker *broker)
 {
     struct durability_state *self = &broker->durability;
     ASSERT(broker->registration.broker_epoch >= 0);

@@ -29,7 +29,8 @@ static void warn_not_applied(const struct broker *broker, const struct image_con
                 configs->name, configs->name[0] == '\0' ? "" : " ", key);
 }
 
-void node_check_overrides(const struct broker *broker, const struct image_configs *configs)
+void dynamic_config_check_overrides(const struct broker *broker,
+                                    const struct image_configs *configs)
 {
     const struct resource_config *resource = resource_config_of(configs->type);
     for (int32_t i = 0; resource != NULL && i < configs->count; i++) {
@@ -112,7 +113,7 @@ static void apply_layer(struct broker *broker, const char *resource, enum settin
     }
 }
 
-void node_apply_dynamic_settings(struct broker *broker, const struct image_delta *delta)
+void dynamic_config_apply(struct broker *broker, const struct image_delta *delta)
 {
     char id[16];
     bool changed = false;
@@ -132,11 +133,11 @@ void node_apply_dynamic_settings(struct broker *broker, const struct image_delta
     }
     if (changed) {
         broker_settings_refresh(broker->settings);
-        node_configure_memory(broker);
+        module_config_apply_memory(broker);
         network_offload_configure(&broker->sockets);
-        node_report_cordoned_dirs(broker);
+        broker_lifecycle_report_cordoned_dirs(broker);
         for (int i = 0; i < broker->all_dir_count; i++) {
-            node_configure_log_dir(broker, broker->dirs[i]);
+            module_config_apply_log_dir(broker, broker->dirs[i]);
         }
     }
 }

@@ -212,7 +212,7 @@ static bool check_applies(const struct endpoint_check *check, const struct image
     return check->broker_epoch == peer->epoch && check->endpoint_index < peer->endpoint_count;
 }
 
-void endpoint_verifier_update(struct broker *broker, const struct image_delta *delta)
+void endpoint_reachability_update(struct broker *broker, const struct image_delta *delta)
 {
     if (!(broker->settings->roles & BROKER_ROLE_CONTROLLER)) {
         return;
@@ -232,8 +232,8 @@ void endpoint_verifier_update(struct broker *broker, const struct image_delta *d
     }
 }
 
-const struct image_endpoint *endpoint_verifier_lookup(const struct broker *broker,
-                                                      const struct image_broker *peer)
+const struct image_endpoint *endpoint_reachability_lookup(const struct broker *broker,
+                                                          const struct image_broker *peer)
 {
     const struct endpoint_check *check = find_check(broker, peer->id);
     if (check == NULL || !check->verified || !check_applies(check, peer)) {
@@ -242,7 +242,7 @@ const struct image_endpoint *endpoint_verifier_lookup(const struct broker *broke
     return &peer->endpoints[check->endpoint_index];
 }
 
-void endpoint_verifier_stop(struct broker *broker)
+void endpoint_reachability_stop(struct broker *broker)
 {
     struct endpoint_check *check = NULL;
     struct endpoint_check *next = NULL;

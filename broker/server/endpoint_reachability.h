@@ -13,14 +13,14 @@ struct broker;
 
 /* Starts or stops verification for the brokers that `delta` changed in the committed image. Does
  * nothing on a node without the controller role. */
-void endpoint_verifier_update(struct broker *broker, const struct image_delta *delta);
+void endpoint_reachability_update(struct broker *broker, const struct image_delta *delta);
 
 /* Returns the advertised endpoint at which this node recently reached broker `peer` in its current
  * broker epoch, or NULL if no endpoint has been verified. */
-const struct image_endpoint *endpoint_verifier_lookup(const struct broker *broker,
-                                                      const struct image_broker *peer);
+const struct image_endpoint *endpoint_reachability_lookup(const struct broker *broker,
+                                                          const struct image_broker *peer);
 
 /* Closes all connections and discards all results. May be called more than once. */
-void endpoint_verifier_stop(struct broker *broker);
+void endpoint_reachability_stop(struct broker *broker);
 
 #endif

@@ -28,7 +28,7 @@ struct node_format {
 
 static bool fail_usage(struct broker *broker, const char *why)
 {
-    node_fail(broker, BROKER_EXIT_USAGE, "format: %s", why);
+    server_fail(broker, BROKER_EXIT_USAGE, "format: %s", why);
     return false;
 }
 
@@ -103,10 +103,10 @@ static bool parse_voters(struct node_format *format, const char *text)
         snprintf(shown, sizeof shown, "%s", item);
         valid = parse_voter(format, item);
         if (!valid) {
-            node_fail(format->broker, BROKER_EXIT_USAGE,
-                      "format: --initial-controllers: '%s' is not in the format "
-                      "ID@HOST:PORT:DIRECTORY-ID, or has a duplicate id",
-                      shown);
+            server_fail(format->broker, BROKER_EXIT_USAGE,
+                        "format: --initial-controllers: '%s' is not in the format "
+                        "ID@HOST:PORT:DIRECTORY-ID, or has a duplicate id",
+                        shown);
         }
     }
     mem_free(copy);
@@ -154,7 +154,7 @@ static bool plan_initial(struct node_format *format)
 static bool plan_start(struct broker *broker)
 {
     if (broker->settings->voters.count == 0 && broker->cluster_id[0] == '\0') {
-        node_fail(
+        server_fail(
             broker, BROKER_EXIT_REFUSED,
             "%s is empty and controller.quorum.voters is not set: run barnabasd format "
             "--cluster-id ID with --standalone, --initial-controllers or --no-initial-controllers",
@@ -187,10 +187,10 @@ static bool plan_users(struct broker *broker)
         }
     }
     for (int i = 0; i < options->scram_count; i++) {
-        const char *problem = node_format_add_scram(broker->env, options->scram[i], records);
+        const char *problem = format_add_scram(broker->env, options->scram[i], records);
         if (problem != NULL) {
-            node_fail(broker, BROKER_EXIT_USAGE, "format: --add-scram number %d: %s", i + 1,
-                      problem);
+            server_fail(broker, BROKER_EXIT_USAGE, "format: --add-scram number %d: %s", i + 1,
+                        problem);
             return false;
         }
     }
@@ -203,7 +203,7 @@ static bool plan_users(struct broker *broker)
     return true;
 }
 
-bool node_format_plan(struct broker *broker)
+bool format_plan(struct broker *broker)
 {
     if (broker->format_options.scram_count > 0 && !plan_users(broker)) {
         return false;
@@ -231,7 +231,7 @@ bool node_format_plan(struct broker *broker)
     return mode == BROKER_FORMAT_STANDALONE ? plan_standalone(format) : plan_initial(format);
 }
 
-struct uuid node_format_directory(const struct broker *broker)
+struct uuid format_directory(const struct broker *broker)
 {
     return broker->format != NULL ? broker->format->directory_id : uuid_zero();
 }
@@ -270,14 +270,14 @@ static void on_files_written(struct env_job *job)
     if (format->after != NULL) {
         format->after(broker);
     } else if (format->error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "cannot write the initial voters and users: %s",
-                  format->text.text);
+        server_fail(broker, BROKER_EXIT_REFUSED, "cannot write the initial voters and users: %s",
+                    format->text.text);
     } else if (broker->phase == BROKER_STARTING) {
         format->then(broker);
     }
 }
 
-void node_format_voters(struct broker *broker, void (*then)(struct broker *broker))
+void format_voters(struct broker *broker, void (*then)(struct broker *broker))
 {
     struct node_format *format = broker->format;
     if (format == NULL) {
@@ -285,7 +285,7 @@ void node_format_voters(struct broker *broker, void (*then)(struct broker *broke
         return;
     }
     ASSERT(!format->busy);
-    snprintf(format->dir, sizeof format->dir, "%s", log_dir_path(node_metadata_dir(broker)));
+    snprintf(format->dir, sizeof format->dir, "%s", log_dir_path(server_metadata_dir(broker)));
     format->then = then;
     format->busy = true;
     format->now_ms = env_wall_ms(broker->env);
@@ -295,7 +295,7 @@ void node_format_voters(struct broker *broker, void (*then)(struct broker *broke
     env_job_submit(broker->env, format->queue, &format->job);
 }
 
-bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker))
+bool format_wait(struct broker *broker, void (*after)(struct broker *broker))
 {
     if (broker->format == NULL || !broker->format->busy) {
         return false;
@@ -304,7 +304,7 @@ bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker
     return true;
 }
 
-void node_format_free(struct broker *broker)
+void format_free(struct broker *broker)
 {
     if (broker->format != NULL) {
         record_list_free(&broker->format->records);

@@ -90,8 +90,7 @@ static const char *add_credential(struct env *env, enum sasl_mechanism mechanism
     return problem;
 }
 
-const char *node_format_add_scram(struct env *env, const char *argument,
-                                  struct record_list *records)
+const char *format_add_scram(struct env *env, const char *argument, struct record_list *records)
 {
     const char *values[FIELDS] = {NULL};
     const char *problem =

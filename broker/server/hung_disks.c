@@ -199,7 +199,7 @@ static bool update_metadata(struct hung_disks *self)
         logger_warn(env_logger(broker->env),
                     "the metadata log in %s has not stored a write for %" PRId64
                     " ms; this node cannot apply metadata until the disk responds",
-                    log_dir_path(node_metadata_dir(broker)), self->metadata.blocked_ms);
+                    log_dir_path(server_metadata_dir(broker)), self->metadata.blocked_ms);
     }
     quorum_set_disk_hung(broker->quorum, self->metadata.is_hung);
     return true;
@@ -230,7 +230,7 @@ static void update_state(struct hung_disks *self)
     }
     replicas_set_hung_dirs(broker->replicas, hung, unreliable);
     if (changed) {
-        node_send_heartbeat(broker);
+        broker_lifecycle_send_heartbeat(broker);
     }
 }
 
@@ -244,12 +244,12 @@ static bool check_shutdown(struct hung_disks *self)
                      : dir->stall.operation == DISK_SYNC ? SHUTDOWN_SYNC_WAIT
                                                          : SHUTDOWN_WAIT;
         if (dir->stall.age_ms >= factor * self->timeout_ms) {
-            node_fail(broker, BROKER_EXIT_FAILED,
-                      "cannot close log directory %s: one %s has not completed for %" PRId64
-                      " ms. Check the disk; the next start recovers the logs",
-                      log_dir_path(broker->dirs[i]), disk_operation_name(dir->stall.operation),
-                      dir->stall.age_ms);
-            node_abandon_shutdown(broker);
+            server_fail(broker, BROKER_EXIT_FAILED,
+                        "cannot close log directory %s: one %s has not completed for %" PRId64
+                        " ms. Check the disk; the next start recovers the logs",
+                        log_dir_path(broker->dirs[i]), disk_operation_name(dir->stall.operation),
+                        dir->stall.age_ms);
+            stop_abandon(broker);
             return true;
         }
     }
@@ -344,7 +344,7 @@ void hung_disks_on_response(struct broker *broker, const struct broker_heartbeat
                     "fencing until its disk responds",
                     broker->node_id);
         self->wants_fencing = true;
-        node_send_heartbeat(broker);
+        broker_lifecycle_send_heartbeat(broker);
     }
     /* With newer metadata than the response's, the broker could resign a leadership that it has
      * gained since. A Kafka controller sends no offset, but elects no fenced broker. */

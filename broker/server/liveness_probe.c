@@ -153,7 +153,7 @@ static void restart_probe(struct liveness_probe *probe)
 static void start_probe(struct broker *broker, const struct image_broker *peer)
 {
     ASSERT(!peer->fenced && peer->id != broker->node_id);
-    const struct image_endpoint *endpoint = endpoint_verifier_lookup(broker, peer);
+    const struct image_endpoint *endpoint = endpoint_reachability_lookup(broker, peer);
     if (endpoint == NULL) {
         return;
     }

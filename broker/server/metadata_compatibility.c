@@ -72,22 +72,22 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
     }
     struct bytes commands = {0};
     image_each_feature(image, add_remedy, &commands);
-    node_fail(broker, BROKER_EXIT_REFUSED,
-              "%s has unsupported feature levels: %s. With Apache Kafka running, check the cluster "
-              "with `barnabas cluster check-migration`, run %s, then start this node "
-              "again%s. If Kafka rejects the change, copy the topics to a new cluster instead",
-              source, list.text, (const char *)commands.data,
-              broker->settings->voters.count == 1 &&
-                      (broker->settings->roles & BROKER_ROLE_CONTROLLER)
-                  ? ""
-                  : " while the controllers are reachable");
+    server_fail(
+        broker, BROKER_EXIT_REFUSED,
+        "%s has unsupported feature levels: %s. With Apache Kafka running, check the cluster "
+        "with `barnabas cluster check-migration`, run %s, then start this node "
+        "again%s. If Kafka rejects the change, copy the topics to a new cluster instead",
+        source, list.text, (const char *)commands.data,
+        broker->settings->voters.count == 1 && (broker->settings->roles & BROKER_ROLE_CONTROLLER)
+            ? ""
+            : " while the controllers are reachable");
     bytes_free(&commands);
     return false;
 }
 
 void metadata_reject_record(struct broker *broker, const char *source, const char *cause)
 {
-    node_fail(
+    server_fail(
         broker, BROKER_EXIT_REFUSED,
         "%s has an unsupported record: %s. Run this node with Apache Kafka and delete the resource "
         "that the record defines. Wait for a new metadata snapshot (lower "

@@ -56,7 +56,7 @@ static void publish_image(struct broker *broker, const struct image_delta *delta
     groups_set_image(broker->groups, broker->image, delta);
 }
 
-void node_publish_all(struct broker *broker)
+void metadata_publisher_start(struct broker *broker)
 {
     ASSERT(!broker->publishing);
     broker->publishing = true;
@@ -73,7 +73,7 @@ static void on_opened(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "cannot open the metadata log: %s", text->text);
+        server_fail(broker, BROKER_EXIT_REFUSED, "cannot open the metadata log: %s", text->text);
     }
 }
 
@@ -116,8 +116,8 @@ static enum outcome apply_records(struct publication *p)
     if (error == ERR_UNSUPPORTED) {
         metadata_reject_record(p->broker, "the cluster's metadata log", text.text);
     } else if (error != ERR_NONE) {
-        node_fail(p->broker, BROKER_EXIT_FAILED, "cannot apply metadata records %lld to %lld: %s",
-                  (long long)p->base_offset, (long long)p->last_offset, text.text);
+        server_fail(p->broker, BROKER_EXIT_FAILED, "cannot apply metadata records %lld to %lld: %s",
+                    (long long)p->base_offset, (long long)p->last_offset, text.text);
     }
     return error != ERR_NONE ? FAILED : image_batch_reader_at_end(&p->reader) ? DONE : PAUSED;
 }
@@ -129,7 +129,7 @@ static enum outcome check_overrides(struct publication *p)
         const struct image_delta_configs *changed = p->delta->configs[p->position];
         const struct image_configs *configs = image_configs(image, changed->type, changed->name);
         if (configs != NULL && changed->type != IMAGE_RESOURCE_BROKER) {
-            node_check_overrides(p->broker, configs);
+            dynamic_config_check_overrides(p->broker, configs);
             for (int32_t i = 0; i < configs->count; i++) {
                 p->items_left -= image_slice_items(strlen(configs->items[i].value));
             }
@@ -169,7 +169,7 @@ static enum outcome switch_image(struct publication *p)
         return FAILED;
     }
     retire_startup_credentials(broker);
-    node_apply_dynamic_settings(broker, p->delta);
+    dynamic_config_apply(broker, p->delta);
     p->is_published = broker->publishing && broker->phase < BROKER_STOPPING;
     if (p->is_published) {
         publish_image(broker, p->delta);
@@ -223,14 +223,14 @@ static enum outcome run_steps(struct publication *p)
 static void update_registration(struct broker *broker, const struct image_delta *delta)
 {
     if (broker->phase < BROKER_STOPPING) {
-        endpoint_verifier_update(broker, delta);
+        endpoint_reachability_update(broker, delta);
         failure_detector_update(broker);
-        node_registration_image_changed(broker);
-        node_register_controller(broker);
+        broker_lifecycle_image_changed(broker);
+        controller_registration_update(broker);
     }
 }
 
-void node_image_changed(struct broker *broker, const struct image_delta *delta)
+void metadata_publisher_image_changed(struct broker *broker, const struct image_delta *delta)
 {
     ASSERT(broker->publication == NULL);
     struct publication p = {.broker = broker, .delta = delta, .items_left = INT64_MAX};
@@ -239,13 +239,13 @@ void node_image_changed(struct broker *broker, const struct image_delta *delta)
     }
 }
 
-int64_t node_published_offset(const struct broker *broker)
+int64_t metadata_publisher_offset(const struct broker *broker)
 {
     return broker->publication != NULL ? broker->publication->published_offset
                                        : image_offset(broker->image);
 }
 
-void node_publication_free(struct broker *broker)
+void metadata_publisher_free(struct broker *broker)
 {
     struct publication *p = broker->publication;
     if (p == NULL) {
@@ -291,7 +291,7 @@ static void run_slice(struct env_post *post)
     quorum_pause_delivery(broker->quorum, !is_over);
     if (is_over) {
         p->old_image = NULL;
-        node_publication_free(broker);
+        metadata_publisher_free(broker);
     } else {
         env_post(broker->env, post);
     }
@@ -339,11 +339,11 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
         env_timer_after(broker->env, &broker->no_leader_warning, PEERS_WARNING_DELAY_MS);
     }
     if (leader_id >= 0 && !(broker->settings->roles & BROKER_ROLE_BROKER)) {
-        node_ready(broker); /* A controller-only node does not register as a broker. */
+        start_serving(broker); /* A controller-only node does not register as a broker. */
     } else if (leader_id >= 0) {
-        node_register(broker);
+        broker_lifecycle_register(broker);
     }
-    node_register_controller(broker);
+    controller_registration_update(broker);
     failure_detector_update(broker);
 }
 
@@ -358,7 +358,7 @@ static void on_activated(void *ctx, int32_t epoch)
     liveness_probe_start_all(broker);
     failure_detector_on_activated(broker);
     if (broker->settings->roles & BROKER_ROLE_BROKER) {
-        node_register(broker);
+        broker_lifecycle_register(broker);
     }
 }
 
@@ -373,11 +373,11 @@ static void on_deactivated(void *ctx, int32_t epoch)
 
 static void on_failed(void *ctx, enum err error, const struct err_text *text)
 {
-    node_fail(ctx, error == ERR_UNSUPPORTED ? BROKER_EXIT_REFUSED : BROKER_EXIT_FAILED,
-              "metadata log: %s (%s)", text->text, err_name(error));
+    server_fail(ctx, error == ERR_UNSUPPORTED ? BROKER_EXIT_REFUSED : BROKER_EXIT_FAILED,
+                "metadata log: %s (%s)", text->text, err_name(error));
 }
 
-const struct quorum_events *node_quorum_events(void)
+const struct quorum_events *metadata_publisher_quorum_events(void)
 {
     static const struct quorum_events events = {.opened = on_opened,
                                                 .committed = on_committed,
@@ -385,8 +385,8 @@ const struct quorum_events *node_quorum_events(void)
                                                 .activated = on_activated,
                                                 .deactivated = on_deactivated,
                                                 .failed = on_failed,
-                                                .snapshot = node_load_snapshot,
-                                                .snapshot_due = node_write_snapshot};
+                                                .snapshot = metadata_snapshot_load,
+                                                .snapshot_due = metadata_snapshot_write};
     return &events;
 }
 
@@ -437,7 +437,7 @@ static int64_t last_fetch_ms(void *ctx, int32_t node_id)
     return quorum_last_fetch_ms(((struct broker *)ctx)->quorum, node_id);
 }
 
-struct controller_writer node_controller_writer(struct broker *broker)
+struct controller_writer metadata_publisher_controller_writer(struct broker *broker)
 {
     return (struct controller_writer){
         .append = append,

@@ -13,11 +13,11 @@ static void install_snapshot(struct broker *broker)
     controller_restored(broker->controller, broker->image);
     logger_info(env_logger(broker->env), "loaded a metadata snapshot up to offset %lld",
                 (long long)image_offset(broker->image));
-    node_image_changed(broker, &delta);
+    metadata_publisher_image_changed(broker, &delta);
     image_delta_clear(&delta);
 }
 
-void node_load_snapshot(void *ctx, const struct quorum_snapshot_chunk *part)
+void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part)
 {
     struct broker *broker = ctx;
     struct err_text text = {""};
@@ -33,9 +33,9 @@ void node_load_snapshot(void *ctx, const struct quorum_snapshot_chunk *part)
         return;
     }
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_FAILED,
-                  "cannot load the metadata snapshot up to offset %lld: %s",
-                  (long long)part->last_offset, text.text);
+        server_fail(broker, BROKER_EXIT_FAILED,
+                    "cannot load the metadata snapshot up to offset %lld: %s",
+                    (long long)part->last_offset, text.text);
         return;
     }
     if (part->last) {
@@ -56,7 +56,7 @@ static void release_image(void *state)
     image_free(state);
 }
 
-void node_write_snapshot(void *ctx)
+void metadata_snapshot_write(void *ctx)
 {
     struct broker *broker = ctx;
     /* Skip the snapshot during a metadata transaction, after a fatal error, or if a feature is

@@ -42,7 +42,7 @@ static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_byte
     return topic_bytes < limit ? topic_bytes : limit;
 }
 
-void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out)
+void module_config_topic(void *ctx, const char *topic, struct replica_settings *out)
 {
     struct broker *broker = ctx;
     struct override from = {image_configs(broker->image, IMAGE_RESOURCE_TOPIC, topic)};
@@ -60,7 +60,7 @@ void node_topic_settings(void *ctx, const char *topic, struct replica_settings *
     out->log.index_interval_bytes = topic_settings.index_interval_bytes;
     out->log.segment_index_bytes = topic_settings.segment_index_bytes;
     out->log.max_message_bytes = limit_batch_bytes(broker, topic_settings.max_message_bytes);
-    out->log.flush_messages = node_flush_messages(broker, topic_settings.flush_messages);
+    out->log.flush_messages = durability_flush_messages(broker, topic_settings.flush_messages);
     out->log.flush_ms = topic_settings.flush_ms;
     out->log.retention_ms = topic_settings.retention_ms;
     out->log.retention_bytes = topic_settings.retention_bytes;
@@ -78,7 +78,7 @@ void node_topic_settings(void *ctx, const char *topic, struct replica_settings *
         settings_int(broker->settings->values, "producer.id.expiration.ms");
 }
 
-void node_throttle_rates(void *ctx, struct throttle_rates *rates)
+void module_config_throttle_rates(void *ctx, struct throttle_rates *rates)
 {
     const struct broker *broker = ctx;
     const struct settings *values = broker->settings->values;
@@ -87,7 +87,7 @@ void node_throttle_rates(void *ctx, struct throttle_rates *rates)
     rates->dir_move = settings_long(values, "replica.alter.log.dirs.io.max.bytes.per.second");
 }
 
-bool node_dir_is_cordoned(void *ctx, const struct log_dir *dir)
+bool module_config_dir_is_cordoned(void *ctx, const struct log_dir *dir)
 {
     const struct broker *broker = ctx;
     return cordoned_dirs_contain(broker->settings, log_dir_path(dir));
@@ -114,7 +114,7 @@ static int recovery_threads(const struct settings *values)
     return overridden || settings_is_set(values, name) ? settings_int(values, name) : 0;
 }
 
-void node_configure_memory(const struct broker *broker)
+void module_config_apply_memory(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     struct memory_limits limits = {
@@ -127,7 +127,7 @@ void node_configure_memory(const struct broker *broker)
     memory_budget_configure(broker->env, limits);
 }
 
-void node_configure_log_dir(const struct broker *broker, struct log_dir *dir)
+void module_config_apply_log_dir(const struct broker *broker, struct log_dir *dir)
 {
     struct log_cleaner_config cleaner = cleaner_settings(broker);
     log_dir_configure_cleaner(dir, &cleaner);
@@ -142,7 +142,7 @@ void node_configure_log_dir(const struct broker *broker, struct log_dir *dir)
                               recovery_threads(broker->settings->values));
 }
 
-int32_t node_setting_at_least_one(const struct settings *values, const char *name)
+int32_t module_config_positive(const struct settings *values, const char *name)
 {
     int32_t value = settings_int(values, name);
     return value > 0 ? value : 1;
@@ -171,17 +171,17 @@ static int32_t contact_timeout_ms(const struct settings *values)
     return timeout_ms < INT32_MAX ? (int32_t)timeout_ms : INT32_MAX;
 }
 
-struct replication_settings node_replication_settings(const struct broker *broker)
+struct replication_settings module_config_replication(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     return (struct replication_settings){
         .lag_time_max_ms = settings_long(values, "replica.lag.time.max.ms"),
-        .fetch_wait_max_ms = node_setting_at_least_one(values, "replica.fetch.wait.max.ms"),
-        .fetch_min_bytes = node_setting_at_least_one(values, "replica.fetch.min.bytes"),
-        .fetch_max_bytes = node_setting_at_least_one(values, "replica.fetch.max.bytes"),
+        .fetch_wait_max_ms = module_config_positive(values, "replica.fetch.wait.max.ms"),
+        .fetch_min_bytes = module_config_positive(values, "replica.fetch.min.bytes"),
+        .fetch_max_bytes = module_config_positive(values, "replica.fetch.max.bytes"),
         .fetch_response_max_bytes =
-            node_setting_at_least_one(values, "replica.fetch.response.max.bytes"),
-        .fetch_backoff_ms = node_setting_at_least_one(values, "replica.fetch.backoff.ms"),
+            module_config_positive(values, "replica.fetch.response.max.bytes"),
+        .fetch_backoff_ms = module_config_positive(values, "replica.fetch.backoff.ms"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
         .leader_recovery_timeout_ms = settings_int(values, "leader.recovery.timeout.ms"),
         .contact_timeout_ms = contact_timeout_ms(values),
@@ -189,7 +189,7 @@ struct replication_settings node_replication_settings(const struct broker *broke
     };
 }
 
-struct transactions_config node_transactions_config(struct broker *broker)
+struct transactions_config module_config_transactions(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     return (struct transactions_config){
@@ -206,8 +206,8 @@ struct transactions_config node_transactions_config(struct broker *broker)
         .batcher = broker->batcher,
         .topic_creator = broker->topic_creator,
         .group_coordinator = groups_coordinator(broker->groups),
-        .next_producer_id = node_next_producer_id,
-        .wait_producer_ids = node_wait_producer_ids,
+        .next_producer_id = producer_ids_next,
+        .wait_producer_ids = producer_ids_wait,
         .ctx = broker,
     };
 }
@@ -242,7 +242,7 @@ static struct consumer_groups_config consumer_groups_config(struct broker *broke
     return config;
 }
 
-struct groups_config node_groups_config(struct broker *broker)
+struct groups_config module_config_groups(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     struct groups_config config = groups_config_default();
@@ -332,7 +332,7 @@ static bool topic_default_at(void *ctx, size_t index, struct controller_topic_de
     return true;
 }
 
-struct controller_config node_controller_config(struct broker *broker)
+struct controller_config module_config_controller(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     struct controller_config config = controller_config_default();

@@ -4,21 +4,21 @@
 
 #include "broker/server/server_internal.h"
 
-void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker))
+void server_schedule_step(struct broker *broker, void (*step)(struct broker *broker))
 {
     broker->next_step = step;
     env_post(broker->env, &broker->step);
 }
 
-void phase_request_stop(struct broker *broker)
+void server_request_stop(struct broker *broker)
 {
     if (broker->phase < BROKER_STOPPING) {
         broker->phase = BROKER_STOPPING;
-        node_schedule_step(broker, NULL);
+        server_schedule_step(broker, NULL);
     }
 }
 
-void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
+void server_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
 {
     if (broker->why[0] == '\0') {
         va_list args;
@@ -27,5 +27,5 @@ void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ..
         va_end(args);
         broker->exit_code = code;
     }
-    phase_request_stop(broker);
+    server_request_stop(broker);
 }

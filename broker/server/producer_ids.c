@@ -30,7 +30,7 @@ static void request_block(void *ctx)
 {
     struct broker *broker = ctx;
     struct controller_request *request = &broker->producer_ids.request;
-    if (rpc_is_pending(&request->call) || !node_serves(broker->phase)) {
+    if (rpc_is_pending(&request->call) || !server_is_serving(broker->phase)) {
         return;
     }
     struct allocate_producer_ids_request *body =
@@ -40,7 +40,7 @@ static void request_block(void *ctx)
     controller_request_send(request, broker->rpc, on_block);
 }
 
-int64_t node_next_producer_id(void *ctx)
+int64_t producer_ids_next(void *ctx)
 {
     struct broker *broker = ctx;
     struct producer_ids *ids = &broker->producer_ids;
@@ -50,7 +50,7 @@ int64_t node_next_producer_id(void *ctx)
     return -1;
 }
 
-void node_wait_producer_ids(void *ctx, struct env_post *ready)
+void producer_ids_wait(void *ctx, struct env_post *ready)
 {
     struct broker *broker = ctx;
     struct producer_ids *ids = &broker->producer_ids;

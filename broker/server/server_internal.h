@@ -29,7 +29,7 @@ enum broker_phase {
 };
 
 /* A broker keeps serving requests during controlled shutdown. */
-static inline bool node_serves(enum broker_phase phase)
+static inline bool server_is_serving(enum broker_phase phase)
 {
     return phase == BROKER_RUNNING || phase == BROKER_CONTROLLED_SHUTDOWN;
 }
@@ -189,96 +189,96 @@ struct broker {
 
 /* Schedules `step`, the next stage of startup or shutdown, to run on the event loop. It replaces
  * any stage that is already scheduled. */
-void node_schedule_step(struct broker *broker, void (*step)(struct broker *broker));
+void server_schedule_step(struct broker *broker, void (*step)(struct broker *broker));
 /* Begins a shutdown from the event loop, unless one has begun. */
-void phase_request_stop(struct broker *broker);
+void server_request_stop(struct broker *broker);
 /* Begins a shutdown because of a fatal error. Only the first error is reported. */
-void node_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
+void server_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* Begins startup by checking and opening the log directories. */
-void node_start_dirs(struct broker *broker);
+void start_open_dirs(struct broker *broker);
 /* Completes startup: starts serving clients and runs the `ready` callback. */
-void node_ready(struct broker *broker);
+void start_serving(struct broker *broker);
 
-struct log_dir *node_metadata_dir(const struct broker *broker);
+struct log_dir *server_metadata_dir(const struct broker *broker);
 
 /* Validates the format options and determines the initial voters. On error, stops the node and
  * returns false. */
-bool node_format_plan(struct broker *broker);
+bool format_plan(struct broker *broker);
 /* Returns the id that the metadata directory must have, or zero if a random id will do. */
-struct uuid node_format_directory(const struct broker *broker);
+struct uuid format_directory(const struct broker *broker);
 /* Writes the initial voters, if there are any, and runs `then` on success. */
-void node_format_voters(struct broker *broker, void (*then)(struct broker *broker));
+void format_voters(struct broker *broker, void (*then)(struct broker *broker));
 /* Returns true if the initial voter set is still being written to disk. In that case the `after`
  * callback runs when the write completes. */
-bool node_format_wait(struct broker *broker, void (*after)(struct broker *broker));
-void node_format_free(struct broker *broker);
+bool format_wait(struct broker *broker, void (*after)(struct broker *broker));
+void format_free(struct broker *broker);
 struct record_list;
 /* Appends the record for one --add-scram argument. Returns NULL, or else a static error message. */
-const char *node_format_add_scram(struct env *env, const char *argument,
-                                  struct record_list *records);
+const char *format_add_scram(struct env *env, const char *argument, struct record_list *records);
 
 /* Begins shutdown. The phase must already be BROKER_STOPPING. */
-void node_stop_begin(struct broker *broker);
+void stop_begin(struct broker *broker);
 /* Ends a shutdown whose disk jobs do not return, by calling the `stopped` callback now. */
-void node_abandon_shutdown(struct broker *broker);
+void stop_abandon(struct broker *broker);
 /* Cancels the probes and the requests to other nodes. May be called more than once. */
-void node_cancel_tasks(struct broker *broker);
+void stop_cancel_tasks(struct broker *broker);
 /* Closes the log directories, after waiting for any that are being opened or formatted. */
-void node_close_dirs(struct broker *broker);
+void stop_close_dirs(struct broker *broker);
 
 /* Returns the callbacks that apply the quorum's committed records to the metadata image. */
-const struct quorum_events *node_quorum_events(void);
-struct controller_writer node_controller_writer(struct broker *broker);
+const struct quorum_events *metadata_publisher_quorum_events(void);
+struct controller_writer metadata_publisher_controller_writer(struct broker *broker);
 /* Publishes the whole image to the replica manager and the group coordinator, and enables
  * incremental publishing. */
-void node_publish_all(struct broker *broker);
+void metadata_publisher_start(struct broker *broker);
 /* Returns the metadata offset up to which the replicas have applied every change. */
-int64_t node_published_offset(const struct broker *broker);
-void node_publication_free(struct broker *broker);
+int64_t metadata_publisher_offset(const struct broker *broker);
+void metadata_publisher_free(struct broker *broker);
 
 /* Checks at startup that this build supports the metadata in log directory `dir`, without modifying
  * the directory. On success, sets broker->features and calls `then` asynchronously. Otherwise stops
  * the node. */
-void node_preflight(struct broker *broker, const char *dir, void (*then)(struct broker *broker));
+void startup_check_begin(struct broker *broker, const char *dir,
+                         void (*then)(struct broker *broker));
 /* Cancels the startup check of the metadata. Returns true if a worker thread is still reading the
  * metadata, in which case `on_stop` is called when it has finished. */
-bool node_preflight_cancel(struct broker *broker, void (*on_stop)(struct broker *broker));
-void node_preflight_free(struct broker *broker);
+bool startup_check_cancel(struct broker *broker, void (*on_stop)(struct broker *broker));
+void startup_check_free(struct broker *broker);
 
 /* Quorum callbacks that load the metadata image from a snapshot and write it to one. */
-void node_load_snapshot(void *ctx, const struct quorum_snapshot_chunk *part);
-void node_write_snapshot(void *ctx);
+void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part);
+void metadata_snapshot_write(void *ctx);
 /* Applies a metadata change to the dynamic configs, the registrations and the other modules. */
-void node_image_changed(struct broker *broker, const struct image_delta *delta);
+void metadata_publisher_image_changed(struct broker *broker, const struct image_delta *delta);
 
 /* Registers this broker with the controller, or sends a heartbeat if it is already registered. */
-void node_register(struct broker *broker);
+void broker_lifecycle_register(struct broker *broker);
 /* Makes a node with the broker role exit unless it registers within
  * initial.broker.registration.timeout.ms from now. */
-void node_start_registration_timeout(struct broker *broker);
-void node_registration_image_changed(struct broker *broker);
-void node_on_replicas_opened(struct broker *broker);
+void broker_lifecycle_start_timeout(struct broker *broker);
+void broker_lifecycle_image_changed(struct broker *broker);
+void broker_lifecycle_on_replicas_opened(struct broker *broker);
 /* Sends a heartbeat now, or after the one in flight. Does nothing unless the broker is registered.
  */
-void node_send_heartbeat(struct broker *broker);
+void broker_lifecycle_send_heartbeat(struct broker *broker);
 /* Sends a heartbeat immediately if a log directory has failed since the last heartbeat. */
-void node_report_failed_dirs(struct broker *broker);
+void broker_lifecycle_report_failed_dirs(struct broker *broker);
 /* Sends a heartbeat at once after a config change, if any log directory is or was cordoned. */
-void node_report_cordoned_dirs(struct broker *broker);
-/* Requests a controlled shutdown, which ends in node_stop_begin(). Returns false if this broker is
+void broker_lifecycle_report_cordoned_dirs(struct broker *broker);
+/* Requests a controlled shutdown, which ends in stop_begin(). Returns false if this broker is
  * not live or no other broker can take over; the caller may then stop immediately. */
-bool node_begin_controlled_shutdown(struct broker *broker);
+bool broker_lifecycle_begin_controlled_shutdown(struct broker *broker);
 /* Sends a heartbeat now, because the list of brokers that this one cannot reach has changed. */
-void node_report_unreachable_brokers(void *broker);
-void node_registration_stop(struct broker *broker);
+void broker_lifecycle_report_unreachable_brokers(void *broker);
+void broker_lifecycle_stop(struct broker *broker);
 
 /* Reports replica directory assignments to the controller, if any differ from the metadata. */
-void node_assign_directories(struct broker *broker);
+void dir_assignments_report(struct broker *broker);
 
 /* Registers this node's controller with the active controller, if that is still necessary. */
-void node_register_controller(struct broker *broker);
+void controller_registration_update(struct broker *broker);
 
 /* Stops a starting node if another process with its id leads the quorum. Cancel the check as soon
  * as a leader is known, because that leader may be this process. */
@@ -293,34 +293,35 @@ void liveness_probe_start_all(struct broker *broker);
 void liveness_probe_cancel_all(struct broker *broker); /* Cancels all liveness probes. */
 
 /* These functions implement the producer id callbacks of struct api_context. */
-int64_t node_next_producer_id(void *ctx);
-void node_wait_producer_ids(void *ctx, struct env_post *ready);
+int64_t producer_ids_next(void *ctx);
+void producer_ids_wait(void *ctx, struct env_post *ready);
 
 /* Writes a marker file to each log directory, stating that all acknowledged records are fsynced.
  * Call this once the broker is registered and its replicas are configured. */
-void node_write_durability_markers(struct broker *broker);
+void durability_write_markers(struct broker *broker);
 /* Returns the effective flush.messages for a topic whose configured value is `wanted`. The log
  * directories may contain a marker file which promises that all acknowledged records are fsynced.
  * Until those files have been removed, the result is 1. */
-int64_t node_flush_messages(struct broker *broker, int64_t wanted);
+int64_t durability_flush_messages(struct broker *broker, int64_t wanted);
 
 /* Applies the dynamic broker configs that `delta` changed. */
-void node_apply_dynamic_settings(struct broker *broker, const struct image_delta *delta);
+void dynamic_config_apply(struct broker *broker, const struct image_delta *delta);
 /* Warns about the values of a topic or group that this node cannot apply. */
-void node_check_overrides(const struct broker *broker, const struct image_configs *configs);
+void dynamic_config_check_overrides(const struct broker *broker,
+                                    const struct image_configs *configs);
 
 /* The following functions build each module's configuration from the broker and topic settings. */
-void node_topic_settings(void *ctx, const char *topic, struct replica_settings *out);
-void node_throttle_rates(void *ctx, struct throttle_rates *rates);
-bool node_dir_is_cordoned(void *ctx, const struct log_dir *dir);
-void node_configure_memory(const struct broker *broker);
-void node_configure_log_dir(const struct broker *broker, struct log_dir *dir);
+void module_config_topic(void *ctx, const char *topic, struct replica_settings *out);
+void module_config_throttle_rates(void *ctx, struct throttle_rates *rates);
+bool module_config_dir_is_cordoned(void *ctx, const struct log_dir *dir);
+void module_config_apply_memory(const struct broker *broker);
+void module_config_apply_log_dir(const struct broker *broker, struct log_dir *dir);
 /* Returns the value of an integer setting, but at least 1, because the replica and quorum modules
  * treat 0 as "use the default". */
-int32_t node_setting_at_least_one(const struct settings *values, const char *name);
-struct replication_settings node_replication_settings(const struct broker *broker);
-struct groups_config node_groups_config(struct broker *broker);
-struct transactions_config node_transactions_config(struct broker *broker);
-struct controller_config node_controller_config(struct broker *broker);
+int32_t module_config_positive(const struct settings *values, const char *name);
+struct replication_settings module_config_replication(const struct broker *broker);
+struct groups_config module_config_groups(struct broker *broker);
+struct transactions_config module_config_transactions(struct broker *broker);
+struct controller_config module_config_controller(struct broker *broker);
 
 #endif

@@ -21,7 +21,7 @@ static bool listen_all(struct broker *broker);
 static void init_api(struct broker *broker);
 static void open_quorum(struct broker *broker);
 
-struct log_dir *node_metadata_dir(const struct broker *broker)
+struct log_dir *server_metadata_dir(const struct broker *broker)
 {
     return broker->dirs[broker->settings->metadata_dir_index];
 }
@@ -39,17 +39,18 @@ static bool load_cluster_id(struct broker *broker)
         }
         const char *path = log_dir_path(broker->dirs[i]);
         if (meta->node_id != broker->node_id) {
-            node_fail(broker, BROKER_EXIT_REFUSED,
-                      "%s holds the data of node %d, but this is node %d: set node.id=%d or use "
-                      "another directory",
-                      path, meta->node_id, broker->node_id, meta->node_id);
+            server_fail(broker, BROKER_EXIT_REFUSED,
+                        "%s holds the data of node %d, but this is node %d: set node.id=%d or use "
+                        "another directory",
+                        path, meta->node_id, broker->node_id, meta->node_id);
             return false;
         }
         if (broker->cluster_id[0] != '\0' && strcmp(broker->cluster_id, meta->cluster_id) != 0) {
-            node_fail(broker, BROKER_EXIT_REFUSED,
-                      "%s belongs to cluster %s, but %s specifies cluster %s: correct log.dirs or "
-                      "cluster.id",
-                      path, meta->cluster_id, from, broker->cluster_id);
+            server_fail(
+                broker, BROKER_EXIT_REFUSED,
+                "%s belongs to cluster %s, but %s specifies cluster %s: correct log.dirs or "
+                "cluster.id",
+                path, meta->cluster_id, from, broker->cluster_id);
             return false;
         }
         snprintf(broker->cluster_id, sizeof broker->cluster_id, "%s", meta->cluster_id);
@@ -68,7 +69,7 @@ static bool finish_dir_step(struct broker *broker)
         return false;
     }
     if (broker->stop_waits) {
-        node_schedule_step(broker, node_close_dirs);
+        server_schedule_step(broker, stop_close_dirs);
     }
     return broker->phase == BROKER_STARTING;
 }
@@ -77,7 +78,7 @@ static void on_formatted(void *ctx, enum err error, const struct err_text *text)
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "cannot format a log directory: %s", text->text);
+        server_fail(broker, BROKER_EXIT_REFUSED, "cannot format a log directory: %s", text->text);
     }
     if (finish_dir_step(broker)) {
         dirs_formatted(broker);
@@ -92,8 +93,8 @@ static void format_dirs(struct broker *broker)
             continue;
         }
         struct log_dir_meta meta = {.node_id = broker->node_id,
-                                    .directory_id = node_format_directory(broker)};
-        if (broker->dirs[i] != node_metadata_dir(broker) || uuid_is_zero(&meta.directory_id)) {
+                                    .directory_id = format_directory(broker)};
+        if (broker->dirs[i] != server_metadata_dir(broker) || uuid_is_zero(&meta.directory_id)) {
             meta.directory_id = env_random_uuid(broker->env);
         }
         snprintf(meta.cluster_id, sizeof meta.cluster_id, "%s", broker->cluster_id);
@@ -113,10 +114,11 @@ static bool may_format(struct broker *broker)
     for (int i = 0; broker->format_only && i < broker->all_dir_count; i++) {
         const struct log_dir_meta *meta = &broker->found[i].meta;
         if (broker->found[i].formatted) {
-            node_fail(broker, BROKER_EXIT_REFUSED,
-                      "%s is already formatted for node %d of cluster %s: nothing was changed; use "
-                      "another directory, or start without `format`",
-                      log_dir_path(broker->dirs[i]), meta->node_id, meta->cluster_id);
+            server_fail(
+                broker, BROKER_EXIT_REFUSED,
+                "%s is already formatted for node %d of cluster %s: nothing was changed; use "
+                "another directory, or start without `format`",
+                log_dir_path(broker->dirs[i]), meta->node_id, meta->cluster_id);
             return false;
         }
     }
@@ -128,9 +130,9 @@ static bool may_format(struct broker *broker)
 static bool tolerate_offline_dir(struct broker *broker, int i)
 {
     const struct log_dir_open_result *found = &broker->found[i];
-    bool needed = broker->format_only || broker->dirs[i] == node_metadata_dir(broker);
+    bool needed = broker->format_only || broker->dirs[i] == server_metadata_dir(broker);
     if (needed || found->error == ERR_IN_USE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "%s", found->text.text);
+        server_fail(broker, BROKER_EXIT_REFUSED, "%s", found->text.text);
         return false;
     }
     logger_error(env_logger(broker->env),
@@ -142,7 +144,7 @@ static bool tolerate_offline_dir(struct broker *broker, int i)
 
 static void on_cluster_id_known(struct broker *broker)
 {
-    node_format_voters(broker, format_dirs);
+    format_voters(broker, format_dirs);
 }
 
 static void log_unclean_dirs(const struct broker *broker)
@@ -174,7 +176,7 @@ static bool check_metadata_location(struct broker *broker)
     const struct broker_settings *settings = broker->settings;
     const struct uuid topic_id = quorum_topic_id();
     bool has_metadata_log = broker->is_restart;
-    log_dir_each_unopened(node_metadata_dir(broker), find_metadata_log, &has_metadata_log);
+    log_dir_each_unopened(server_metadata_dir(broker), find_metadata_log, &has_metadata_log);
     bool creates_cluster = !broker->format_only && !has_metadata_log &&
                            settings->voters.count == 1 &&
                            (settings->roles & BROKER_ROLE_CONTROLLER);
@@ -185,14 +187,14 @@ static bool check_metadata_location(struct broker *broker)
         }
         if (i != settings->metadata_dir_index &&
             log_dir_has_partition(dir, QUORUM_TOPIC, 0, &topic_id)) {
-            node_fail(broker, BROKER_EXIT_REFUSED,
-                      "%s holds " QUORUM_TOPIC "-0, but the metadata directory is %s: correct "
-                      "metadata.log.dir, or move the metadata log",
-                      log_dir_path(dir), settings->metadata_dir);
+            server_fail(broker, BROKER_EXIT_REFUSED,
+                        "%s holds " QUORUM_TOPIC "-0, but the metadata directory is %s: correct "
+                        "metadata.log.dir, or move the metadata log",
+                        log_dir_path(dir), settings->metadata_dir);
             return false;
         }
         if (creates_cluster && log_dir_partition_count(dir) > 0) {
-            node_fail(
+            server_fail(
                 broker, BROKER_EXIT_REFUSED,
                 "%s holds partitions, but the metadata directory %s has no metadata log: mount its "
                 "disk, or set metadata.log.dir to the directory that holds " QUORUM_TOPIC "-0",
@@ -211,12 +213,12 @@ static void all_dirs_open(struct broker *broker)
         }
     }
     if (!may_format(broker) || !load_cluster_id(broker) || !check_metadata_location(broker) ||
-        !node_format_plan(broker)) {
+        !format_plan(broker)) {
         return;
     }
     log_unclean_dirs(broker);
     init_api(broker);
-    node_start_registration_timeout(broker);
+    broker_lifecycle_start_timeout(broker);
     /* Normally the listeners open after the log directories are formatted, so that no other node
      * sees a random cluster id before it is on disk. Open them now only if the voters must query
      * each other to agree on the id. */
@@ -270,34 +272,34 @@ static void open_dirs(struct broker *broker)
             log_dir_limit_open_files(broker->dirs[i],
                                      env_segment_files_max(broker->env) / broker->all_dir_count);
         }
-        node_configure_log_dir(broker, broker->dirs[i]);
+        module_config_apply_log_dir(broker, broker->dirs[i]);
         configure_checkpoints(broker, broker->dirs[i]);
         log_dir_configure_journal(broker->dirs[i],
                                   settings_int(broker->settings->values, "log.journal.bytes"));
     }
 }
 
-void node_start_dirs(struct broker *broker)
+void start_open_dirs(struct broker *broker)
 {
     if (broker->phase != BROKER_STARTING) {
         return;
     }
     struct setting_list paths = broker->settings->log_dirs;
     if (paths.count == 0 || paths.count > NODE_DIRS_MAX) {
-        node_fail(broker, BROKER_EXIT_USAGE,
-                  "log.dirs lists %zu directories, but it must list between 1 and %d", paths.count,
-                  NODE_DIRS_MAX);
+        server_fail(broker, BROKER_EXIT_USAGE,
+                    "log.dirs lists %zu directories, but it must list between 1 and %d",
+                    paths.count, NODE_DIRS_MAX);
         return;
     }
     struct err_text text = {""};
     if (broker->format_only) {
         open_dirs(broker);
     } else if (listener_tls_load_all(&broker->sockets, &text) != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_USAGE, "%s", text.text);
+        server_fail(broker, BROKER_EXIT_USAGE, "%s", text.text);
     } else {
         logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", version_string(),
                     broker->node_id);
-        node_preflight(broker, broker->settings->metadata_dir, open_dirs);
+        startup_check_begin(broker, broker->settings->metadata_dir, open_dirs);
     }
 }
 
@@ -306,7 +308,7 @@ static bool listen_all(struct broker *broker)
     struct err_text text;
     enum err error = socket_server_listen(&broker->sockets, &text);
     if (error != ERR_NONE) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "%s", text.text);
+        server_fail(broker, BROKER_EXIT_REFUSED, "%s", text.text);
     }
     return error == ERR_NONE;
 }
@@ -317,7 +319,7 @@ static void dirs_formatted(struct broker *broker)
         broker->found[i].formatted = broker->found[i].error == ERR_NONE;
     }
     if (broker->format_only) {
-        phase_request_stop(broker);
+        server_request_stop(broker);
         return;
     }
     if (broker->sockets.listener_count > 0 || listen_all(broker)) {
@@ -350,13 +352,13 @@ static void on_lost_leadership(void *ctx, const char *topic, int32_t partition)
 
 static void on_settled(void *ctx)
 {
-    node_on_replicas_opened(ctx);
+    broker_lifecycle_on_replicas_opened(ctx);
 }
 
 static void on_misplaced(void *ctx)
 {
-    node_assign_directories(ctx);
-    node_report_failed_dirs(ctx);
+    dir_assignments_report(ctx);
+    broker_lifecycle_report_failed_dirs(ctx);
 }
 
 /* Initializes the context for the request handlers. open_quorum() later adds the quorum, the
@@ -449,7 +451,7 @@ static struct quorum_config quorum_config_of(struct broker *broker)
 {
     const struct broker_settings *settings = broker->settings;
     struct quorum_config config = {.node_id = broker->node_id};
-    config.directory_id = *log_dir_id(node_metadata_dir(broker));
+    config.directory_id = *log_dir_id(server_metadata_dir(broker));
     snprintf(config.cluster_id, sizeof config.cluster_id, "%s", broker->cluster_id);
     if (settings->controller_listeners.count > 0) {
         snprintf(config.listener, sizeof config.listener, "%s",
@@ -483,7 +485,7 @@ static struct quorum_config quorum_config_of(struct broker *broker)
     config.request_timeout_ms =
         settings_int(settings->values, "controller.quorum.request.timeout.ms");
     config.retry_backoff_ms =
-        node_setting_at_least_one(settings->values, "controller.quorum.retry.backoff.ms");
+        module_config_positive(settings->values, "controller.quorum.retry.backoff.ms");
     add_log_settings(&config, settings->values);
     return config;
 }
@@ -511,31 +513,32 @@ static void open_quorum(struct broker *broker)
 {
     create_clients(broker);
     struct replicas_config replicas = {.broker_id = broker->node_id,
-                                       .topic_settings = node_topic_settings,
-                                       .throttle_rates = node_throttle_rates,
-                                       .is_cordoned = node_dir_is_cordoned,
+                                       .topic_settings = module_config_topic,
+                                       .throttle_rates = module_config_throttle_rates,
+                                       .is_cordoned = module_config_dir_is_cordoned,
                                        .became_leader = on_became_leader,
                                        .lost_leadership = on_lost_leadership,
                                        .logs_opened = on_settled,
                                        .misplaced = on_misplaced,
-                                       .reachability_changed = node_report_unreachable_brokers,
+                                       .reachability_changed =
+                                           broker_lifecycle_report_unreachable_brokers,
                                        .ctx = broker,
                                        .rpc = broker->rpc,
-                                       .replication = node_replication_settings(broker)};
+                                       .replication = module_config_replication(broker)};
     replicas.retention_check_ms =
         settings_long(broker->settings->values, "log.retention.check.interval.ms");
     replicas.producer_check_ms =
         settings_int(broker->settings->values, "producer.id.expiration.check.interval.ms");
-    struct groups_config groups = node_groups_config(broker);
-    struct controller_config controller = node_controller_config(broker);
+    struct groups_config groups = module_config_groups(broker);
+    struct controller_config controller = module_config_controller(broker);
     controller.bootstrap = broker->bootstrap;
     controller.features = broker->features;
     controller.feature_count = broker->feature_count;
-    struct controller_writer writer = node_controller_writer(broker);
+    struct controller_writer writer = metadata_publisher_controller_writer(broker);
     struct quorum_config quorum = quorum_config_of(broker);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
     broker->groups = groups_new(broker->env, &groups);
-    struct transactions_config transactions = node_transactions_config(broker);
+    struct transactions_config transactions = module_config_transactions(broker);
     broker->transactions = transactions_new(broker->env, &transactions);
     broker->coordinators[COORDINATOR_GROUP] = groups_coordinator(broker->groups);
     broker->coordinators[COORDINATOR_TRANSACTION] = transactions_coordinator(broker->transactions);
@@ -543,8 +546,8 @@ static void open_quorum(struct broker *broker)
     broker->peers =
         quorum_client_new(broker->env, &broker->settings->controller_channel, broker->cluster_id);
     quorum.peers = quorum_client_sender(broker->peers);
-    broker->quorum =
-        quorum_open(broker->env, node_metadata_dir(broker), &quorum, node_quorum_events(), broker);
+    broker->quorum = quorum_open(broker->env, server_metadata_dir(broker), &quorum,
+                                 metadata_publisher_quorum_events(), broker);
     quorum_client_attach(broker->peers, broker->quorum);
     broker->controller_client = (struct controller_client){.env = broker->env,
                                                            .settings = broker->settings,
@@ -574,7 +577,7 @@ static void log_ready(const struct broker *broker)
     bytes_free(&listeners);
 }
 
-void node_ready(struct broker *broker)
+void start_serving(struct broker *broker)
 {
     if (broker->phase != BROKER_STARTING) {
         return;
@@ -582,7 +585,7 @@ void node_ready(struct broker *broker)
     broker->phase = BROKER_RUNNING;
     log_ready(broker);
     for (int i = 0; i < broker->all_dir_count; i++) {
-        node_configure_log_dir(broker, broker->dirs[i]); /* This starts the scrubber. */
+        module_config_apply_log_dir(broker, broker->dirs[i]); /* This starts the scrubber. */
     }
     socket_server_serve(&broker->sockets);
     if (broker->callbacks.ready != NULL) {

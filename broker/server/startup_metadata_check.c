@@ -99,7 +99,8 @@ static bool evaluate(struct node_preflight *check)
     struct err_text source;
     err_set(&source, "the metadata in %s", check->dir);
     if (check->error != ERR_NONE && check->error != ERR_NOT_FOUND) {
-        node_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", source.text, check->text.text);
+        server_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", source.text,
+                    check->text.text);
         return false;
     }
     if (!check->tiered_topics_gone &&
@@ -127,7 +128,7 @@ static void finish(void *ctx)
     struct broker *broker = check->broker;
     bool passed = broker->phase == BROKER_STARTING && evaluate(check);
     void (*next)(struct broker *) = passed ? check->then : check->on_stop;
-    node_preflight_free(broker);
+    startup_check_free(broker);
     if (next != NULL) {
         next(broker);
     }
@@ -204,7 +205,8 @@ static void on_directory_read(struct env_job *job)
                                    &check->request, &events, check);
 }
 
-void node_preflight(struct broker *broker, const char *dir, void (*then)(struct broker *broker))
+void startup_check_begin(struct broker *broker, const char *dir,
+                         void (*then)(struct broker *broker))
 {
     struct node_preflight *check = mem_zalloc(sizeof *check);
     broker->preflight = check;
@@ -218,17 +220,17 @@ void node_preflight(struct broker *broker, const char *dir, void (*then)(struct 
     env_job_submit(broker->env, check->queue, &check->job);
 }
 
-bool node_preflight_cancel(struct broker *broker, void (*on_stop)(struct broker *broker))
+bool startup_check_cancel(struct broker *broker, void (*on_stop)(struct broker *broker))
 {
     if (broker->preflight != NULL && broker->preflight->query == NULL) {
         broker->preflight->on_stop = on_stop;
         return true;
     }
-    node_preflight_free(broker);
+    startup_check_free(broker);
     return false;
 }
 
-void node_preflight_free(struct broker *broker)
+void startup_check_free(struct broker *broker)
 {
     struct node_preflight *check = broker->preflight;
     if (check != NULL) {

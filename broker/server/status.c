@@ -127,7 +127,7 @@ struct broker_status broker_status(const struct broker *broker)
     return status;
 }
 
-void node_log_load_summary(const struct broker *broker)
+void status_log_load_summary(const struct broker *broker)
 {
     struct log_load_progress loads = sum_load_progress(broker);
     if (loads.started > 0 && broker->phase < BROKER_STOPPING) {

@@ -25,7 +25,7 @@ static void report_stopped(struct broker *broker)
 
 static void on_jobs_drained(void *ctx)
 {
-    node_schedule_step(ctx, finish_shutdown);
+    server_schedule_step(ctx, finish_shutdown);
 }
 
 static void finish_shutdown(struct broker *broker)
@@ -43,7 +43,7 @@ static void finish_shutdown(struct broker *broker)
     report_stopped(broker);
 }
 
-void node_abandon_shutdown(struct broker *broker)
+void stop_abandon(struct broker *broker)
 {
     broker->has_abandoned_jobs = true;
     report_stopped(broker);
@@ -61,7 +61,7 @@ static void on_dir_closed(void *ctx, enum err error, const struct err_text *text
         }
     }
     if (--broker->dirs_waiting == 0) {
-        node_schedule_step(broker, finish_shutdown);
+        server_schedule_step(broker, finish_shutdown);
     }
 }
 
@@ -85,7 +85,7 @@ static bool may_close(const struct broker *broker, int i)
            (is_recovered || broker->found[i].clean_shutdown);
 }
 
-void node_close_dirs(struct broker *broker)
+void stop_close_dirs(struct broker *broker)
 {
     broker->stop_waits = broker->dirs_waiting > 0;
     if (broker->stop_waits) {
@@ -115,15 +115,15 @@ static void on_quorum_closed(void *ctx)
     controller_client_close(&broker->controller_client);
     quorum_client_free(broker->peers);
     broker->peers = NULL;
-    node_schedule_step(ctx, node_close_dirs);
+    server_schedule_step(ctx, stop_close_dirs);
 }
 
 static void close_quorum(struct broker *broker)
 {
     if (broker->quorum == NULL) {
-        if (!node_preflight_cancel(broker, node_close_dirs) &&
-            !node_format_wait(broker, node_close_dirs)) {
-            node_close_dirs(broker);
+        if (!startup_check_cancel(broker, stop_close_dirs) &&
+            !format_wait(broker, stop_close_dirs)) {
+            stop_close_dirs(broker);
         }
         return;
     }
@@ -134,10 +134,10 @@ static void on_replicas_closed(void *ctx)
 {
     struct broker *broker = ctx;
     broker_client_close(broker->rpc);
-    node_schedule_step(ctx, close_quorum);
+    server_schedule_step(ctx, close_quorum);
 }
 
-void node_cancel_tasks(struct broker *broker)
+void stop_cancel_tasks(struct broker *broker)
 {
     scrape_finish(broker);
     env_timer_cancel(broker->env, &broker->no_leader_warning);
@@ -145,29 +145,29 @@ void node_cancel_tasks(struct broker *broker)
     duplicate_leader_cancel(broker);
     liveness_probe_cancel_all(broker);
     failure_detector_stop(broker);
-    endpoint_verifier_stop(broker);
-    node_registration_stop(broker);
+    endpoint_reachability_stop(broker);
+    broker_lifecycle_stop(broker);
     controller_request_cancel(&broker->assignments.request, broker->env);
     controller_request_cancel(&broker->controller_registration.request, broker->env);
     controller_request_cancel(&broker->producer_ids.request, broker->env);
     topic_creator_stop(broker->topic_creator);
 }
 
-void node_stop_begin(struct broker *broker)
+void stop_begin(struct broker *broker)
 {
     ASSERT(broker->phase == BROKER_STOPPING);
     logger_line(env_logger(broker->env),
                 broker->exit_code != BROKER_EXIT_OK ? LOGGER_ERROR : LOGGER_INFO, "stopping%s%s",
                 broker->why[0] != '\0' ? ": " : "", broker->why);
     socket_server_close(&broker->sockets);
-    node_cancel_tasks(broker);
+    stop_cancel_tasks(broker);
     if (broker->replicas == NULL) {
         close_quorum(broker);
         return;
     }
     /* The replica manager notifies only the directories in log.dirs. */
     if (broker->all_dir_count > broker->dir_count) {
-        log_dir_begin_shutdown(node_metadata_dir(broker));
+        log_dir_begin_shutdown(server_metadata_dir(broker));
     }
     transactions_stop(broker->transactions);
     replicas_close(broker->replicas, on_replicas_closed, broker);

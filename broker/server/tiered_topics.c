@@ -98,16 +98,16 @@ bool tiered_topics_require_none(struct broker *broker, const struct image *image
     struct describe_configs_request tiered = tiered_topics_request(image, &arena);
     int32_t count = tiered.resources.count;
     if (count > 0) {
-        node_fail(broker, BROKER_EXIT_REFUSED,
-                  "%s has the tiered topic %s%s (" TIERED_CONFIG "=true). Barnabas has no tiered "
-                  "storage, and Kafka would delete the remote records of a log that Barnabas has "
-                  "opened. Run this node with Apache Kafka. To migrate, copy the remote records "
-                  "that you need, then set " TIERED_CONFIG "=false and "
-                  "remote.log.delete.on.disable=true on each topic that `barnabas cluster "
-                  "check-migration` "
-                  "lists, which deletes its remote records",
-                  source, tiered.resources.items[0].resource_name.data,
-                  count > 1 ? arena_printf(&arena, " and %d more", count - 1) : "");
+        server_fail(broker, BROKER_EXIT_REFUSED,
+                    "%s has the tiered topic %s%s (" TIERED_CONFIG "=true). Barnabas has no tiered "
+                    "storage, and Kafka would delete the remote records of a log that Barnabas has "
+                    "opened. Run this node with Apache Kafka. To migrate, copy the remote records "
+                    "that you need, then set " TIERED_CONFIG "=false and "
+                    "remote.log.delete.on.disable=true on each topic that `barnabas cluster "
+                    "check-migration` "
+                    "lists, which deletes its remote records",
+                    source, tiered.resources.items[0].resource_name.data,
+                    count > 1 ? arena_printf(&arena, " and %d more", count - 1) : "");
     }
     arena_free(&arena);
     return count == 0;

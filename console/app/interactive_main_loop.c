@@ -49,7 +49,7 @@ struct app {
     struct executor executor; /* Executes the current action. */
     struct record_session records;
     /* Monitors all configured clusters; NULL until the user first opens the cluster list. */
-    struct context_monitor *contexts;
+    struct multi_cluster_monitor *contexts;
     /* Saves poll results to disk for later playback; NULL if that is disabled. */
     struct recorder *recorder;
     struct playback playback;
@@ -114,11 +114,11 @@ static void update_context_monitor(struct app *app)
 {
     bool visible = ui_view(&app->ui)->id == VIEW_CONTEXTS;
     if (visible && app->contexts == NULL) {
-        app->contexts = context_monitor_new(&app->loop, on_read, app);
+        app->contexts = multi_cluster_monitor_new(&app->loop, on_read, app);
     }
     if (app->contexts != NULL) {
-        context_monitor_pause(app->contexts, !visible);
-        ui_show_contexts(&app->ui, context_monitor_rows(app->contexts));
+        multi_cluster_monitor_pause(app->contexts, !visible);
+        ui_show_contexts(&app->ui, multi_cluster_monitor_rows(app->contexts));
     }
 }
 
@@ -544,11 +544,11 @@ int app_run_with_driver(struct options *o, const struct app_driver *driver,
         driver->stop();
     }
     close_cluster(&app);
-    context_monitor_stop(app.contexts);
+    multi_cluster_monitor_stop(app.contexts);
     playback_free(&app.playback);
     uv_walk(&app.loop, close_handle, NULL);
     uv_run(&app.loop, UV_RUN_DEFAULT);
     uv_loop_close(&app.loop);
-    context_monitor_free(app.contexts);
+    multi_cluster_monitor_free(app.contexts);
     return app.status;
 }

@@ -31,7 +31,7 @@ struct monitored_cluster {
     char why[MESSAGE_BYTES]; /* The current connection error, or "". */
 };
 
-struct context_monitor {
+struct multi_cluster_monitor {
     uv_timer_t clock;
     void (*changed)(void *ctx);
     void *ctx;
@@ -88,7 +88,7 @@ static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
     poll_set_scope(w->poll, &scope);
 }
 
-static void refresh(struct context_monitor *c)
+static void refresh(struct multi_cluster_monitor *c)
 {
     for (int i = 0; i < c->count; i++) {
         const struct monitored_cluster *w = &c->clusters[i];
@@ -106,16 +106,16 @@ static void refresh(struct context_monitor *c)
 
 static void on_clock(uv_timer_t *timer)
 {
-    struct context_monitor *c = timer->data;
+    struct multi_cluster_monitor *c = timer->data;
     refresh(c);
     c->changed(c->ctx);
 }
 
-struct context_monitor *context_monitor_new(struct uv_loop_s *loop, void (*changed)(void *ctx),
-                                            void *ctx)
+struct multi_cluster_monitor *multi_cluster_monitor_new(struct uv_loop_s *loop,
+                                                        void (*changed)(void *ctx), void *ctx)
 {
     char names[CONTEXT_MONITOR_MAX][CONTEXT_NAME_BYTES];
-    struct context_monitor *c = mem_zalloc(sizeof *c);
+    struct multi_cluster_monitor *c = mem_zalloc(sizeof *c);
     c->changed = changed;
     c->ctx = ctx;
     c->count = context_names(names, CONTEXT_MONITOR_MAX);
@@ -132,7 +132,7 @@ struct context_monitor *context_monitor_new(struct uv_loop_s *loop, void (*chang
     return c;
 }
 
-void context_monitor_pause(struct context_monitor *c, bool paused)
+void multi_cluster_monitor_pause(struct multi_cluster_monitor *c, bool paused)
 {
     for (int i = 0; i < c->count; i++) {
         if (c->clusters[i].poll != NULL) {
@@ -146,12 +146,12 @@ void context_monitor_pause(struct context_monitor *c, bool paused)
     }
 }
 
-const struct view_contexts *context_monitor_rows(const struct context_monitor *c)
+const struct view_contexts *multi_cluster_monitor_rows(const struct multi_cluster_monitor *c)
 {
     return &c->shown;
 }
 
-bool context_monitor_all_reported(const struct context_monitor *c)
+bool multi_cluster_monitor_all_reported(const struct multi_cluster_monitor *c)
 {
     for (int i = 0; i < c->count; i++) {
         if (c->clusters[i].completed.taken_ms == 0 && c->clusters[i].why[0] == '\0') {
@@ -161,7 +161,7 @@ bool context_monitor_all_reported(const struct context_monitor *c)
     return true;
 }
 
-void context_monitor_stop(struct context_monitor *c)
+void multi_cluster_monitor_stop(struct multi_cluster_monitor *c)
 {
     for (int i = 0; c != NULL && i < c->count; i++) {
         if (c->clusters[i].poll != NULL) {
@@ -174,7 +174,7 @@ void context_monitor_stop(struct context_monitor *c)
     }
 }
 
-void context_monitor_free(struct context_monitor *c)
+void multi_cluster_monitor_free(struct multi_cluster_monitor *c)
 {
     for (int i = 0; c != NULL && i < c->count; i++) {
         connection_options_free(c->clusters[i].way);

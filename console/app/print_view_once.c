@@ -447,13 +447,13 @@ static int print_snapshot(const struct options *o, const struct model *m,
 struct context_poll {
     uv_loop_t loop;
     uv_timer_t timer;
-    struct context_monitor *contexts;
+    struct multi_cluster_monitor *contexts;
 };
 
 static void on_contexts(void *ctx)
 {
     struct context_poll *r = ctx;
-    if (context_monitor_all_reported(r->contexts)) {
+    if (multi_cluster_monitor_all_reported(r->contexts)) {
         uv_stop(&r->loop);
     }
 }
@@ -471,13 +471,13 @@ int print_contexts_run(const struct options *o)
     uv_timer_init(&r.loop, &r.timer);
     r.timer.data = &r;
     uv_timer_start(&r.timer, on_contexts_timeout, (uint64_t)o->timeout_ms, 0);
-    r.contexts = context_monitor_new(&r.loop, on_contexts, &r);
+    r.contexts = multi_cluster_monitor_new(&r.loop, on_contexts, &r);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     if (o->format == FORMAT_JSON) {
-        json_print_contexts(context_monitor_rows(r.contexts), stdout);
+        json_print_contexts(multi_cluster_monitor_rows(r.contexts), stdout);
     } else {
         struct view *v = view_new(&(struct view_target){.id = VIEW_CONTEXTS});
-        v->contexts = context_monitor_rows(r.contexts);
+        v->contexts = multi_cluster_monitor_rows(r.contexts);
         view_reload(v);
         if (o->format == FORMAT_CSV) {
             table_print_csv(&v->table, stdout);
@@ -486,11 +486,11 @@ int print_contexts_run(const struct options *o)
         }
         view_free(v);
     }
-    context_monitor_stop(r.contexts);
+    multi_cluster_monitor_stop(r.contexts);
     uv_close((uv_handle_t *)&r.timer, NULL);
     uv_run(&r.loop, UV_RUN_DEFAULT);
     uv_loop_close(&r.loop);
-    context_monitor_free(r.contexts);
+    multi_cluster_monitor_free(r.contexts);
     return fflush(stdout) == 0 ? 0 : 1;
 }
 

@@ -35,12 +35,12 @@ static struct mark *find(const struct marks *m, const char *name, int64_t number
     return found;
 }
 
-size_t marks_count(const struct marks *m)
+size_t row_selection_count(const struct marks *m)
 {
     return HASH_COUNT(m->set);
 }
 
-bool marks_has(const struct marks *m, const char *name, int64_t number)
+bool row_selection_has(const struct marks *m, const char *name, int64_t number)
 {
     return find(m, name, number) != NULL;
 }
@@ -51,7 +51,7 @@ static void drop(struct marks *m, struct mark *mark)
     mem_free(mark);
 }
 
-void marks_set(struct marks *m, const char *name, int64_t number, bool marked)
+void row_selection_set(struct marks *m, const char *name, int64_t number, bool marked)
 {
     struct mark *mark = find(m, name, number);
     if (mark != NULL && !marked) {
@@ -75,17 +75,17 @@ static void drop_unseen(struct marks *m, unsigned round)
     }
 }
 
-void marks_clear(struct marks *m)
+void row_selection_clear(struct marks *m)
 {
     drop_unseen(m, ++m->round);
 }
 
-void marks_begin(struct marks *m)
+void row_selection_begin(struct marks *m)
 {
     m->round++;
 }
 
-void marks_keep(struct marks *m, const char *name, int64_t number)
+void row_selection_keep(struct marks *m, const char *name, int64_t number)
 {
     struct mark *mark = find(m, name, number);
     if (mark != NULL) {
@@ -93,7 +93,7 @@ void marks_keep(struct marks *m, const char *name, int64_t number)
     }
 }
 
-void marks_end(struct marks *m)
+void row_selection_end(struct marks *m)
 {
     drop_unseen(m, m->round);
 }

@@ -14,14 +14,14 @@ struct marks {
     unsigned round;
 };
 
-size_t marks_count(const struct marks *m);
-bool marks_has(const struct marks *m, const char *name, int64_t number);
-void marks_set(struct marks *m, const char *name, int64_t number, bool marked);
-void marks_clear(struct marks *m);
-/* To drop the marks of rows that no longer exist, call marks_begin, then marks_keep for every
- * current row, then marks_end. */
-void marks_begin(struct marks *m);
-void marks_keep(struct marks *m, const char *name, int64_t number);
-void marks_end(struct marks *m);
+size_t row_selection_count(const struct marks *m);
+bool row_selection_has(const struct marks *m, const char *name, int64_t number);
+void row_selection_set(struct marks *m, const char *name, int64_t number, bool marked);
+void row_selection_clear(struct marks *m);
+/* To drop the marks of rows that no longer exist, call row_selection_begin, then row_selection_keep
+ * for every current row, then row_selection_end. */
+void row_selection_begin(struct marks *m);
+void row_selection_keep(struct marks *m, const char *name, int64_t number);
+void row_selection_end(struct marks *m);
 
 #endif

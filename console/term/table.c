@@ -31,7 +31,7 @@ static void clear_search(struct table *t)
 void table_free(struct table *t)
 {
     clear_search(t);
-    marks_clear(&t->marks);
+    row_selection_clear(&t->marks);
     mem_free(t->rows);
     mem_free(t->shown);
     mem_free(t->selected_name);
@@ -221,14 +221,14 @@ void table_add(struct table *t, struct row row)
 
 static void prune_marks(struct table *t)
 {
-    if (marks_count(&t->marks) == 0) {
+    if (row_selection_count(&t->marks) == 0) {
         return;
     }
-    marks_begin(&t->marks);
+    row_selection_begin(&t->marks);
     for (size_t i = 0; i < t->row_count; i++) {
-        marks_keep(&t->marks, t->rows[i].id.name, t->rows[i].id.number);
+        row_selection_keep(&t->marks, t->rows[i].id.name, t->rows[i].id.number);
     }
-    marks_end(&t->marks);
+    row_selection_end(&t->marks);
 }
 
 void table_end(struct table *t)
@@ -376,7 +376,7 @@ void table_scroll(struct table *t, int direction)
 static bool is_marked(const struct table *t, size_t index)
 {
     const struct row_id *id = &t->rows[t->shown[index]].id;
-    return marks_has(&t->marks, id->name, id->number);
+    return row_selection_has(&t->marks, id->name, id->number);
 }
 
 /* Selects a range of rows, like Shift+click: marks every row from the nearest marked row above the
@@ -397,7 +397,7 @@ static void mark_range(struct table *t)
     }
     for (size_t i = from; i <= to; i++) {
         const struct row_id *id = &t->rows[t->shown[i]].id;
-        marks_set(&t->marks, id->name, id->number, true);
+        row_selection_set(&t->marks, id->name, id->number, true);
     }
 }
 
@@ -418,8 +418,8 @@ bool table_mark(struct table *t, enum input input)
     switch ((int)input) {
     case INPUT_MARK:
         if (row != NULL) {
-            bool marked = marks_has(&t->marks, row->id.name, row->id.number);
-            marks_set(&t->marks, row->id.name, row->id.number, !marked);
+            bool marked = row_selection_has(&t->marks, row->id.name, row->id.number);
+            row_selection_set(&t->marks, row->id.name, row->id.number, !marked);
             table_move(t, INPUT_DOWN, 1);
         }
         return true;
@@ -429,7 +429,7 @@ bool table_mark(struct table *t, enum input input)
         }
         return true;
     case INPUT_UNMARK:
-        marks_clear(&t->marks);
+        row_selection_clear(&t->marks);
         return true;
     case INPUT_NEXT_MATCH:
         go_to_match(t, 1);

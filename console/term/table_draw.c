@@ -24,7 +24,7 @@ struct frame {
  * is marked. */
 static int gutter(const struct table *t)
 {
-    return marks_count(&t->marks) > 0 ? LAYOUT_GAP_CELLS : 0;
+    return row_selection_count(&t->marks) > 0 ? LAYOUT_GAP_CELLS : 0;
 }
 
 /* Collects the visible names and a sample of all others, including those that the filter hides, so
@@ -149,7 +149,7 @@ static void draw_row(const struct frame *f, int y, size_t index)
     if ((f->parts & TABLE_TARGETS) != 0) {
         screen_add_target(f->screen, line, TARGET_ROW, index);
     }
-    if (marks_has(&t->marks, row->id.name, row->id.number)) {
+    if (row_selection_has(&t->marks, row->id.name, row->id.number)) {
         screen_put(f->screen, y, line.column, selected ? STYLE_SELECTED : STYLE_EMPHASIS,
                    glyph(GLYPH_MARK));
     }

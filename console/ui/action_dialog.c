@@ -60,12 +60,12 @@ static void open_action(struct ui *ui, struct action_spec *spec)
 
 static size_t marked_count(const struct ui *ui)
 {
-    return marks_count(&ui_view(ui)->table.marks);
+    return row_selection_count(&ui_view(ui)->table.marks);
 }
 
 static bool is_marked(const struct ui *ui, const struct row *row)
 {
-    return marks_has(&ui_view(ui)->table.marks, row->id.name, row->id.number);
+    return row_selection_has(&ui_view(ui)->table.marks, row->id.name, row->id.number);
 }
 
 /* Returns the table row that a command applies to. This is the row that the user marked, or else

@@ -150,9 +150,9 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
                  "%s of %s rows", text_count((int64_t)t->shown_count, text),
                  text_count((int64_t)t->row_count, total));
     }
-    if (marks_count(&t->marks) > 0) {
+    if (row_selection_count(&t->marks) > 0) {
         text_add(add_item(list, STYLE_EMPHASIS, ESSENTIAL), "%s marked",
-                 TEXT_COUNT(marks_count(&t->marks)));
+                 TEXT_COUNT(row_selection_count(&t->marks)));
     }
     /* A screen keeps its filter, so the user must be able to see at once that rows are hidden. */
     if (t->filter[0] != '\0') {

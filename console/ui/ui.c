@@ -248,9 +248,9 @@ static void copy_names(struct ui *ui)
     const struct table *t = &v->table;
     const struct row *selected = table_selected(t);
     struct bytes names = {0};
-    size_t count = marks_count(&t->marks);
+    size_t count = row_selection_count(&t->marks);
     for (size_t i = 0; count > 0 && i < t->row_count; i++) {
-        if (marks_has(&t->marks, t->rows[i].id.name, t->rows[i].id.number)) {
+        if (row_selection_has(&t->marks, t->rows[i].id.name, t->rows[i].id.number)) {
             add_name(&names, v, &t->rows[i]);
         }
     }

@@ -125,8 +125,9 @@ void view_stack_open_what_if(struct ui *ui)
     }
     for (size_t i = 0; i < t->row_count; i++) {
         const struct row *row = &t->rows[i];
-        if (marks_count(&t->marks) == 0 ? row == selected
-                                        : marks_has(&t->marks, row->id.name, row->id.number)) {
+        if (row_selection_count(&t->marks) == 0
+                ? row == selected
+                : row_selection_has(&t->marks, row->id.name, row->id.number)) {
             bytes_printf(&ids, "%s%lld", ids.size == 0 ? "" : ",", (long long)row->id.number);
         }
     }

@@ -274,7 +274,7 @@ static void test_administrative_changes(void **state)
                   &(struct update_features_request){.feature_updates = {&dynamic_voters, 1}},
                   &arena);
     brokers_run(t, 5000);
-    voter_directory_id = *log_dir_id(node_metadata_dir(brokers_get(t, 3)->broker));
+    voter_directory_id = *log_dir_id(server_metadata_dir(brokers_get(t, 3)->broker));
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         for (int32_t id = 1; id <= THREE_BROKERS; id++) {
             capture(brokers_get(t, id));

@@ -277,7 +277,7 @@ static void test_a_batch_becomes_visible_at_once(void **state)
                   generate(f, WIRE_CREATE_TOPICS, "topics", VARY_EXISTING, TOPICS));
     size_t replicas = before;
     while (replicas < before + TOPICS) {
-        assert_int_equal(node_published_offset(broker), offset);
+        assert_int_equal(metadata_publisher_offset(broker), offset);
         assert_int_equal(c->received, 0);
         assert_true(sim_step(f->broker->node->sim));
         size_t partitions = image_partition_count(broker->image);

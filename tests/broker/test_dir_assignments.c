@@ -27,7 +27,7 @@ static void publish(struct fake_voters *t, enum record_key key, int16_t version,
                            &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
-    node_image_changed(t->broker, &delta);
+    metadata_publisher_image_changed(t->broker, &delta);
     image_delta_clear(&delta);
     record_list_free(&list);
 }

@@ -476,7 +476,7 @@ static void verification_follows_a_port_mapping_that_closes_and_reopens(void **s
             one_broker_run(f->server, 2000);
             heartbeat(f, c, false);
         }
-        assert_int_equal(endpoint_verifier_lookup(f->server->broker, broker_2(f)) != NULL,
+        assert_int_equal(endpoint_reachability_lookup(f->server->broker, broker_2(f)) != NULL,
                          reopened);
     }
     raw_conn_free(c);

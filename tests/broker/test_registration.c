@@ -110,7 +110,7 @@ static void reach_registration(struct fake_voters *t)
     partition.directories.items = &dir;
     partition.directories.count = 1;
     apply(t, RECORD_PARTITION, 1, &partition);
-    node_registration_image_changed(t->broker);
+    broker_lifecycle_image_changed(t->broker);
 }
 
 static void on_stopped_again(void *ctx, struct broker *broker, enum broker_exit code,
@@ -387,7 +387,7 @@ static struct fake_voters *start_unfenced_broker(uint64_t seed)
     respond_to_heartbeat(t); /* The first heartbeat asks to stay fenced. */
     respond_to_heartbeat(t); /* The second heartbeat asks to be unfenced. */
     apply_own_registration(t, false);
-    node_registration_image_changed(t->broker);
+    broker_lifecycle_image_changed(t->broker);
     assert_int_equal(t->broker->registration.phase, REGISTRATION_LIVE);
     return t;
 }
@@ -405,7 +405,7 @@ static void test_tiered_topic_stops_a_node_that_has_not_caught_up(void **state)
                                    .value = wire_str("true")};
     apply(t, RECORD_CONFIG, 0, &record);
     apply_own_registration(t, true);
-    node_registration_image_changed(t->broker);
+    broker_lifecycle_image_changed(t->broker);
     assert_false(t->broker->publishing);
     fake_voters_run(t, 1000);
     assert_true(t->stopped);
@@ -454,7 +454,7 @@ static void apply_peer_registration(struct fake_voters *t, int64_t epoch, bool s
     record.log_dirs.items = &dir;
     record.log_dirs.count = 1;
     apply(t, RECORD_REGISTER_BROKER, 4, &record);
-    node_registration_image_changed(t->broker);
+    broker_lifecycle_image_changed(t->broker);
     fake_voters_run(t, SHORT_MS);
 }
 

@@ -235,7 +235,7 @@ static void ignore_committed(void *ctx, const struct quorum_committed *committed
 static int32_t commit_from_leader(struct three_brokers *t, struct wire_bytes record)
 {
     static struct quorum_events events;
-    events = *node_quorum_events();
+    events = *metadata_publisher_quorum_events();
     events.committed = ignore_committed;
     brokers_run(t, 2000);
     int32_t leader = brokers_active_controller(t);
@@ -320,7 +320,7 @@ static void commit_at_controller_only(void *ctx, const struct quorum_committed *
 static void enable_tiering_as_kafka(struct three_brokers *t)
 {
     static struct quorum_events events;
-    events = *node_quorum_events();
+    events = *metadata_publisher_quorum_events();
     events.committed = commit_at_controller_only;
     brokers_get(t, 1)->broker->quorum->events = &events;
     brokers_get(t, 2)->broker->quorum->events = &events;

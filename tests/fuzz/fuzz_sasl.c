@@ -23,7 +23,7 @@ static struct sasl_context context = {.oauth.jwks_url = "file:/keys"};
 static void add_user(struct image *image, const char *argument)
 {
     struct record_list records = {0};
-    if (node_format_add_scram(&env, argument, &records) == NULL) {
+    if (format_add_scram(&env, argument, &records) == NULL) {
         enum err error = image_apply_record(image, NULL, records.out.bytes.data,
                                             records.out.bytes.size, 0, 0, 0, NULL);
         ASSERT(error == ERR_NONE);

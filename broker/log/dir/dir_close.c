@@ -156,7 +156,7 @@ void log_dir_free(struct log_dir *dir)
     if (dir->cleaner.queue != NULL) {
         env_queue_close(dir->env, dir->cleaner.queue);
     }
-    file_pins_fini(dir);
+    sendfile_tracker_fini(dir);
     env_file_unref(dir->lock);
     mem_free(dir->path);
     mem_free(dir);

@@ -59,7 +59,7 @@ void file_cache_evict(struct segment *segment)
     file_cache_mark_busy(segment);
     ASSERT(dir->files.open_count > 0);
     dir->files.open_count--;
-    file_pins_on_evict(dir, segment);
+    sendfile_tracker_on_evict(dir, segment);
     segment->dir = NULL;
     env_file_unref(segment->file);
     segment->file = NULL;
@@ -174,7 +174,7 @@ bool file_cache_reserve(struct log *log)
         return true;
     }
     if (used_slots(dir) >= dir->files.limit) {
-        file_pins_sweep(dir);
+        sendfile_tracker_sweep(dir);
         if (dir->files.idle_count == 0) {
             return wait_for_slot(log);
         }
@@ -207,7 +207,7 @@ void log_dir_limit_open_files(struct log_dir *dir, int files)
 static void close_idle_files(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files.idle_timer);
-    file_pins_sweep(dir);
+    sendfile_tracker_sweep(dir);
     LIST_FOREACH(node, &dir->files.idle) {
         struct segment *segment = CONTAINER_OF(node, struct segment, lru);
         if (segment->idle) {
@@ -222,7 +222,7 @@ static void close_idle_files(struct env_timer *timer)
 static void retry_due(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files.retry_timer);
-    file_pins_sweep(dir);
+    sendfile_tracker_sweep(dir);
     wake_waiting_logs(dir);
     if (!list_empty(&dir->files.waiting_logs)) {
         env_timer_after(dir->env, timer, RETRY_MS);

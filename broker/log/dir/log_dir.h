@@ -329,16 +329,16 @@ void file_cache_start(struct log_dir *dir);
 void file_cache_stop(struct log_dir *dir);
 
 /* Pins the segment's open file for a fetch response. Returns false if too many are pinned. */
-bool file_pins_add(struct log *log, struct segment *segment);
+bool sendfile_tracker_add(struct log *log, struct segment *segment);
 /* Returns true if one more segment file may be pinned (kept open) for a zero-copy fetch
  * response. */
-bool file_pins_available(struct log_dir *dir);
+bool sendfile_tracker_available(struct log_dir *dir);
 /* Unpins the segment files that no fetch response is sending any more. */
-void file_pins_sweep(struct log_dir *dir);
+void sendfile_tracker_sweep(struct log_dir *dir);
 /* Called before a segment file is evicted from the file cache. If a fetch response or a job still
  * uses the file, it keeps counting toward the open file limit. */
-void file_pins_on_evict(struct log_dir *dir, struct segment *segment);
-void file_pins_fini(struct log_dir *dir);
+void sendfile_tracker_on_evict(struct log_dir *dir, struct segment *segment);
+void sendfile_tracker_fini(struct log_dir *dir);
 
 /* Returns true if the partition directory exists. Otherwise schedules its creation, after which the
  * write queue resumes. */

@@ -26,7 +26,7 @@ static void unpin(struct segment *segment)
     file_cache_mark_if_idle(log, segment);
 }
 
-void file_pins_sweep(struct log_dir *dir)
+void sendfile_tracker_sweep(struct log_dir *dir)
 {
     LIST_FOREACH(node, &dir->files.pinned) {
         struct segment *segment = CONTAINER_OF(node, struct segment, pin_node);
@@ -43,7 +43,7 @@ void file_pins_sweep(struct log_dir *dir)
     dir->files.pins_swept_ms = env_now_ms(dir->env);
 }
 
-bool file_pins_available(struct log_dir *dir)
+bool sendfile_tracker_available(struct log_dir *dir)
 {
     if (pinned_total(dir) < dir->files.limit / 2) {
         return true;
@@ -52,18 +52,18 @@ bool file_pins_available(struct log_dir *dir)
         /* Limit the search for files that fetch responses have released to once per millisecond. */
         return false;
     }
-    file_pins_sweep(dir);
+    sendfile_tracker_sweep(dir);
     return pinned_total(dir) < dir->files.limit / 2;
 }
 
-bool file_pins_add(struct log *log, struct segment *segment)
+bool sendfile_tracker_add(struct log *log, struct segment *segment)
 {
     struct log_dir *dir = log->dir;
     ASSERT(segment->file != NULL && segment->dir == dir);
     if (!list_empty(&segment->pin_node)) {
         return true;
     }
-    if (!file_pins_available(dir)) {
+    if (!sendfile_tracker_available(dir)) {
         return false;
     }
     file_cache_mark_busy(segment);
@@ -73,7 +73,7 @@ bool file_pins_add(struct log *log, struct segment *segment)
     return true;
 }
 
-void file_pins_on_evict(struct log_dir *dir, struct segment *segment)
+void sendfile_tracker_on_evict(struct log_dir *dir, struct segment *segment)
 {
     ASSERT(segment->dir == dir);
     if (!list_empty(&segment->pin_node)) {
@@ -87,7 +87,7 @@ void file_pins_on_evict(struct log_dir *dir, struct segment *segment)
     }
 }
 
-void file_pins_fini(struct log_dir *dir)
+void sendfile_tracker_fini(struct log_dir *dir)
 {
     ASSERT(list_empty(&dir->files.pinned));
     for (size_t i = 0; i < dir->files.lingering_count; i++) {

@@ -74,7 +74,7 @@ static void add_broker(struct scrape *scrape)
     struct batch_cache_stats cache = batch_cache_stats(broker->batch_cache);
     samples_add(out, METRIC_CACHE_HITS, NULL, (int64_t)cache.hits);
     samples_add(out, METRIC_CACHE_MISSES, NULL, (int64_t)cache.misses);
-    if (node_serves(broker->phase)) {
+    if (server_is_serving(broker->phase)) {
         samples_add(out, METRIC_FETCH_SESSIONS, NULL,
                     fetch_sessions_count(broker->api.fetch_sessions));
         replicas_each_link(broker->replicas, add_link, out);

@@ -26,7 +26,7 @@ static void run_slice(struct env_post *post)
 {
     struct scrape *scrape = CONTAINER_OF(post, struct scrape, resume);
     struct broker *broker = scrape->broker;
-    bool has_coordinators = broker->publishing && node_serves(broker->phase);
+    bool has_coordinators = broker->publishing && server_is_serving(broker->phase);
     int64_t start_cpu_us = env_thread_cpu_us(broker->env);
     int64_t start_us = env_stopwatch_us(broker->env);
     int64_t limit = scrape->samples->work + SLICE_WORK;

@@ -68,7 +68,7 @@ static const char *check_replica(struct hung_disk_checker *c, struct partition_h
     const struct log *log = replica_log(replica);
     bool in_isr = ids_contain(state->isr, c->victim->id);
     bool is_on_hung_disk =
-        c->scenario != DATA_ONLY || replica_dir(replica) != node_metadata_dir(c->victim->broker);
+        c->scenario != DATA_ONLY || replica_dir(replica) != server_metadata_dir(c->victim->broker);
     history->was_removed = history->was_removed || !in_isr;
     if (state->leader < 0 || state->isr.count < c->run->config.min_insync) {
         return "fell below min.insync.replicas";

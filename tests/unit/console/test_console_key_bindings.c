@@ -47,16 +47,16 @@ static void test_marked_rows(void **state)
     keys("4g ");
     const struct table *t = &ui_view(&ui)->table;
     assert_int_equal(t->selected, 1);
-    assert_true(marks_has(&t->marks, "orders", 0));
+    assert_true(row_selection_has(&t->marks, "orders", 0));
     keys("jv"); /* Move down (j) and extend the marked range (v) to orders-1 and orders-2. */
-    assert_int_equal(marks_count(&t->marks), 3);
+    assert_int_equal(row_selection_count(&t->marks), 3);
     keys("c");
     assert_string_equal(ui.copy, "orders-0\norders-1\norders-2");
     keys(">>>S"); /* Sort by leader, descending. */
-    assert_true(marks_has(&t->marks, "orders", 0));
+    assert_true(row_selection_has(&t->marks, "orders", 0));
     keys("!"); /* Show only problem partitions (!). The rows that this hides must stay marked. */
     assert_true(t->shown_count < t->row_count);
-    assert_int_equal(marks_count(&t->marks), 3);
+    assert_int_equal(row_selection_count(&t->marks), 3);
     keys("!e");
     assert_string_equal(ui.action.plan.title, "Elect the preferred leaders of the marked rows");
     /* Only two of the three marked partitions need an election; orders-0 already has its preferred
@@ -67,9 +67,9 @@ static void test_marked_rows(void **state)
     fewer->topics[1].partition_count = 1;
     model_freeze(fewer);
     ui_show(&ui, fewer);
-    assert_int_equal(marks_count(&t->marks), 1);
+    assert_int_equal(row_selection_count(&t->marks), 1);
     keys("U");
-    assert_int_equal(marks_count(&t->marks), 0);
+    assert_int_equal(row_selection_count(&t->marks), 0);
     keys("gc");
     assert_non_null(strstr(ui.copy, "orders-0"));
     model_unref(fewer);
@@ -196,7 +196,7 @@ static void test_covered_screens_keep_no_snapshot(void **state)
     assert_string_equal(table_selected(t)->id.name, "orders");
     assert_int_equal(table_selected(t)->id.number, 2);
     /* Partition orders-1 must still be marked after the user returns to this screen. */
-    assert_true(marks_has(&t->marks, "orders", 1));
+    assert_true(row_selection_has(&t->marks, "orders", 1));
     model_unref(next);
 }
 
@@ -504,10 +504,10 @@ static void test_long_group_id_is_not_truncated(void **state)
     model_unref(renamed);
 
     struct marks marks = {0};
-    marks_set(&marks, id, 0, true);
-    assert_true(marks_has(&marks, id, 0));
-    assert_false(marks_has(&marks, id + 1, 0));
-    marks_clear(&marks);
+    row_selection_set(&marks, id, 0, true);
+    assert_true(row_selection_has(&marks, id, 0));
+    assert_false(row_selection_has(&marks, id + 1, 0));
+    row_selection_clear(&marks);
 }
 
 int main(void)
