@@ -50,7 +50,7 @@ static void test_response_and_disconnection(void **state)
     assert_true(sim_run_until(t->sim, is_decoding, forwarder->broker, 5000, 0));
     const struct request *request = pending_request(forwarder->broker);
     ASSERT(request != NULL);
-    node_conn_close(request->conn, LOGGER_INFO, "closed by the test");
+    conn_close(request->conn, LOGGER_INFO, "closed by the test", false);
     brokers_run(t, 1000);
     assert_int_equal(c->received, 0);
     raw_conn_free(c);
