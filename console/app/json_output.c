@@ -21,6 +21,7 @@
 #include "console/model/group_rebalance.h"
 #include "console/model/transactions.h"
 #include "console/model/dir_contents.h"
+#include "console/model/group_type.h"
 
 static json_t *number_of(int64_t value)
 {
@@ -326,9 +327,9 @@ static json_t *members_of(const struct model_group *g)
         set(o, "instance_id", json_text_encode(mb->instance_id));
         set(o, "client_id", json_text_encode(mb->client_id));
         set(o, "host", json_text_encode(mb->host));
-        set(o, "epoch", model_group_is_consumer(g) ? json_integer(mb->epoch) : json_null());
+        set(o, "epoch", group_type_of(g)->has_epochs ? json_integer(mb->epoch) : json_null());
         set(o, "awaited",
-            model_group_is_consumer(g) ? json_boolean(group_waits_for(g, mb)) : json_null());
+            group_type_of(g)->has_epochs ? json_boolean(group_waits_for(g, mb)) : json_null());
         set(o, "partitions", assigned);
         json_array_append_new(list, o);
     }
@@ -355,8 +356,8 @@ static json_t *offsets_of(const struct model_group *g)
         set(o, "committed", number_of(f->committed));
         set(o, "commit_ms", number_of(f->commit_ms));
         set(o, "end_offset", number_of(f->end_offset));
-        bool by_offsets =
-            model_known(f->lag) && !model_group_is_share(g) && f->end_offset > f->committed;
+        bool by_offsets = model_known(f->lag) && !group_type_of(g)->has_share_state &&
+                          f->end_offset > f->committed;
         set(o, "lag", number_of(by_offsets ? f->end_offset - f->committed : f->lag));
         set(o, "consumable_lag", number_of(f->lag));
         set(o, "lag_ms", number_of(f->lag_ms));
@@ -386,11 +387,11 @@ static json_t *groups(const struct model *m, const struct view_target *target)
         set(o, "state", json_text_encode(g->state));
         set(o, "type", json_text_encode(g->type));
         set(o, "protocol", json_text_encode(g->protocol));
-        set(o, "epoch", model_group_is_consumer(g) ? json_integer(g->epoch) : json_null());
+        set(o, "epoch", group_type_of(g)->has_epochs ? json_integer(g->epoch) : json_null());
         set(o, "assigned_epoch",
-            model_group_is_consumer(g) ? json_integer(g->assigned_epoch) : json_null());
+            group_type_of(g)->has_epochs ? json_integer(g->assigned_epoch) : json_null());
         set(o, "members_behind",
-            model_group_is_consumer(g) ? json_integer(g->members_behind) : json_null());
+            group_type_of(g)->has_epochs ? json_integer(g->members_behind) : json_null());
         set(o, "coordinator", broker_of(g->coordinator));
         set(o, "progress", progress_of(model_current_progress(m, g)));
         set(o, "commit_interval_ms",

@@ -10,6 +10,7 @@
 #include "common/wire/kafka_error.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"
+#include "console/model/group_type.h"
 
 enum { GROUPS_PER_REQUEST = 100 };
 /* In the units of poll_budget(), a group costs one fifth of a partition for each committed offset,
@@ -238,40 +239,52 @@ static uint8_t *select_groups(struct poll *p)
     return due;
 }
 
-static void send_names(struct poll *p, int32_t broker, struct names *all,
-                       void (*send)(struct poll *p, int32_t broker, const struct names *names))
+/* Each type of group has its own API for members. */
+static void (*const send_describe[GROUP_TYPE_COUNT])(struct poll *p, int32_t broker,
+                                                     const struct names *names) = {
+    [GROUP_CLASSIC] = send_members,
+    [GROUP_CONSUMER] = send_consumers,
+    [GROUP_SHARE] = send_share_groups};
+
+struct group_batch {
+    struct names of_type[GROUP_TYPE_COUNT];
+    struct names committing; /* The groups that have committed offsets. */
+    int count;
+};
+
+static void send_batch(struct poll *p, int32_t broker, struct group_batch *batch)
 {
-    if (all->count > 0) {
-        send(p, broker, all);
+    for (int type = 0; type < GROUP_TYPE_COUNT; type++) {
+        if (batch->of_type[type].count > 0) {
+            send_describe[type](p, broker, &batch->of_type[type]);
+        }
     }
-    all->count = 0;
+    if (batch->committing.count > 0) {
+        send_committed(p, broker, &batch->committing);
+    }
+    memset(batch, 0, sizeof *batch);
 }
 
-/* Requests members and committed offsets from one coordinator. Classic, KIP-848 and share groups
- * each have their own API. */
+/* Requests members and offsets from one coordinator. */
 static void request_from_coordinator(struct poll *p, int32_t broker, const uint8_t *selected)
 {
-    struct names all = {.count = 0};
-    struct names classic = {.count = 0};
-    struct names consumers = {.count = 0};
-    struct names shares = {.count = 0};
+    struct group_batch batch = {.count = 0};
     for (int i = 0; i < p->draft->group_count; i++) {
         const struct model_group *g = &p->draft->groups[i];
-        bool due = g->coordinator == broker && selected[i];
-        if (due && model_group_is_share(g)) {
-            shares.items[shares.count++] = g->group;
-        } else if (due) {
-            struct names *batch = model_group_is_consumer(g) ? &consumers : &classic;
-            batch->items[batch->count++] = g->group;
-            all.items[all.count++] = g->group;
+        if (g->coordinator != broker || !selected[i]) {
+            continue;
         }
-        if (all.count + shares.count == GROUPS_PER_REQUEST || i + 1 == p->draft->group_count) {
-            send_names(p, broker, &classic, send_members);
-            send_names(p, broker, &consumers, send_consumers);
-            send_names(p, broker, &all, send_committed);
-            send_names(p, broker, &shares, send_share_groups);
+        const struct group_type *type = group_type_of(g);
+        struct names *same = &batch.of_type[type->id];
+        same->items[same->count++] = g->group;
+        if (!type->has_share_state) {
+            batch.committing.items[batch.committing.count++] = g->group;
+        }
+        if (++batch.count == GROUPS_PER_REQUEST) {
+            send_batch(p, broker, &batch);
         }
     }
+    send_batch(p, broker, &batch);
 }
 
 static void request_groups(struct poll *p)

@@ -7,6 +7,7 @@
 #include "console/model/model.h"
 #include "console/model/freshness.h"
 #include "console/model/group_progress.h"
+#include "console/model/group_type.h"
 #include "console/model/outage.h"
 
 static int64_t lag_behind(int64_t end, int64_t own)
@@ -66,7 +67,7 @@ static void derive_group(const struct model *m, struct model_group *g)
         }
         if (o->committed == MODEL_NONE) {
             o->lag = MODEL_NONE;
-        } else if (!model_group_is_share(g)) {
+        } else if (!group_type_of(g)->has_share_state) {
             o->lag = lag_behind(o->end_offset, model_position(o));
         }
     }
@@ -293,7 +294,7 @@ bool model_group_is_current(const struct model_group *g)
 {
     return g->reporter == g->coordinator && g->reporter != MODEL_NO_BROKER && !g->members_changed &&
            g->members_state == MODEL_READ && g->offsets_state == MODEL_READ && g->error == NULL &&
-           !model_group_is_share(g);
+           !group_type_of(g)->has_share_state;
 }
 
 struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r)
@@ -342,16 +343,6 @@ int64_t model_worst_lag_of_topic(const struct model_topic *t)
         worst = worse_lag(worst, model_worst_lag(&t->partitions[i]));
     }
     return worst;
-}
-
-bool model_group_is_consumer(const struct model_group *g)
-{
-    return g->type != NULL && strcmp(g->type, "consumer") == 0;
-}
-
-bool model_group_is_share(const struct model_group *g)
-{
-    return g->type != NULL && strcmp(g->type, "share") == 0;
 }
 
 bool model_group_is_rebalancing(const struct model_group *g)

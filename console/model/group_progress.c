@@ -2,6 +2,7 @@
  * committed offset advances in steps. Lag and rate are therefore compared only at commits, and the
  * time without a commit is compared with the group's own commit interval. */
 #include "console/model/group_progress.h"
+#include "console/model/group_type.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -230,7 +231,7 @@ static enum model_progress evaluate(const struct model_group *g, const struct mo
     if (model_known(o->end_offset) && o->committed > o->end_offset) {
         return o->ends_read_ms >= g->offsets_read_ms ? MODEL_BEYOND_END : MODEL_PROGRESS_UNKNOWN;
     }
-    if (model_below_log_start(o) && !model_group_is_share(g)) {
+    if (model_below_log_start(o) && !group_type_of(g)->has_share_state) {
         return MODEL_BELOW_START;
     }
     return o->lag == 0          ? MODEL_KEEPS_UP

@@ -700,10 +700,6 @@ int64_t model_worst_lag_of_topic(const struct model_topic *t);
 /* Returns the group's total lag over all partitions. It returns 0 only if every partition is known
  * to have no lag. The result may be unavailable; check it with model_known(). */
 int64_t model_group_lag(const struct model_group *g);
-/* Returns true if the group uses the KIP-848 consumer protocol. */
-bool model_group_is_consumer(const struct model_group *g);
-/* Returns true for a share group (KIP-932), whose `committed` offsets are its start offsets. */
-bool model_group_is_share(const struct model_group *g);
 /* Returns true if a classic group is in PreparingRebalance or CompletingRebalance. */
 bool model_group_is_rebalancing(const struct model_group *g);
 

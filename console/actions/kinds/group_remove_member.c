@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "console/actions/engine/action_ops.h"
+#include "console/model/group_type.h"
 
 /* The spec's data is a member id, an instance id, or "all". */
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
@@ -60,7 +61,7 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
                  removes_all ? "Nothing to do: the group has no members."
                              : "Cannot remove the member: none has this member id or instance id; "
                                "see `group describe`.");
-    } else if (model_group_is_share(g)) {
+    } else if (!group_type_of(g)->accepts_leave_group) {
         text_add(plan->notice,
                  "Cannot remove members: Kafka has no such request for share groups.");
     } else {

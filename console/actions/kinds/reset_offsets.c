@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/offsets_csv.h"
+#include "console/model/group_type.h"
 #include "console/model/time_format.h"
 
 enum {
@@ -395,7 +396,7 @@ static void validate(const struct planner *pl)
     const struct model_group *g = pl->group;
     char *notice = plan->notice;
     char safe[TEXT_MAX];
-    if (model_group_is_share(g)) {
+    if (group_type_of(g)->has_share_state) {
         text_add(notice, "Cannot reset: this is a share group. Use kafka-share-groups.sh.");
     } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
         plan->pending = true;

@@ -10,6 +10,7 @@
 #include "common/wire/reflection.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/statistics.h"
+#include "console/model/group_type.h"
 
 #define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
@@ -732,7 +733,7 @@ void apply_group_statistics(struct model *draft, int32_t broker,
         g->reporter = g->coordinator = broker;
         g->state = text_or_null(&draft->arena, from->state);
         g->type = text_or_null(&draft->arena, from->group_type);
-        if (from->error_code == KAFKA_NONE && !model_group_is_share(g) &&
+        if (from->error_code == KAFKA_NONE && !group_type_of(g)->has_share_state &&
             (from->has_all_offsets || !update_commits(draft, g, from, r, now_ms))) {
             replace_commits(draft, g, from, r, now_ms);
         }

@@ -4,6 +4,7 @@
 #include "common/wire/statistics.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/damage.h"
+#include "console/model/group_type.h"
 
 struct page {
     struct model *draft;
@@ -158,7 +159,8 @@ void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, i
     }
     for (int i = 0; i < draft->group_count; i++) {
         struct model_group *g = &draft->groups[i];
-        if (g->reporter == broker && g->offsets_state == MODEL_READ && !model_group_is_share(g)) {
+        if (g->reporter == broker && g->offsets_state == MODEL_READ &&
+            !group_type_of(g)->has_share_state) {
             g->offsets_read_ms = now_ms;
             g->members_read_ms = model_group_is_current(g) ? now_ms : g->members_read_ms;
         }

@@ -7,6 +7,7 @@
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/group_rebalance.h"
+#include "console/model/group_type.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */
@@ -246,7 +247,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
              g->protocol == NULL      ? glyph(GLYPH_MISSING)
              : g->protocol[0] == '\0' ? glyph(GLYPH_NONE)
                                       : g->protocol);
-    if (model_group_is_consumer(g) && g->members_state == MODEL_READ) {
+    if (group_type_of(g)->has_epochs && g->members_state == MODEL_READ) {
         text_add(line->text, ", epoch %d", (int)g->epoch);
     }
     if (g->error != NULL) {
