@@ -21,15 +21,15 @@
 
 extern const struct action_ops action_abort_transaction, action_acl_allow, action_acl_delete,
     action_acl_deny, action_balance_bytes, action_balance_leaders, action_broker_config,
-    action_cluster_config, action_cordon, action_downgrade_feature, action_drain, action_elect,
-    action_empty_dir, action_evacuate, action_group_config, action_group_delete,
-    action_group_remove_member, action_log_levels, action_move_dir, action_quorum_voter,
-    action_quota_delete, action_quota_set, action_reassign, action_reset, action_restore,
-    action_resume, action_set_leader, action_skip_damage, action_spread, action_throttle,
-    action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
-    action_topic_replicas, action_topic_truncate, action_unclean, action_uncordon, action_undo,
-    action_unregister, action_upgrade_feature, action_user_create, action_user_delete,
-    action_user_set_password;
+    action_cluster_config, action_cordon, action_create_share_group, action_downgrade_feature,
+    action_drain, action_elect, action_empty_dir, action_evacuate, action_group_config,
+    action_group_delete, action_group_remove_member, action_log_levels, action_move_dir,
+    action_quorum_voter, action_quota_delete, action_quota_set, action_reassign, action_reset,
+    action_restore, action_resume, action_set_leader, action_skip_damage, action_spread,
+    action_throttle, action_topic_config, action_topic_create, action_topic_delete,
+    action_topic_grow, action_topic_replicas, action_topic_truncate, action_unclean,
+    action_uncordon, action_undo, action_unregister, action_upgrade_feature, action_user_create,
+    action_user_delete, action_user_set_password;
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
@@ -44,7 +44,7 @@ static const struct command_noun nouns[] = {
     {"broker", "settings, log directories, and moving leaders or replicas away"},
     {"topic", "create, change and delete topics; read and write records"},
     {"partition", "leaders, replicas and damaged data"},
-    {"group", "consumer groups, their lag and their offsets"},
+    {"group", "consumer, share and streams groups, their lag and offsets"},
     {"client", "producers and consumers, and their traffic"},
     {"transaction", "open and hanging transactions"},
     {"quorum", "the controllers that keep the cluster's metadata"},
@@ -217,18 +217,28 @@ static const struct command commands[] = {
      .prepare = once_prepare_group_list, .options = "details"},
     {"group describe", "GROUP", "show a group's members, offsets and lag", .view = &view_group,
      .example = "billing"},
+    {"group list-members", "GROUP", "list a group's members with their partitions or tasks",
+     .view = &view_group_members, .example = "billing"},
+    {"group list-tasks", "GROUP", "list the active and standby tasks of a streams group",
+     .view = &view_group_tasks, .example = "word-count"},
+    {"group describe-topology", "GROUP", "show the source and internal topics of a streams group",
+     .view = &view_group_topology, .example = "word-count"},
     {"group check", "GROUP",
      "test whether a group is keeping up; exits with 0 (yes), 1 (no) or 3 (unknown)",
      .run = health_check_run, .prepare = health_check_prepare_group, .is_check = true,
      .options = "wait", .example = "billing"},
     {"group reset", "GROUP TO [TOPIC[-PARTITION]]",
-     "reset a group's committed offsets. TO is earliest, latest, an offset, a shift (+N or -N), a "
+     "reset a group's committed offsets, or a share group's start offsets. TO is earliest, latest, "
+     "an offset, a shift (+N or -N), a "
      "time such as 14:30 or 2h (ago), current (latest where there is no commit), @FILE to read "
      "offsets from a CSV file, or none to delete the offsets. With a topic, the reset covers all "
      "its partitions, or those in TOPIC:0,1,2, and the group may be new",
      .action = &action_reset, .formats = "csv", .prepare = options_require_dry_run_for_csv,
      .example = "billing 2h orders"},
-    {"group delete", "GROUP", "delete an empty group and its committed offsets",
+    {"group create-share", "NAME TO TOPIC[-PARTITION]",
+     "create a share group that starts at TO, which is as in `group reset`",
+     .action = &action_create_share_group, .example = "workers earliest jobs"},
+    {"group delete", "GROUP", "delete an empty group and its offsets",
      .action = &action_group_delete, .confirm = "GROUP", .example = "billing --confirm billing"},
     {"group remove-member", "GROUP MEMBER|all",
      "remove a member without waiting for its session to expire; MEMBER is a member id or an "

@@ -330,6 +330,8 @@ static json_t *members_of(const struct model_group *g)
         set(o, "epoch", group_type_of(g)->has_epochs ? json_integer(mb->epoch) : json_null());
         set(o, "awaited",
             group_type_of(g)->has_epochs ? json_boolean(group_waits_for(g, mb)) : json_null());
+        set(o, "process_id", json_text_encode(mb->process_id));
+        set(o, "endpoint", json_text_encode(mb->endpoint));
         set(o, "partitions", assigned);
         json_array_append_new(list, o);
     }
@@ -364,7 +366,7 @@ static json_t *offsets_of(const struct model_group *g)
         set(o, "rate_milli", number_of(f->rate_milli));
         set(o, "progress", progress_of(f->progress));
         set(o, "below_log_start", json_boolean(model_below_log_start(f)));
-        set(o, "at_marker", json_boolean(model_at_marker(f)));
+        set(o, "at_marker", json_boolean(model_at_marker(g, f)));
         set(o, "at_open_transaction", json_boolean(model_at_open_transaction(f)));
         set(o, "transactional_id",
             json_text_encode(model_at_open_transaction(f) ? model_backlog_of(f)->transactional_id
@@ -400,6 +402,7 @@ static json_t *groups(const struct model *m, const struct view_target *target)
         set(o, "muted", json_boolean(g->muted));
         set(o, "members", members_of(g));
         set(o, "offsets", offsets_of(g));
+        json_add_group_details(o, m, g);
         json_array_append_new(list, o);
     }
     return list;
@@ -696,6 +699,9 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         [VIEW_DAMAGE] = damage,
         [VIEW_WHAT_IF] = what_if_json,
         [VIEW_GROUP] = groups,
+        [VIEW_GROUP_MEMBERS] = groups,
+        [VIEW_GROUP_TASKS] = groups,
+        [VIEW_GROUP_TOPOLOGY] = groups,
         [VIEW_TRANSACTIONS] = transactions,
         [VIEW_TRANSACTION] = transactions,
         [VIEW_USERS] = json_security_document,

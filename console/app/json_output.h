@@ -29,5 +29,8 @@ void json_print_action(const struct action *a, int status, const char *ending, F
 struct json_t *json_security_document(const struct model *m, const struct view_target *target);
 /* The same for the clients, one client, and the clients of one partition. */
 struct json_t *json_clients_document(const struct model *m, const struct view_target *target);
+/* Adds the fields of share and streams groups to the object of group `g`. */
+void json_add_group_details(struct json_t *object, const struct model *m,
+                            const struct model_group *g);
 
 #endif

@@ -18,6 +18,7 @@
 #include "console/app/json_output.h"
 #include "console/app/poll_priorities.h"
 #include "console/model/freshness.h"
+#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/ui/views/command_target.h"
 #include "console/ui/views/security.h"
@@ -178,6 +179,9 @@ static void on_timeout(uv_timer_t *timer)
 /* Returns true if more samples would give the group a status or, with `rates`, a consume rate. */
 static bool needs_samples(const struct model *m, const struct model_group *g, bool rates)
 {
+    if (g->progress == MODEL_NOT_READY) {
+        return false;
+    }
     for (int i = 0;
          !g->in_outage && !model_sample_is_stale(m, g->offsets_read_ms) && i < g->offset_count;
          i++) {
@@ -187,7 +191,7 @@ static bool needs_samples(const struct model *m, const struct model_group *g, bo
             return true;
         }
     }
-    return false;
+    return group_obstacle_is_undecided(g);
 }
 
 static int count_undecided_groups(const struct model *m)
@@ -429,6 +433,12 @@ static int print_snapshot(const struct options *o, const struct model *m,
         m->parts[MODEL_SETTINGS].state != MODEL_READ) {
         return 3;
     }
+    /* An empty table must not pass for "the group has none". */
+    const struct model_group *g =
+        view_is_of_group(target->id) ? model_find_group(m, target->group) : NULL;
+    if (g != NULL && target->id != VIEW_GROUP && g->members_state != MODEL_READ) {
+        return 3;
+    }
     char gap[TEXT_MAX] = "";
     if (target->id == VIEW_CLIENTS && o->format != FORMAT_TABLE && clients_describe_gap(m, gap)) {
         fprintf(stderr, "barnabas: the output is incomplete. %s\n", gap);
@@ -508,8 +518,8 @@ int print_view_run(const struct options *options)
         return 2;
     }
     struct view_target target = parsed.view;
-    struct poll_scope scope = {.everything = target.id != VIEW_GROUP, .parts = parts};
-    if (target.id == VIEW_GROUP && options->replay == NULL) {
+    struct poll_scope scope = {.everything = !view_is_of_group(target.id), .parts = parts};
+    if (view_is_of_group(target.id) && options->replay == NULL) {
         poll_scope_add_group(&scope, target.group);
     }
     if (target.id == VIEW_TOPICS || target.id == VIEW_PARTITIONS) {

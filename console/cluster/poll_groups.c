@@ -205,6 +205,23 @@ static void send_share_groups(struct poll *p, int32_t broker, const struct names
     poll_call_send(c, 0);
 }
 
+static void on_streams_members(struct call *c, const void *response)
+{
+    apply_streams_groups(c->poll->draft, response, clock_ms());
+    apply_part_status(c->poll->draft, MODEL_MEMBERS, "StreamsGroupDescribe", KAFKA_NONE,
+                      clock_ms());
+}
+
+static void send_streams_groups(struct poll *p, int32_t broker, const struct names *names)
+{
+    struct call *c =
+        poll_call_new(p, broker, WIRE_STREAMS_GROUP_DESCRIBE, MODEL_MEMBERS, on_streams_members);
+    struct streams_group_describe_request *r = c->request;
+    r->group_ids.items = copy_names(c, names);
+    r->group_ids.count = names->count;
+    poll_call_send(c, 0);
+}
+
 bool poll_group_has_priority(const struct poll *p, const struct model_group *g)
 {
     for (int i = 0; i < p->scope.group_count; i++) {
@@ -229,7 +246,9 @@ static uint8_t *select_groups(struct poll *p)
     for (size_t i = 0; i < count; i++) {
         const struct model_group *g = &p->draft->groups[i];
         bool needed = !model_group_is_current(g);
-        due[i] = needed && poll_group_has_priority(p, g);
+        /* The changelog offsets of tasks change while the members do not. */
+        bool shows_tasks = g->topology != NULL && p->scope.group_count == 1;
+        due[i] = (needed || shows_tasks) && poll_group_has_priority(p, g);
         costs[i] = needed && !poll_samples_only_named_groups(p)
                        ? MEMBERS_COST + (uint32_t)g->offset_count / OFFSETS_PER_PARTITION
                        : 0;
@@ -244,7 +263,8 @@ static void (*const send_describe[GROUP_TYPE_COUNT])(struct poll *p, int32_t bro
                                                      const struct names *names) = {
     [GROUP_CLASSIC] = send_members,
     [GROUP_CONSUMER] = send_consumers,
-    [GROUP_SHARE] = send_share_groups};
+    [GROUP_SHARE] = send_share_groups,
+    [GROUP_STREAMS] = send_streams_groups};
 
 struct group_batch {
     struct names of_type[GROUP_TYPE_COUNT];

@@ -194,9 +194,11 @@ int64_t model_position(const struct model_offset *o)
     return model_known(o->committed) && next > o->committed ? next : o->committed;
 }
 
-bool model_at_marker(const struct model_offset *o)
+bool model_at_marker(const struct model_group *g, const struct model_offset *o)
 {
-    return o->lag == 0 && o->committed < o->end_offset && !model_below_log_start(o);
+    /* A share group's start offset trails its acknowledgements, so it proves no marker. */
+    return o->lag == 0 && o->committed < o->end_offset && !model_below_log_start(o) &&
+           !group_type_of(g)->has_share_state;
 }
 
 bool model_at_open_transaction(const struct model_offset *o)

@@ -4,8 +4,10 @@
 #include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/fields.h"
+#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/model/security.h"
+#include "console/model/topology.h"
 #include "console/model/transactions.h"
 
 /* clang-format off */
@@ -270,7 +272,62 @@ static struct field_table member_fields = TABLE(
     {4, LIST(partitions, partition_count), .of = &assigned_fields},
     {5, AT(epoch), FIELD_NUMBER},
     {6, AT(reconciling), FIELD_FLAG},
+    {7, AT(process_id), FIELD_TEXT, HASHED("process")},
+    {8, AT(endpoint), FIELD_TEXT, HASHED("host")},
     {0, AT(instance_id), FIELD_TEXT},
+);
+#undef OWNER
+
+#define OWNER struct model_subscription
+static struct field_table subscription_fields = TABLE(
+    {1, AT(topic), FIELD_NAME, TOPIC},
+);
+#undef OWNER
+
+#define OWNER struct topology_topic
+static struct field_table topology_topic_fields = TABLE(
+    {1, AT(name), FIELD_NAME, TOPIC},
+    {2, AT(role), FIELD_BOUNDED, .max = TOPIC_CHANGELOG},
+    {3, AT(declared), FIELD_BOUNDED, .max = INT32_MAX},
+    {4, AT(required), FIELD_BOUNDED, .max = INT32_MAX},
+);
+#undef OWNER
+
+#define OWNER struct subtopology
+static struct field_table subtopology_fields = TABLE(
+    {1, AT(id), FIELD_NAME, HASHED("subtopology")},
+    {2, LIST(topics, topic_count), .of = &topology_topic_fields},
+);
+#undef OWNER
+
+#define OWNER struct model_task
+static struct field_table task_fields = TABLE(
+    {1, AT(subtopology), FIELD_BOUNDED, .max = INT32_MAX},
+    {2, AT(partition), FIELD_NUMBER},
+    {3, AT(role), FIELD_BOUNDED, .max = TASK_WARMUP},
+    {4, AT(member), FIELD_BOUNDED, .max = INT32_MAX},
+    {5, AT(changelog_offset), FIELD_NUMBER, MODEL_UNKNOWN},
+    {6, AT(changelog_end_offset), FIELD_NUMBER, MODEL_UNKNOWN},
+);
+#undef OWNER
+
+#define OWNER struct model_topology
+static struct field_table topology_fields = TABLE(
+    {1, AT(epoch), FIELD_NUMBER},
+    {2, AT(process_count), FIELD_BOUNDED, .max = INT32_MAX},
+    {3, LIST(subtopologies, subtopology_count), .of = &subtopology_fields},
+    {4, LIST(tasks, task_count), .of = &task_fields},
+);
+#undef OWNER
+
+#define OWNER struct group_obstacle
+static struct field_table obstacle_fields = TABLE(
+    {1, AT(kind), FIELD_BOUNDED, .max = OBSTACLE_KIND_COUNT - 1},
+    {2, AT(topic), FIELD_NAME, TOPIC},
+    {3, AT(topic_count), FIELD_BOUNDED, .max = INT32_MAX},
+    {4, AT(partitions), FIELD_BOUNDED, .max = INT32_MAX},
+    {5, AT(required), FIELD_BOUNDED, .max = INT32_MAX},
+    {0, AT(since_ms), FIELD_TIME},
 );
 #undef OWNER
 
@@ -327,11 +384,14 @@ struct field_table group_fields = TABLE(
     {17, AT(lag_ms), FIELD_NUMBER, MODEL_UNKNOWN},
     {18, AT(eta_ms), FIELD_NUMBER, MODEL_UNKNOWN},
     {19, AT(lag_trend), FIELD_BOUNDED, .max = MODEL_SHRINKING},
-    {20, AT(progress), FIELD_BOUNDED, .max = MODEL_BEYOND_END},
+    {20, AT(progress), FIELD_BOUNDED, .max = MODEL_NOT_READY},
     {21, AT(commit_interval_ms), FIELD_QUANTITY},
     {22, AT(waiting_ms), FIELD_QUANTITY},
     {23, AT(may_be_stalled), FIELD_FLAG},
     {24, AT(muted), FIELD_FLAG},
+    {25, LIST(subscriptions, subscription_count), .of = &subscription_fields},
+    {26, AT(topology), FIELD_OPTIONAL, .of = &topology_fields},
+    {27, AT(obstacle), FIELD_OPTIONAL, .of = &obstacle_fields},
     {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
     {0, AT(membership_version), FIELD_NUMBER},
     {0, AT(members_changed), FIELD_FLAG},

@@ -1,26 +1,29 @@
 /* Describes the status of a group in words. */
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
+#include "console/model/group_type.h"
 
 static const struct {
     const char *name;
     const char *predicate; /* Completes "group NAME ...". */
-    const char *remedy;
-} statuses[MODEL_BEYOND_END + 1] = {
+    const char *remedy;    /* NULL if it depends on the group. */
+} statuses[MODEL_NOT_READY + 1] = {
     [MODEL_KEEPS_UP] = {"ok", NULL, NULL},
     [MODEL_STOPPED] = {"no member", "has lag but no assigned member",
                        "start its consumers, or mute the group if it is retired"},
     [MODEL_FALLS_BEHIND] = {"falls behind", "is falling behind",
                             "add consumers or speed up their processing"},
     [MODEL_REWOUND] = {"rewound", "was rewound", "expect records to be processed again"},
-    [MODEL_STALLED] = {"stalled", "is stalled", "check why the consumer is not committing"},
+    [MODEL_STALLED] = {"stalled", "is stalled", NULL},
     [MODEL_BLOCKED] = {"blocked", "is blocked by open transaction",
                        "make the producer commit or abort, or wait for transaction.timeout.ms"},
     [MODEL_BELOW_START] = {"below log start", "lost unread records to deletion",
                            "reset its offsets, or auto.offset.reset applies"},
     [MODEL_BEYOND_END] = {"beyond end", "has committed beyond the log end",
                           "check for data loss, then reset its offsets"},
+    [MODEL_NOT_READY] = {"not ready", "is not ready", NULL},
 };
 
 const char *model_progress_name(enum model_progress progress)
@@ -78,6 +81,8 @@ const char *model_group_status(const struct model *m, const struct model_group *
     out[0] = '\0';
     if (g->in_outage && shown.progress <= MODEL_STALLED) {
         text_add(out, "blocked by outage");
+    } else if (shown.progress == MODEL_NOT_READY) {
+        text_add(out, "%s", group_obstacle_name(g->obstacle));
     } else if (model_offset_status(&shown, out) == NULL && g->waiting_ms >= GROUP_MIN_OBSERVED_MS &&
                !model_sample_is_stale(m, g->offsets_read_ms)) {
         text_add(out, "no commit for %s", text_age(g->waiting_ms, age));
@@ -131,6 +136,14 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
         text_add(out->remedy, "restore the partitions that it consumes or commits to");
         return true;
     }
+    if (g->progress == MODEL_NOT_READY) {
+        *out = (struct model_cause){
+            .reason = MODEL_REASON_GROUP_BEHIND, .severity = MODEL_HEALTH_OK, .group = g->group};
+        text_add(out->what, "group %s %s", g->group, statuses[g->progress].predicate);
+        group_obstacle_describe(g->obstacle, out->symptoms);
+        text_add(out->remedy, "%s", group_obstacle_remedy(g->obstacle));
+        return true;
+    }
     if (suspect != NULL) {
         describe_suspicion(g, suspect, out);
         return true;
@@ -163,7 +176,8 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     text_add(out->remedy, "%s",
              g->progress == MODEL_BLOCKED && model_backlog_of(o)->hanging
                  ? "it is hanging, so it must be aborted"
-                 : statuses[g->progress].remedy);
+             : g->progress == MODEL_STALLED ? group_type_of(g)->stall_remedy
+                                            : statuses[g->progress].remedy);
     return true;
 }
 

@@ -35,7 +35,8 @@ static bool can_fetch(const struct model *m, const struct model_group *g)
         const struct model_offset *o = &g->offsets[i];
         const struct model_partition *p =
             o->member < 0 ? NULL : model_find_partition(m, o->topic, o->partition);
-        if (p != NULL && !is_readable(m, p)) {
+        const struct model_partition *state = model_share_state_partition(m, g, p);
+        if ((p != NULL && !is_readable(m, p)) || (state != NULL && !is_writable(m, state))) {
             return false;
         }
     }

@@ -1,6 +1,7 @@
 /* Consumers commit periodically, so even a healthy group's lag rises between commits and its
  * committed offset advances in steps. Lag and rate are therefore compared only at commits, and the
  * time without a commit is compared with the group's own commit interval. */
+#include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/model/group_type.h"
 
@@ -350,6 +351,7 @@ void group_progress_update(struct model *draft, struct model_group *g,
         o->rate_milli = o->history != NULL && is_sampled(o) ? rate_milli_of(g, o) : o->rate_milli;
     }
     sum_offsets(g);
+    group_obstacle_update(draft, g);
     find_longest_wait(g);
 }
 

@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "console/model/group_type.h"
+
 enum { STATIC_MEMBER_LEFT_EPOCH = -2 };
 
 bool group_waits_for(const struct model_group *g, const struct model_member *member)
@@ -46,12 +48,17 @@ bool group_describe_rebalance(const struct model_group *g, char out[TEXT_MAX])
                      ? "members to rejoin; the classic protocol does not say which"
                      : "the group leader, which the classic protocol does not name");
     } else if (member != NULL) {
-        text_add(out, "rebalance waits for %s to %s (member %s, epoch %d of %d)", name,
-                 member->epoch == STATIC_MEMBER_LEFT_EPOCH ? "rejoin as a static member"
-                 : member->epoch == g->assigned_epoch      ? "take its new partitions"
-                                                           : "heartbeat or revoke partitions",
-                 member->member_id, (int)member->epoch, (int)g->assigned_epoch);
-    } else if (g->epoch != g->assigned_epoch) {
+        text_add(out, "rebalance waits for %s to ", name);
+        if (member->epoch == STATIC_MEMBER_LEFT_EPOCH) {
+            text_add(out, "rejoin as a static member");
+        } else {
+            text_add(out, "%s %s",
+                     member->epoch == g->assigned_epoch ? "take its new" : "heartbeat or revoke",
+                     group_type_of(g)->work_name);
+        }
+        text_add(out, " (member %s, epoch %d of %d)", member->member_id, (int)member->epoch,
+                 (int)g->assigned_epoch);
+    } else if (g->epoch != g->assigned_epoch && g->member_count > 0) {
         text_add(out, "rebalance waits for the coordinator to compute a new assignment");
     } else {
         return false;

@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
 #include "console/model/fields.h"
+#include "console/model/group_type.h"
 
 struct model *model_new(void)
 {
@@ -253,6 +254,22 @@ struct model_partition *model_coordinator_partition(const struct model *m, const
         return NULL;
     }
     return model_partition_of(t, utf8_java_hash_abs(key, strlen(key)) % t->partition_count);
+}
+
+struct model_partition *model_share_state_partition(const struct model *m,
+                                                    const struct model_group *g,
+                                                    const struct model_partition *p)
+{
+    char id[UUID_TEXT_BYTES];
+    struct arena scratch = {0};
+    if (p == NULL || !group_type_of(g)->has_share_state) {
+        return NULL;
+    }
+    const char *key = arena_printf(&scratch, "%s:%s:%d", g->group, uuid_format(&p->topic->id, id),
+                                   (int)p->partition);
+    struct model_partition *state = model_coordinator_partition(m, "__share_group_state", key);
+    arena_free(&scratch);
+    return state;
 }
 
 struct model_topic *model_find_topic(const struct model *m, const char *name)

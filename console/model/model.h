@@ -70,7 +70,8 @@ enum model_progress {
     MODEL_STALLED,
     MODEL_BLOCKED,     /* The group is waiting at the first offset of an open transaction. */
     MODEL_BELOW_START, /* Records were deleted before the group consumed them. */
-    MODEL_BEYOND_END   /* The committed offset is above the high watermark. */
+    MODEL_BEYOND_END,  /* The committed offset is above the high watermark. */
+    MODEL_NOT_READY    /* Only of a whole group: its members get no work (group_obstacle.h). */
 };
 
 /* The outcome of the latest attempt to fetch one category of cluster data, such as offsets or
@@ -310,6 +311,14 @@ struct model_member {
     int32_t epoch;           /* The member epoch (KIP-848), or 0. */
     bool reconciling;        /* The member has not reached its target assignment (KIP-848). */
     const char *instance_id; /* The group.instance.id of a static member, or NULL. Not recorded. */
+    /* In a streams group, the member's process, and its application.server as HOST:PORT. Each may
+     * be NULL. */
+    const char *process_id;
+    const char *endpoint;
+};
+
+struct model_subscription {
+    const char *topic;
 };
 
 /* What follows a group's committed offset in the log. Offsets are not records: consumers never
@@ -376,6 +385,10 @@ struct model_group {
     int member_count;
     struct model_offset *offsets; /* Sorted by topic and partition. */
     int offset_count;
+    struct model_subscription *subscriptions; /* The topics of a share group's members. */
+    int subscription_count;
+    struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */
+    struct group_obstacle *obstacle; /* See group_obstacle.h. NULL if there is none. */
     int64_t rate_milli;
     int64_t lag_ms; /* The largest time lag of any partition. */
     int64_t eta_ms; /* Estimated time to catch up, or MODEL_UNKNOWN. */
@@ -606,7 +619,7 @@ struct model_backlog *model_set_backlog(struct model *draft, struct model_offset
 int64_t model_position(const struct model_offset *o);
 /* Returns true if the group is caught up although its committed offset is below the high watermark,
  * because only transaction markers and aborted records follow. */
-bool model_at_marker(const struct model_offset *o);
+bool model_at_marker(const struct model_group *g, const struct model_offset *o);
 /* Returns true if an open transaction blocks read_committed consumers at the committed offset. */
 bool model_at_open_transaction(const struct model_offset *o);
 /* Returns a display name such as "ok" or "stalled", or NULL if the status is unknown. */
@@ -630,6 +643,11 @@ struct model_partition *model_find_partition(const struct model *m, const char *
  * id, or NULL if the topic is not listed. Source: Kafka's GroupCoordinatorService.partitionFor. */
 struct model_partition *model_coordinator_partition(const struct model *m, const char *topic,
                                                     const char *key);
+/* Returns the partition of __share_group_state that holds a share group's state of `p`. Returns
+ * NULL for other groups, if `p` is NULL, or if that topic is not listed. Source: KIP-932. */
+struct model_partition *model_share_state_partition(const struct model *m,
+                                                    const struct model_group *g,
+                                                    const struct model_partition *p);
 struct model_replica *model_find_replica(const struct model_partition *p, int32_t broker);
 /* Returns the configs of `topic`, or of `broker` if `topic` is NULL. Returns NULL if not read
  * yet. */

@@ -175,8 +175,10 @@ static void list_groups(struct outage_report *r, struct arena *arena)
             .name = g->group,
             .coordinator = effect_on(o, model_coordinator_partition(m, offsets_topic, g->group))};
         for (int j = 0; j < g->offset_count; j++) {
-            add_used_partition(&risk,
-                               effect_on(o, model_consumed_partition(m, &g->offsets[j], &topic)));
+            const struct model_partition *p = model_consumed_partition(m, &g->offsets[j], &topic);
+            enum outage_effect on_state = effect_on(o, model_share_state_partition(m, g, p));
+            add_used_partition(&risk, effect_on(o, p));
+            risk.coordinator = MAX(risk.coordinator, on_state);
         }
         r->groups[r->group_count] = risk;
         r->group_count += is_affected(&risk);

@@ -25,7 +25,7 @@ struct outage_partition_risk {
 /* An affected consumer group or transactional id. */
 struct outage_client_risk {
     const char *name;
-    enum outage_effect coordinator; /* The effect on the partition that holds its state. */
+    enum outage_effect coordinator; /* The worst effect on a partition that holds its state. */
     /* The affected partitions that the group reads, or that the open transaction has written. */
     int partition_count;
     enum outage_effect worst; /* The worst effect on those. */

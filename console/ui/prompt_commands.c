@@ -7,6 +7,7 @@
 #include "common/base/mem.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/ui_internal.h"
+#include "console/ui/views/group_detail.h"
 
 void prompt_commands_set_interval(struct ui *ui, const struct command_call *call)
 {
@@ -55,10 +56,7 @@ static void request_mute(struct ui *ui, const char *group, bool mutes)
 void command_toggle_mute(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
-    const struct row *row = v->id == VIEW_GROUPS ? table_selected(&v->table) : NULL;
-    const char *name = v->id == VIEW_GROUP ? v->scope.group : row == NULL ? NULL : row->id.name;
-    const struct model_group *g =
-        name == NULL || v->model == NULL ? NULL : model_find_group(v->model, name);
+    const struct model_group *g = group_detail_selected(v);
     if (g == NULL) {
         ui_set_message(ui, STYLE_NORMAL, "select a group in the groups view (5) to mute it");
     } else {

@@ -472,7 +472,8 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
             top += panel_draw_text(s, (struct area){top, 0, bottom - top, screen_columns(s)},
                                    line.style, line.text);
         } else {
-            struct area lines = {top, 0, bottom - top > 1 ? 2 : 1, screen_columns(s)};
+            int most = view_is_of_group(v->id) ? 3 : 2; /* A topic's name may fill a line. */
+            struct area lines = {top, 0, MIN(bottom - top, most), screen_columns(s)};
             top += line.text[0] == '\0' ? 1 : panel_draw_text(s, lines, line.style, line.text);
         }
         line.text[0] = '\0';

@@ -35,7 +35,7 @@ static int active_tab(const struct ui *ui)
         enum view_id id = ui->stack[depth]->id;
         id = security_is_view(id) ? VIEW_USERS : id;
         for (int i = 0; i < TAB_COUNT; i++) {
-            if (tabs[i].view == (id == VIEW_GROUP         ? VIEW_GROUPS
+            if (tabs[i].view == (view_is_of_group(id)     ? VIEW_GROUPS
                                  : id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
                                  : id == VIEW_WHAT_IF     ? VIEW_BROKERS
                                  : id == VIEW_DAMAGE      ? VIEW_LOG_DIRS

@@ -391,6 +391,9 @@ static void handle_key(struct ui *ui, enum input input)
     case INPUT_DESCRIBE:
         view_stack_describe(ui);
         break;
+    case INPUT_MEMBERS:
+        view_stack_step_group(ui);
+        break;
     case INPUT_WHAT_IF:
         view_stack_open_what_if(ui);
         break;

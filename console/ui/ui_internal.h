@@ -13,10 +13,12 @@ void view_stack_open(struct ui *ui, enum view_id id);
 void view_stack_open_target(struct ui *ui, const struct view_target *to);
 /* Opens the detail view for the selected table row. */
 void view_stack_open_selected(struct ui *ui);
-/* Opens the configs of the selected topic or broker. */
 /* Opens the what-if view for the marked brokers, or else for the selected one. */
 void view_stack_open_what_if(struct ui *ui);
+/* Opens the configs of the selected topic, group or broker. */
 void view_stack_describe(struct ui *ui);
+/* Opens the members of the selected group, or replaces a view of one group with the next. */
+void view_stack_step_group(struct ui *ui);
 /* Returns to the previous view, if there is one. */
 void view_stack_pop(struct ui *ui);
 /* Handles Esc by doing the first of these that applies: return from recorded history to live data,

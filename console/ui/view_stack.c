@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "common/base/buf.h"
+#include "console/model/group_type.h"
 #include "console/ui/action_dialog.h"
+#include "console/ui/views/group_detail.h"
 
 /* Frees a view that has left the stack, unless it is one of the cluster-wide screens. */
 static void close_view(struct ui *ui, struct view *v)
@@ -143,18 +145,42 @@ void view_stack_describe(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct row *row = table_selected(&v->table);
     struct view_target to = {.id = VIEW_CONFIGS, .broker = MODEL_NO_BROKER};
-    if (!v->ops->has_settings || row == NULL) {
+    const struct model_group *g = group_detail_selected(v);
+    if (g != NULL) {
+        to.group = g->group;
+    } else if (!v->ops->has_settings || row == NULL || v->scope.group != NULL) {
         ui_set_message(
             ui, STYLE_NORMAL,
-            "select a topic or broker to see its configs, or press 9 to compare all brokers");
+            "select a topic, group or broker to see its configs, or press 9 for all brokers");
         return;
-    }
-    if (row->id.name[0] == '\0') {
+    } else if (row->id.name[0] == '\0') {
         to.broker = (int32_t)row->id.number;
     } else {
         to.topic = row->id.name;
     }
     view_stack_push(ui, &to);
+}
+
+void view_stack_step_group(struct ui *ui)
+{
+    struct view *v = ui_view(ui);
+    const struct model_group *g = group_detail_selected(v);
+    if (g == NULL) {
+        ui_set_message(ui, STYLE_NORMAL,
+                       "select a group in the groups view (5) to see its members");
+        return;
+    }
+    enum view_id last = group_type_of(g)->has_topology ? VIEW_GROUP_TOPOLOGY : VIEW_GROUP_MEMBERS;
+    enum view_id next = v->id == VIEW_GROUPS ? VIEW_GROUP_MEMBERS
+                        : v->id >= last      ? VIEW_GROUP
+                                             : v->id + 1;
+    view_stack_push(
+        ui, &(struct view_target){.id = next, .group = g->group, .broker = MODEL_NO_BROKER});
+    if (view_is_of_group(v->id)) {
+        ui->depth--;
+        ui->stack[ui->depth - 1] = ui->stack[ui->depth];
+        close_view(ui, v);
+    }
 }
 
 void view_stack_back(struct ui *ui)

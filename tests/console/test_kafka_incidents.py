@@ -32,7 +32,8 @@ class Incidents(IncidentTest):
         self.cluster.kcat('-P', '-t', 'jobs', data=b'job\n' * 500)
         self.cluster.until('a lag of 500', lambda: state() == ('share', [], [500]))
         self.expect_on_screen('5', 'workers .* share .* 500')
-        self.assertIn('share group', self.barnabas('group', 'reset', 'workers', 'earliest', status=1).stdout)
+        self.change('group', 'reset', 'workers', 'latest')
+        self.assertEqual(state(), ('share', [], [0]))
 
     def quorum_lost(self):
         for node in 2, 3:

@@ -217,6 +217,8 @@ long_tests() {
     TIME_LIMIT=600 try migration "$CACHE/python/bin/python" -B $HERE/migration.py dynamic
     TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
     TIME_LIMIT=1800 try console-commands-vs-tools python3 -B $HERE/compare_commands_with_kafka_tools.py
+    try console-group-types python3 -B $HERE/console_group_types.py barnabas
+    try console-kafka-group-types python3 -B $HERE/console_group_types.py kafka
     try migration-check python3 -B $HERE/migration_check.py
     console_transaction_tests console-kafka "$JARS"
     TIME_LIMIT=600 try console-realistic env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_realistic_cluster.py

@@ -135,7 +135,7 @@ enum action_phase {
     ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
     ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
     ACTION_PHASE_ORDER,    /* Sends AlterPartitionReassignments again; see action_row.interim. */
-    ACTION_PHASE_OFFSETS,  /* Sends OffsetCommit or OffsetDelete. */
+    ACTION_PHASE_OFFSETS,  /* Sends a request such as OffsetCommit or OffsetDelete. */
     /* Sends a request such as CreateTopics, DeleteGroups or IncrementalAlterConfigs. */
     ACTION_PHASE_RESOURCE,
     ACTION_PHASE_COUNT
@@ -170,6 +170,7 @@ struct action_row {
      * for the election, and to_replicas afterwards. Otherwise it is empty. */
     struct action_brokers interim;
     bool cancel_first;    /* An ongoing reassignment must be cancelled first. */
+    bool rewrites;        /* `after` is sent even if it equals `before`. */
     bool copies_to_dir;   /* The replica is copied from log directory from_text to to_text. */
     int64_t size_bytes;   /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
     int64_t copied_bytes; /* The bytes that its new replicas have copied so far. */

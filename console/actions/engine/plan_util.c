@@ -485,7 +485,8 @@ bool action_row_needs(const struct action_plan *plan, const struct action_row *r
     if (phase == ACTION_PHASE_REPLICAS) {
         return !action_brokers_equal(row->replicas, action_row_assignment(row, phase));
     }
-    return phase == ACTION_PHASE_ORDER ? row->interim.count > 0 : row->before != row->after;
+    return phase == ACTION_PHASE_ORDER ? row->interim.count > 0
+                                       : row->before != row->after || row->rewrites;
 }
 
 bool action_row_changes(const struct action_plan *plan, const struct action_row *row)

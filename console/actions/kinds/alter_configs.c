@@ -115,6 +115,20 @@ static bool has_pattern(const struct action_spec *spec)
     return strpbrk(spec->topic, "*?[") != NULL;
 }
 
+/* Returns the dead-letter topic that the spec gives a group (KIP-1191), or NULL. */
+static const char *dead_letter_topic(const struct action_spec *spec)
+{
+    const struct config_list *list = &((const struct config_spec *)spec->data)->changes;
+    for (int i = 0; resource_of(spec) == CONFIG_RESOURCE_GROUP && i < list->count; i++) {
+        const struct config_change *c = &list->items[i];
+        if (strcmp(c->key, "errors.deadletterqueue.topic.name") == 0 && c->value != NULL &&
+            c->value[0] != '\0') {
+            return c->value;
+        }
+    }
+    return NULL;
+}
+
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     const struct config_spec *c = spec->data;
@@ -445,6 +459,20 @@ static const char *name_resource(struct planner *pl, int *count, struct err_text
     return name;
 }
 
+/* Brokers accept a dead-letter topic that they cannot use, and then drop the rejected records. */
+static void warn_dead_letter_topic(const struct planner *pl)
+{
+    const char *topic = dead_letter_topic(pl->spec);
+    if (topic != NULL) {
+        text_add(action_add_notice(pl->plan),
+                 "%sDead letters are dropped unless the topic has "
+                 "errors.deadletterqueue.group.enable=true and the brokers' name prefix (dlq. by "
+                 "default).",
+                 model_find_topic(pl->model, topic) == NULL ? "The topic does not exist yet. "
+                                                            : "");
+    }
+}
+
 static void add_warnings(const struct planner *pl, const char *name)
 {
     struct action_plan *plan = pl->plan;
@@ -467,6 +495,7 @@ static void add_warnings(const struct planner *pl, const char *name)
     if (resource_of(pl->spec) == CONFIG_RESOURCE_LOGGERS) {
         text_add(plan->notice, "The levels last until the broker restarts.");
     }
+    warn_dead_letter_topic(pl);
     if (has_pattern(pl->spec) && !pl->spec->undo) {
         action_warn_hidden_topics(plan, pl->model);
     }

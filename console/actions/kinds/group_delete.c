@@ -1,11 +1,24 @@
-/* Deletes a group that has no members, with its committed offsets (KIP-229). */
+/* Deletes a group that has no members, with its offsets (KIP-229). The plan's data is its type. */
 #include "console/actions/engine/action_ops.h"
+#include "console/model/group_type.h"
+#include "console/model/topology.h"
 
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
 {
     (void)count;
     return action_spec_set_group(spec, args[0], text);
+}
+
+static bool has_internal_topics(const struct model_topology *t)
+{
+    for (int i = 0; i < t->subtopology_count; i++) {
+        const struct subtopology *s = &t->subtopologies[i];
+        if (s->topic_count > 0 && s->topics[s->topic_count - 1].role != TOPIC_SOURCE) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,
@@ -20,8 +33,9 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
         action_set_missing_group_error(m, spec->group, text);
         return false;
     }
+    const struct group_type *type = plan->data = group_type_of(g);
     action_resource_begin(plan, 1);
-    snprintf(before, sizeof before, "%d committed offset%s", g->offset_count,
+    snprintf(before, sizeof before, "%d %s%s", g->offset_count, type->offset_name,
              action_plural(g->offset_count));
     action_resource_row(plan, g->group, before, NULL);
     text_add(plan->title, "Delete group %s", text_sanitize(spec->group, safe));
@@ -41,7 +55,11 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
                  "Cannot delete the group: it has active members. Stop its consumers first.");
     } else {
         plan->possible = true;
-        text_add(plan->notice, "The group's committed offsets will be deleted permanently.");
+        text_add(plan->notice, "The group's %ss will be deleted permanently.", type->offset_name);
+        if (has_internal_topics(topology_of(g))) {
+            text_add(action_add_notice(plan), "Its internal topics stay; list them first with "
+                                              "`group describe-topology`.");
+        }
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", spec->group);
     }
     return true;
@@ -49,7 +67,8 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
 
 static void kafka_command(const struct action *a, struct bytes *out)
 {
-    kafka_command_begin(out, a, "kafka-consumer-groups.sh");
+    const struct group_type *type = a->plan.data != NULL ? a->plan.data : group_types;
+    kafka_command_begin(out, a, type->tool);
     kafka_command_option(out, "--delete --group", a->spec.group);
 }
 
@@ -65,8 +84,9 @@ static void read_response(struct admin_request *r, const void *body)
 {
     const struct delete_groups_response *response = body;
     if (response->results.count == 1) {
-        admin_request_set_result(
-            r, action_map_coordinator_error(response->results.items[0].error_code), wire_str(""));
+        admin_request_set_result(r,
+                                 action_map_coordinator_error(response->results.items->error_code),
+                                 response->results.items->error_message);
     }
 }
 

@@ -62,8 +62,8 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
                              : "Cannot remove the member: none has this member id or instance id; "
                                "see `group describe`.");
     } else if (!group_type_of(g)->accepts_leave_group) {
-        text_add(plan->notice,
-                 "Cannot remove members: Kafka has no such request for share groups.");
+        text_add(plan->notice, "Cannot remove members: Kafka has no such request for %s groups.",
+                 group_type_of(g)->name);
     } else {
         plan->possible = true;
         text_add(plan->notice, "The group will rebalance. A consumer that is still running joins "

@@ -1,6 +1,10 @@
 /* Resets a consumer group's committed offsets (KIP-122). As in kafka-consumer-groups.sh, the group
  * must be inactive or new, and targets are clamped to the range of the log. A named topic is reset
- * in all its partitions; without a topic, only the existing commits are. */
+ * in all its partitions; without a topic, only the existing commits are, and in a streams group
+ * only those of its source topics.
+ *
+ * A share group's start offsets are reset in the same way. Its rows have the detail "share", so
+ * that an undo recreates a deleted group with the right type. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -9,15 +13,14 @@
 
 #include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/committed_offsets.h"
 #include "console/actions/kinds/offsets_csv.h"
+#include "console/actions/kinds/share_offsets.h"
 #include "console/model/group_type.h"
 #include "console/model/time_format.h"
+#include "console/model/topology.h"
 
-enum {
-    BY_NAME_MAX = 9, /* The last OffsetCommit version that identifies topics by name. */
-    NO_GENERATION = -1,
-    COORDINATOR_RETRY_MS = 100
-};
+enum { COORDINATOR_RETRY_MS = 100 };
 
 enum reset_target {
     TO_EARLIEST,
@@ -34,7 +37,17 @@ struct reset {
     enum reset_target target;
     int64_t value; /* The offset, the shift, or a Unix time in milliseconds. */
     struct offset_list list;
+    bool is_share; /* The group must be a share group, and is created as one. */
 };
+
+/* The data of a plan. */
+struct reset_plan {
+    const struct group_type *type;
+    bool creates_group;
+    bool deletes_topics; /* All offsets of the rows' topics are deleted. */
+};
+
+extern const struct action_ops action_reset;
 
 static bool parse_number(const char *word, int64_t *out)
 {
@@ -110,6 +123,14 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
     return is_file ? offsets_csv_read(args[1] + 1, &spec->arena, &reset->list, text) : ERR_NONE;
 }
 
+static enum err parse_share(struct action_spec *spec, const char *const args[], int count,
+                            struct err_text *text)
+{
+    struct reset *reset = action_spec_set_kind(spec, &action_reset);
+    reset->is_share = true;
+    return parse(spec, args, count, text);
+}
+
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
     if (spec->mark_count == 0) {
@@ -124,8 +145,10 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
 
 static enum err undo(struct action_spec *spec, struct err_text *text)
 {
+    struct reset *reset = spec->data;
     (void)text;
-    ((struct reset *)spec->data)->target = TO_LIST;
+    reset->target = TO_LIST;
+    reset->is_share = spec->entry->row_count > 0 && spec->entry->rows->detail != NULL;
     spec->topic[0] = '\0'; /* The journal's rows say what to restore. */
     return ERR_NONE;
 }
@@ -143,7 +166,7 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     scope->at_ms = reset->target == TO_TIME ? reset->value : 0;
 }
 
-static void target_text(const struct action_spec *spec, char out[TEXT_MAX])
+static void target_text(const struct action_spec *spec, const char *offset_name, char out[TEXT_MAX])
 {
     char when[TEXT_MAX];
     const struct reset *reset = spec->data;
@@ -153,14 +176,14 @@ static void target_text(const struct action_spec *spec, char out[TEXT_MAX])
         text_add(out, "the first offset at or after %s", time_format_local(reset->value, when));
         break;
     case TO_NOTHING:
-        text_add(out, "none (delete the committed offsets)");
+        text_add(out, "none (delete the %ss)", offset_name);
         break;
     case TO_LIST:
         text_add(out, "the offsets %s%s", spec->undo ? "from before action " : "in the file",
                  spec->undo ? spec->entry->id : "");
         break;
     case TO_CURRENT:
-        text_add(out, "the committed offset, or the latest offset where there is none");
+        text_add(out, "the %s, or the latest offset where there is none", offset_name);
         break;
     case TO_EARLIEST:
         text_add(out, "the earliest offset");
@@ -229,6 +252,7 @@ struct planner {
     const struct model *model;
     const struct model_group *group;
     const struct action_plan *previewed;
+    const struct group_type *type;
     char blocker[TEXT_MAX]; /* Why a partition prevents the reset, or empty. */
     bool waits;             /* The log offsets of a partition have not arrived. */
 };
@@ -293,13 +317,17 @@ static void add_row(struct planner *pl, const struct partition_offset *to)
         after = keep_previewed(pl, p, target_of(reset, p, committed, to->offset));
     }
     pl->waits = pl->waits || after == MODEL_UNKNOWN;
-    plan->change_count += after != committed;
+    /* Records above a start offset may be acknowledged, so the same offset is a change too. */
+    bool rewrites = pl->type->has_share_state && !deletes && reset->target != TO_CURRENT;
+    plan->change_count += after != committed || rewrites;
     plan->rows[plan->row_count++] = (struct action_row){
         .topic = arena_strdup(&plan->arena, to->topic),
         .topic_id = p == NULL ? (struct uuid){{0}} : p->topic->id,
         .partition = to->partition,
         .before = committed,
         .after = after,
+        .detail = pl->type->has_share_state ? pl->type->name : NULL,
+        .rewrites = rewrites,
         .data = p == NULL ? NULL : arena_dup(&plan->arena, &p->high_watermark, sizeof(int64_t))};
 }
 
@@ -371,10 +399,15 @@ static struct offset_list select_partitions(const struct planner *pl)
                 (struct partition_offset){t->name, t->partitions[i].partition, 0};
         }
     } else {
+        bool is_input = true;
         for (int i = 0; i < g->offset_count; i++) {
             list.items[list.count] =
                 (struct partition_offset){g->offsets[i].topic, g->offsets[i].partition, 0};
-            list.count += model_known(g->offsets[i].committed);
+            if (i == 0 || strcmp(g->offsets[i].topic, g->offsets[i - 1].topic) != 0) {
+                is_input =
+                    g->topology == NULL || topology_has_source(g->topology, g->offsets[i].topic);
+            }
+            list.count += is_input && model_known(g->offsets[i].committed);
         }
     }
     offset_list_sort(&list);
@@ -394,10 +427,12 @@ static void validate(const struct planner *pl)
 {
     struct action_plan *plan = pl->plan;
     const struct model_group *g = pl->group;
+    const struct reset *reset = pl->spec->data;
     char *notice = plan->notice;
     char safe[TEXT_MAX];
-    if (group_type_of(g)->has_share_state) {
-        text_add(notice, "Cannot reset: this is a share group. Use kafka-share-groups.sh.");
+    if ((reset->is_share || pl->spec->undo) && reset->is_share != pl->type->has_share_state) {
+        text_add(notice, "Cannot reset: this id %s a %s group.",
+                 pl->spec->undo ? "now belongs to" : "already belongs to", pl->type->name);
     } else if (g->members_state == MODEL_UNREAD || g->offsets_state == MODEL_UNREAD) {
         plan->pending = true;
         text_add(notice, "Waiting for the group's members and offsets.");
@@ -409,12 +444,12 @@ static void validate(const struct planner *pl)
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
                  g->member_count, action_plural(g->member_count));
+    } else if (plan->row_count == 0 && !pl->spec->undo && reset->target == TO_LIST) {
+        text_add(notice, "Cannot reset: the file does not list these partitions.");
     } else if (plan->row_count == 0 && !pl->spec->undo) {
-        text_add(
-            notice, "Cannot reset: %s.",
-            ((const struct reset *)pl->spec->data)->target == TO_LIST
-                ? "the file does not list these partitions"
-                : "no partition is selected, and the group has no committed offsets. Name a topic");
+        text_add(notice,
+                 "Cannot reset: no partition is selected, and the group has no %ss. Name a topic.",
+                 pl->type->offset_name);
     } else if (pl->blocker[0] != '\0') {
         text_add(notice, "Cannot reset: partition %s. Name the topic or partitions to reset.",
                  pl->blocker);
@@ -430,12 +465,13 @@ static void validate(const struct planner *pl)
 }
 
 /* Names the topics that a reset of all committed offsets covers only in part. */
-static void warn_uncommitted(struct action_plan *plan, const struct model *m)
+static void warn_uncommitted(const struct planner *pl)
 {
+    struct action_plan *plan = pl->plan;
     char topics[TEXT_MAX] = "";
     int missing = 0;
     for (int i = 0; i < plan->row_count; i += action_rows_of_topic(plan, i)) {
-        const struct model_topic *t = model_find_topic(m, plan->rows[i].topic);
+        const struct model_topic *t = model_find_topic(pl->model, plan->rows[i].topic);
         int count = t == NULL ? 0 : t->partition_count - action_rows_of_topic(plan, i);
         if (count > 0 && strlen(topics) < TEXT_MAX / 4) {
             text_add(topics, "%s%s", missing == 0 ? "" : ", ", t->name);
@@ -445,13 +481,35 @@ static void warn_uncommitted(struct action_plan *plan, const struct model *m)
     if (missing > 0) {
         char safe[TEXT_MAX];
         text_add(action_add_notice(plan),
-                 "Not reset: %d partition%s without a committed offset. Name a topic to reset all "
+                 "Not reset: %d partition%s without a %s. Name a topic to reset all "
                  "its partitions: %s.",
-                 missing, action_plural(missing), text_sanitize(topics, safe));
+                 missing, action_plural(missing), pl->type->offset_name,
+                 text_sanitize(topics, safe));
     }
 }
 
-static void describe_scope(const struct action_spec *spec, char out[TEXT_MAX])
+/* Says what the reset does to the state that a share or streams group has beside its offsets. */
+static void warn_about_state(const struct planner *pl)
+{
+    struct action_plan *plan = pl->plan;
+    bool moves_offset = false;
+    for (int i = 0; i < plan->row_count; i++) {
+        moves_offset = moves_offset || plan->rows[i].before != plan->rows[i].after;
+    }
+    if (pl->type->has_share_state) {
+        text_add(action_add_notice(plan),
+                 "Acknowledgements and delivery counts are discarded, and no undo restores them: "
+                 "every record from the start offset on is delivered again.");
+        plan->irreversible = moves_offset ? NULL : "acknowledgements cannot be restored";
+    } else if (pl->type->has_topology) {
+        text_add(action_add_notice(plan),
+                 "State stores keep their contents. To start without them, also delete the "
+                 "application's internal topics and local state.");
+    }
+}
+
+static void describe_scope(const struct action_spec *spec, const struct group_type *type,
+                           char out[TEXT_MAX])
 {
     const struct reset *reset = spec->data;
     if (reset->target == TO_LIST || (spec->mark_count > 1 && spec->topic[0] != '\0')) {
@@ -465,7 +523,8 @@ static void describe_scope(const struct action_spec *spec, char out[TEXT_MAX])
         text_add(out, "the marked partitions");
     } else {
         /* A view whose rows are the group's partitions passes its marks even if there are none. */
-        text_add(out, "all committed offsets%s",
+        text_add(out, "all %ss%s%s", type->offset_name,
+                 type->has_topology ? " of the source topics" : "",
                  spec->marks != NULL ? " (to reset fewer, mark rows with Space)" : "");
     }
 }
@@ -482,6 +541,10 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     const struct model_group *g = model_find_group(m, spec->group);
     bool is_whole = reset->target != TO_LIST && spec->topic[0] == '\0' && spec->mark_count == 0;
     struct planner pl = {plan, spec, m, g != NULL ? g : &new_group, .previewed = previewed};
+    pl.type = g == NULL && reset->is_share ? &group_types[GROUP_SHARE] : group_type_of(pl.group);
+    struct reset_plan data = {pl.type, g == NULL,
+                              reset->target == TO_NOTHING && spec->mark_count == 0 &&
+                                  spec->partition < 0};
     text_add(plan->title, "Reset the offsets of group %s", text_sanitize(spec->group, safe));
     if (g == NULL &&
         (is_whole || reset->target == TO_NOTHING || m->parts[MODEL_GROUPS].state != MODEL_READ)) {
@@ -494,17 +557,21 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
         text_add(action_add_detail(plan, "group"), "%s, state %s, coordinator %d", safe,
                  g->state == NULL ? "unknown" : text_sanitize(g->state, word), (int)g->coordinator);
     }
-    describe_scope(spec, action_add_detail(plan, "scope"));
-    target_text(spec, action_add_detail(plan, "to"));
+    describe_scope(spec, pl.type, action_add_detail(plan, "scope"));
+    target_text(spec, pl.type->offset_name, action_add_detail(plan, "to"));
     plan->phases = 1u << ACTION_PHASE_OFFSETS;
-    plan->data = g == NULL ? &new_group : NULL;
+    plan->data = arena_dup(&plan->arena, &data, sizeof data);
     (spec->undo ? add_undo_rows : add_rows)(&pl);
     validate(&pl);
     if (g == NULL && plan->possible && !spec->undo) {
-        text_add(plan->notice, "The reset creates the group; check the spelling of its id.");
+        text_add(plan->notice, "The reset creates the group; check the spelling of its id.%s",
+                 reset->is_share ? "" : " For a share group, use `group create-share`.");
     } else if (is_whole && reset->target != TO_NOTHING &&
                (plan->possible || plan->already_applied)) {
-        warn_uncommitted(plan, m);
+        warn_uncommitted(&pl);
+    }
+    if (g != NULL && plan->possible) {
+        warn_about_state(&pl);
     }
     return true;
 }
@@ -515,7 +582,7 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
     /* The data of a row is the high watermark. */
     int64_t end = r->data == NULL ? MODEL_UNKNOWN : *(const int64_t *)r->data;
     text_add(out, "offset %s", text_number(r->before, number));
-    if (r->before == r->after) {
+    if (r->before == r->after && !r->rewrites) {
         text_add(out, " (unchanged)");
     } else {
         text_add(out, " -> %s", text_number(r->after, number));
@@ -525,39 +592,22 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
     }
 }
 
-/* These select the rows that OffsetCommit and OffsetDelete change. */
-static bool is_commit(const struct action_row *row)
-{
-    return row->after != row->before && row->after != MODEL_NONE;
-}
-
-static bool is_deletion(const struct action_row *row)
-{
-    return row->after != row->before && row->after == MODEL_NONE;
-}
-
-static bool has_row(const struct action_plan *plan, bool (*selects)(const struct action_row *row))
-{
-    bool found = false;
-    for (int i = 0; i < plan->row_count && !found; i++) {
-        found = selects(&plan->rows[i]);
-    }
-    return found;
-}
-
 /* Appends "--topic NAME:0,1,2" for each topic that has selected rows. */
 static void add_topic_options(const struct action_plan *plan,
                               bool (*selects)(const struct action_row *row), struct bytes *out)
 {
+    const struct reset_plan *data = plan->data;
     const char *last = "";
     for (int i = 0; i < plan->row_count; i++) {
         const struct action_row *row = &plan->rows[i];
         if (selects(row)) {
             bool is_new = strcmp(last, row->topic) != 0;
             if (is_new) {
-                kafka_command_option(out, "--topic", row->topic);
+                kafka_command_option(out, data->type->topic_option, row->topic);
             }
-            bytes_printf(out, "%c%d", is_new ? ':' : ',', (int)row->partition);
+            if (!data->type->has_share_state || !data->deletes_topics) {
+                bytes_printf(out, "%c%d", is_new ? ':' : ',', (int)row->partition);
+            }
             last = row->topic;
         }
     }
@@ -571,12 +621,16 @@ static void add_reset_options(const struct action *a, struct bytes *out)
         [TO_CURRENT] = "--to-current",   [TO_TIME] = "--to-datetime"};
     const struct action_spec *spec = &a->spec;
     const struct reset *reset = spec->data;
+    const struct group_type *type = ((const struct reset_plan *)a->plan.data)->type;
     char time[TEXT_MAX];
-    if (reset->target == TO_LIST) {
+    /* kafka-share-groups.sh cannot shift offsets, and its --to-current discards acknowledgements.
+     */
+    if (reset->target == TO_LIST ||
+        (type->has_share_state && (reset->target == TO_SHIFT || reset->target == TO_CURRENT))) {
         bytes_printf(out, " --from-file <(printf '%%s\\n'");
         for (int i = 0; i < a->plan.row_count; i++) {
             const struct action_row *row = &a->plan.rows[i];
-            if (is_commit(row)) {
+            if (committed_offsets_sets(row)) {
                 kafka_command_option(out, "", row->topic);
                 bytes_printf(out, ",%d,%" PRId64, (int)row->partition, row->after);
             }
@@ -591,28 +645,33 @@ static void add_reset_options(const struct action *a, struct bytes *out)
         kafka_command_option(out, "", time_format_utc(reset->value, time));
     }
     if (spec->mark_count > 0 || spec->partition >= 0) {
-        add_topic_options(&a->plan, is_commit, out);
+        add_topic_options(&a->plan, committed_offsets_sets, out);
     } else if (spec->topic[0] != '\0') {
-        kafka_command_option(out, "--topic", spec->topic);
+        kafka_command_option(out, type->topic_option, spec->topic);
     } else {
-        bytes_printf(out, " --all-topics");
+        bytes_printf(out, " %s", type->all_topics_option);
     }
 }
 
 static void kafka_command(const struct action *a, struct bytes *out)
 {
-    if (has_row(&a->plan, is_commit)) {
-        kafka_command_begin(out, a, "kafka-consumer-groups.sh");
+    const struct reset_plan *data = a->plan.data;
+    if (committed_offsets_any(&a->plan, committed_offsets_deletes) && data->type->has_share_state &&
+        !data->deletes_topics) {
+        return; /* kafka-share-groups.sh deletes only the offsets of whole topics. */
+    }
+    if (committed_offsets_any(&a->plan, committed_offsets_sets)) {
+        kafka_command_begin(out, a, data->type->tool);
         kafka_command_option(out, "--group", a->spec.group);
         bytes_printf(out, " --reset-offsets");
         add_reset_options(a, out);
         bytes_printf(out, " --execute");
     }
-    if (has_row(&a->plan, is_deletion)) {
-        kafka_command_begin(out, a, "kafka-consumer-groups.sh");
+    if (committed_offsets_any(&a->plan, committed_offsets_deletes)) {
+        kafka_command_begin(out, a, data->type->tool);
         kafka_command_option(out, "--group", a->spec.group);
         bytes_printf(out, " --delete-offsets");
-        add_topic_options(&a->plan, is_deletion, out);
+        add_topic_options(&a->plan, committed_offsets_deletes, out);
     }
 }
 
@@ -621,106 +680,14 @@ struct sender {
     int attempts; /* To reach the coordinator of a new group. */
 };
 
-static void add_result(struct admin_request *r, struct wire_str topic, int32_t partition,
-                       int16_t code)
+static void send_changes(struct admin_request *r, const char *group)
 {
-    admin_request_add_result(r, topic, partition, action_map_coordinator_error(code), wire_str(""));
-}
-
-static void read_delete_response(struct admin_request *r, const void *body)
-{
-    const struct offset_delete_response *from = body;
-    r->result.code = action_map_coordinator_error(from->error_code);
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct offset_delete_response_topic *t = &from->topics.items[i];
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            add_result(r, t->name, t->partitions.items[j].partition_index,
-                       t->partitions.items[j].error_code);
-        }
+    const struct reset_plan *data = r->plan->data;
+    if (data->type->has_share_state) {
+        (data->deletes_topics ? share_offsets_delete : share_offsets_alter)(r, group);
+    } else {
+        committed_offsets_send(r, group);
     }
-}
-
-static void send_delete(struct admin_request *r, const char *group, const struct action_plan *plan)
-{
-    struct offset_delete_request *q = arena_alloc(&r->arena, sizeof *q);
-    wire_defaults(&wire_offset_delete_request, q);
-    q->group_id = wire_str(group);
-    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
-    for (int i = 0; i < plan->row_count; i++) {
-        const struct action_row *row = &plan->rows[i];
-        struct offset_delete_request_topic *t =
-            q->topics.count == 0 ? NULL : &q->topics.items[q->topics.count - 1];
-        if (!is_deletion(row)) {
-            continue;
-        }
-        if (t == NULL || !wire_str_is(t->name, row->topic)) {
-            t = &q->topics.items[q->topics.count++];
-            t->name = wire_str(row->topic);
-            t->partitions.items = arena_array(&r->arena, (size_t)action_rows_of_topic(plan, i),
-                                              sizeof *t->partitions.items);
-        }
-        t->partitions.items[t->partitions.count++].partition_index = row->partition;
-    }
-    r->read_response = read_delete_response;
-    admin_request_send(r, cluster_coordinator(group), WIRE_OFFSET_DELETE, INT16_MAX, q);
-}
-
-static void read_commit_response(struct admin_request *r, const void *body)
-{
-    const struct offset_commit_response *from = body;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct offset_commit_response_topic *t = &from->topics.items[i];
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            add_result(r, t->name, t->partitions.items[j].partition_index,
-                       t->partitions.items[j].error_code);
-        }
-    }
-    /* An undo may also have to delete the offsets that the reset created. */
-    if (r->result.code == KAFKA_NONE && has_row(r->plan, is_deletion)) {
-        const struct sender *sender = r->data;
-        send_delete(r, sender->group, r->plan);
-    }
-}
-
-static void add_commit(struct admin_request *r, struct offset_commit_request *q,
-                       const struct action_plan *plan, int i)
-{
-    const struct action_row *row = &plan->rows[i];
-    struct offset_commit_request_topic *t = q->topics.items;
-    struct offset_commit_request_topic *last =
-        q->topics.count == 0 ? NULL : &t[q->topics.count - 1];
-    if (last == NULL || !wire_str_is(last->name, row->topic)) {
-        last = &t[q->topics.count++];
-        last->name = wire_str(row->topic);
-        last->partitions.items = arena_array(&r->arena, (size_t)action_rows_of_topic(plan, i),
-                                             sizeof *last->partitions.items);
-    }
-    struct offset_commit_request_partition *p = &last->partitions.items[last->partitions.count++];
-    p->partition_index = row->partition;
-    p->committed_offset = row->after;
-    p->committed_leader_epoch = -1;
-    p->committed_metadata = wire_str("");
-}
-
-static void send_commit(struct admin_request *r, const char *group, const struct action_plan *plan)
-{
-    struct offset_commit_request *q = arena_alloc(&r->arena, sizeof *q);
-    wire_defaults(&wire_offset_commit_request, q);
-    q->group_id = wire_str(group);
-    q->generation_id_or_member_epoch = NO_GENERATION;
-    q->member_id = wire_str("");
-    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
-    for (int i = 0; i < plan->row_count; i++) {
-        if (is_commit(&plan->rows[i])) {
-            add_commit(r, q, plan, i);
-        }
-    }
-    struct client_request request = admin_request_prepare(r, WIRE_OFFSET_COMMIT, q);
-    r->read_response = read_commit_response;
-    request.timeout_ms = ADMIN_TIMEOUT_MS;
-    request.min_version = 2;
-    request.max_version = BY_NAME_MAX;
-    admin_client_send(r->client, cluster_coordinator(group), &request);
 }
 
 static void probe_coordinator(void *ctx);
@@ -738,7 +705,7 @@ static void on_probe(void *ctx, const struct client_result *from)
         ++sender->attempts < ADMIN_TIMEOUT_MS / COORDINATOR_RETRY_MS) {
         admin_client_defer(r->client, COORDINATOR_RETRY_MS, probe_coordinator, r);
     } else {
-        send_commit(r, sender->group, r->plan);
+        send_changes(r, sender->group);
     }
 }
 
@@ -755,16 +722,15 @@ static void probe_coordinator(void *ctx)
     admin_client_send(r->client, cluster_coordinator(sender->group), &request);
 }
 
-/* Sends OffsetCommit (KIP-122), OffsetDelete (KIP-496), or both. */
 static void send_request(struct admin_request *r, const struct action *a)
 {
     struct sender sender = {.group = a->spec.group};
-    bool is_new_group = a->plan.data != NULL;
+    const struct reset_plan *data = a->plan.data;
     r->data = arena_dup(&r->arena, &sender, sizeof sender);
-    if (is_new_group) {
+    if (data->creates_group) {
         probe_coordinator(r);
     } else {
-        (has_row(&a->plan, is_commit) ? send_commit : send_delete)(r, a->spec.group, &a->plan);
+        send_changes(r, a->spec.group);
     }
 }
 
@@ -785,10 +751,12 @@ static const char *advice(int16_t code)
     case KAFKA_UNKNOWN_MEMBER_ID:
     case KAFKA_REBALANCE_IN_PROGRESS:
     case KAFKA_ILLEGAL_GENERATION:
+    case KAFKA_NON_EMPTY_GROUP:
         return "A consumer has joined the group. Nothing was changed; stop the consumer and retry.";
     case KAFKA_GROUP_AUTHORIZATION_FAILED:
     case KAFKA_TOPIC_AUTHORIZATION_FAILED:
-        return "Resetting offsets requires the READ permission on the group and its topics.";
+        return "Resetting offsets requires the READ permission on the group and its topics, and "
+               "deleting them requires DELETE on the group.";
     case KAFKA_COORDINATOR_NOT_AVAILABLE:
     case KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
     case KAFKA_NOT_COORDINATOR:
@@ -822,7 +790,7 @@ const struct action_ops action_reset = {
     .is_fresh = action_group_fresh,
     .confirm_hint = "y: reset",
     .failed = "Offset reset failed",
-    .api = "OffsetCommit",
+    .api = "OffsetCommit or, for a share group, AlterShareGroupOffsets",
     .state_label = "committed",
     .row = format_row,
     .kafka_command = kafka_command,
@@ -836,3 +804,5 @@ const struct action_ops action_reset = {
     .checks_topic_ids = true,
 };
 ACTION_REGISTER(action_reset);
+
+const struct action_ops action_create_share_group = {.parse = parse_share};

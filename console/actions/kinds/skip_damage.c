@@ -158,6 +158,8 @@ static void add_warnings(struct action_plan *plan, const struct model *m,
                  "The range holds coordinator state. %s may return to older values.",
                  strcmp(range->topic, "__transaction_state") == 0
                      ? "Transactions may hang, and producer epochs"
+                 : strcmp(range->topic, "__share_group_state") == 0
+                     ? "Start offsets and acknowledgements"
                      : "Committed offsets and group members");
     } else if (may_have_markers) {
         text_add(action_add_detail(plan, "risk"),

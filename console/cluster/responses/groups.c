@@ -8,6 +8,7 @@
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
+#include "console/cluster/responses/group_update.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/statistics.h"
 #include "console/model/group_type.h"
@@ -16,8 +17,6 @@
 
 enum {
     TOPIC_MAX_BYTES = 249,
-    /* The most that a partition of a group takes: its assignment, and its offset entry. */
-    PARTITION_BYTES = sizeof(struct model_assigned) + sizeof(struct model_offset),
     /* These divide the snapshot's budget. Only small groups may use its second half. */
     SMALL_GROUP_DIVISOR = 4096,
     LARGE_GROUP_DIVISOR = 64
@@ -120,8 +119,7 @@ static void set_error(struct model *draft, struct model_group *g, const char *wh
         arena_printf(&draft->arena, "%s %s: %s", what, g->group, kafka_error_name(error_code));
 }
 
-/* Rebuilds g->offsets with one entry per partition that has a committed offset or is assigned. */
-static void merge_assignments(struct model *draft, struct model_group *g)
+void group_update_merge(struct model *draft, struct model_group *g)
 {
     int assigned = 0;
     for (int i = 0; i < g->member_count; i++) {
@@ -175,34 +173,39 @@ static bool has_room(const struct model *draft, size_t size)
     }
     size_t allowed = draft->max_bytes / LARGE_GROUP_DIVISOR;
     for (int i = 0; size > allowed && i < draft->topic_count; i++) {
-        allowed += ((size_t)draft->topics[i].partition_count + 1) * 2 * PARTITION_BYTES;
+        allowed += ((size_t)draft->topics[i].partition_count + 1) * 2 * GROUP_PARTITION_BYTES;
     }
     return size <= allowed;
 }
 
-/* Estimates the memory for one group of a response, whose schema is `message`. */
-static size_t estimate_bytes(const struct wire_message *message, const void *response,
+size_t group_update_estimate(const struct wire_message *message, const void *response,
                              int32_t index)
 {
     struct wire_value body =
         wire_value_of(message, wire_message_max(message), (void *)(uintptr_t)response);
     struct wire_value group = wire_value_item(wire_value_field(body, "groups"), index);
-    return (size_t)wire_value_count_nested(group, INT32_MAX) * PARTITION_BYTES;
+    return (size_t)wire_value_count_nested(group, INT32_MAX) * GROUP_PARTITION_BYTES;
 }
 
 static void set_too_large(struct model *draft, struct model_group *g, const char *what)
 {
     g->error =
         arena_printf(&draft->arena, "the %s of this group exceed the console's memory limit", what);
-    merge_assignments(draft, g);
+    group_update_merge(draft, g);
 }
 
-static bool admit_members(struct model *draft, struct model_group *g, size_t size)
+static void forget_members(struct model_group *g)
+{
+    g->member_count = g->members_behind = g->subscription_count = 0;
+    g->topology = NULL;
+}
+
+bool group_update_admit(struct model *draft, struct model_group *g, size_t size)
 {
     bool admitted = has_room(draft, size);
     if (!admitted) {
         g->members_state = MODEL_FAILED;
-        g->member_count = 0;
+        forget_members(g);
         set_too_large(draft, g, "members and assignments");
     }
     return admitted;
@@ -219,8 +222,7 @@ static bool admit_offsets(struct model *draft, struct model_group *g, size_t siz
     return admitted;
 }
 
-/* Returns the name for use in the snapshot, or NULL if no topic can have it. */
-static const char *topic_named(struct model *draft, struct wire_str name)
+const char *group_update_topic(struct model *draft, struct wire_str name)
 {
     char text[TOPIC_MAX_BYTES + 1];
     if (name.size <= 0 || name.size > TOPIC_MAX_BYTES) {
@@ -257,7 +259,7 @@ static size_t decode_assignment(struct wire_bytes bytes, struct consumer_protoco
     for (int32_t i = 0; i < out->assigned_partitions.count; i++) {
         const struct consumer_protocol_assignment_assigned_partition *t =
             &out->assigned_partitions.items[i];
-        size += (size_t)t->topic.size + (size_t)t->partitions.count * PARTITION_BYTES;
+        size += (size_t)t->topic.size + (size_t)t->partitions.count * GROUP_PARTITION_BYTES;
     }
     return size;
 }
@@ -273,7 +275,7 @@ static void read_assignment(struct model *draft, struct model_member *m,
     for (int32_t i = 0; i < a->assigned_partitions.count; i++) {
         const struct consumer_protocol_assignment_assigned_partition *t =
             &a->assigned_partitions.items[i];
-        const char *topic = topic_named(draft, t->topic);
+        const char *topic = group_update_topic(draft, t->topic);
         for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
             m->partitions[m->partition_count++] =
                 (struct model_assigned){topic, t->partitions.items[j]};
@@ -281,7 +283,7 @@ static void read_assignment(struct model *draft, struct model_member *m,
     }
 }
 
-static const char *text_of(struct model *draft, struct wire_str s)
+const char *group_update_text(struct model *draft, struct wire_str s)
 {
     const char *text = wire_str_dup(&draft->arena, s);
     return text == NULL ? "" : text;
@@ -307,34 +309,31 @@ static void read_members(struct model *draft, struct model_group *g,
         }
         size = scratch.used_bytes > size ? scratch.used_bytes : size;
     }
-    if (admit_members(draft, g, size)) {
+    if (group_update_admit(draft, g, size)) {
         g->members = arena_array(&draft->arena, (size_t)count + 1, sizeof *g->members);
         g->member_count = count;
         for (int i = 0; i < count; i++) {
             const struct describe_groups_response_member *m = &from->members.items[i];
-            g->members[i].member_id = text_of(draft, m->member_id);
+            g->members[i].member_id = group_update_text(draft, m->member_id);
             g->members[i].instance_id = wire_str_dup(&draft->arena, m->group_instance_id);
-            g->members[i].client_id = text_of(draft, m->client_id);
-            g->members[i].host = text_of(draft, m->client_host);
+            g->members[i].client_id = group_update_text(draft, m->client_id);
+            g->members[i].host = group_update_text(draft, m->client_host);
             read_assignment(draft, &g->members[i], &assignments[i]);
         }
-        merge_assignments(draft, g);
+        group_update_merge(draft, g);
     }
     arena_free(&scratch);
 }
 
-/* Records the outcome of describing a group. Returns the group, or NULL if it is unknown or the
- * response has an error. */
-static struct model_group *begin_group_update(struct model *draft, const char *api,
-                                              struct wire_str name, int16_t error_code,
-                                              int64_t now_ms)
+struct model_group *group_update_begin(struct model *draft, const char *api, struct wire_str name,
+                                       int16_t error_code, int64_t now_ms)
 {
     struct model_group *g = group_named(draft, name);
     if (g != NULL && error_code != KAFKA_NONE) {
         g->members_state = is_authorization_error(error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
-        g->member_count = 0;
+        forget_members(g);
         set_error(draft, g, api, error_code);
-        merge_assignments(draft, g);
+        group_update_merge(draft, g);
         return NULL;
     }
     if (g != NULL) {
@@ -343,7 +342,7 @@ static struct model_group *begin_group_update(struct model *draft, const char *a
         g->members_changed = false;
         g->error = NULL;
         g->epoch = g->assigned_epoch = 0;
-        g->members_behind = 0;
+        forget_members(g);
     }
     return g;
 }
@@ -354,10 +353,10 @@ void apply_classic_groups(struct model *draft, const struct describe_groups_resp
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct describe_groups_response_group *from = &r->groups.items[i];
         struct model_group *g =
-            begin_group_update(draft, "DescribeGroups", from->group_id, from->error_code, now_ms);
+            group_update_begin(draft, "DescribeGroups", from->group_id, from->error_code, now_ms);
         if (g != NULL) {
-            g->state = text_of(draft, from->group_state);
-            g->protocol = text_of(draft, from->protocol_data);
+            g->state = group_update_text(draft, from->group_state);
+            g->protocol = group_update_text(draft, from->protocol_data);
             read_members(draft, g, from);
         }
     }
@@ -384,16 +383,16 @@ static void read_consumer(struct model *draft, struct model_member *to,
 {
     int32_t count = count_partitions(&from->assignment);
     *to = (struct model_member){
-        .member_id = text_of(draft, from->member_id),
+        .member_id = group_update_text(draft, from->member_id),
         .instance_id = wire_str_dup(&draft->arena, from->instance_id),
-        .client_id = text_of(draft, from->client_id),
-        .host = text_of(draft, from->client_host),
+        .client_id = group_update_text(draft, from->client_id),
+        .host = group_update_text(draft, from->client_host),
         .epoch = from->member_epoch,
         .partitions = arena_array(&draft->arena, (size_t)count + 1, sizeof *to->partitions)};
     for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
         const struct consumer_group_describe_response_topic *t =
             &from->assignment.topic_partitions.items[i];
-        const char *topic = topic_named(draft, t->topic_name);
+        const char *topic = group_update_topic(draft, t->topic_name);
         for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
             to->partitions[to->partition_count++] =
                 (struct model_assigned){topic, t->partitions.items[j]};
@@ -406,15 +405,15 @@ void apply_consumer_groups(struct model *draft, const struct consumer_group_desc
 {
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct consumer_group_describe_response_group *from = &r->groups.items[i];
-        struct model_group *g = begin_group_update(draft, "ConsumerGroupDescribe", from->group_id,
+        struct model_group *g = group_update_begin(draft, "ConsumerGroupDescribe", from->group_id,
                                                    from->error_code, now_ms);
         if (g == NULL ||
-            !admit_members(draft, g,
-                           estimate_bytes(&wire_consumer_group_describe_response, r, i))) {
+            !group_update_admit(
+                draft, g, group_update_estimate(&wire_consumer_group_describe_response, r, i))) {
             continue;
         }
-        g->state = text_of(draft, from->group_state);
-        g->protocol = text_of(draft, from->assignor_name);
+        g->state = group_update_text(draft, from->group_state);
+        g->protocol = group_update_text(draft, from->assignor_name);
         g->member_count = from->members.count;
         g->members =
             arena_array(&draft->arena, (size_t)from->members.count + 1, sizeof *g->members);
@@ -425,7 +424,7 @@ void apply_consumer_groups(struct model *draft, const struct consumer_group_desc
             g->members[j].reconciling = is_behind(&from->members.items[j], from->assignment_epoch);
             g->members_behind += g->members[j].reconciling;
         }
-        merge_assignments(draft, g);
+        group_update_merge(draft, g);
     }
 }
 
@@ -433,7 +432,7 @@ static const char *topic_of(struct model *draft,
                             const struct offset_fetch_response_group_topic *from)
 {
     if (from->name.size > 0) {
-        return topic_named(draft, from->name);
+        return group_update_topic(draft, from->name);
     }
     for (int i = 0; i < draft->topic_count; i++) { /* OffsetFetch v10+ uses topic ids. */
         if (uuid_equal(&draft->topics[i].id, &from->topic_id)) {
@@ -507,7 +506,7 @@ static struct model_group *begin_offsets_update(struct model *draft, const char 
         g->offsets_state = is_authorization_error(error_code) ? MODEL_UNAUTHORIZED : MODEL_FAILED;
         g->offset_count = 0;
         set_error(draft, g, api, error_code);
-        merge_assignments(draft, g);
+        group_update_merge(draft, g);
         return NULL;
     }
     if (g != NULL) {
@@ -525,9 +524,9 @@ void apply_committed_offsets(struct model *draft, const struct offset_fetch_resp
         struct model_group *g =
             begin_offsets_update(draft, "OffsetFetch", from->group_id, from->error_code, now_ms);
         if (g != NULL &&
-            admit_offsets(draft, g, estimate_bytes(&wire_offset_fetch_response, r, i))) {
+            admit_offsets(draft, g, group_update_estimate(&wire_offset_fetch_response, r, i))) {
             read_committed(draft, g, from);
-            merge_assignments(draft, g);
+            group_update_merge(draft, g);
         }
     }
 }
@@ -537,16 +536,17 @@ static struct model_member share_member_of(struct model *draft,
 {
     const struct share_group_describe_response_topic *topics =
         from->assignment.topic_partitions.items;
-    struct model_member to = {.member_id = text_of(draft, from->member_id),
-                              .client_id = text_of(draft, from->client_id),
-                              .host = text_of(draft, from->client_host)};
+    struct model_member to = {.member_id = group_update_text(draft, from->member_id),
+                              .client_id = group_update_text(draft, from->client_id),
+                              .host = group_update_text(draft, from->client_host),
+                              .epoch = from->member_epoch};
     size_t count = 0;
     for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
         count += (size_t)topics[i].partitions.count;
     }
     to.partitions = arena_array(&draft->arena, count + 1, sizeof *to.partitions);
     for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
-        const char *topic = topic_named(draft, topics[i].topic_name);
+        const char *topic = group_update_topic(draft, topics[i].topic_name);
         for (int32_t j = 0; topic != NULL && j < topics[i].partitions.count; j++) {
             to.partitions[to.partition_count++] =
                 (struct model_assigned){topic, topics[i].partitions.items[j]};
@@ -555,24 +555,61 @@ static struct model_member share_member_of(struct model *draft,
     return to;
 }
 
+static int by_topic(const void *a, const void *b)
+{
+    const struct model_subscription *x = a;
+    const struct model_subscription *y = b;
+    return strcmp(x->topic, y->topic);
+}
+
+/* Lists each topic that any member subscribes to once. */
+static void read_subscriptions(struct model *draft, struct model_group *g,
+                               const struct share_group_describe_response_group *from)
+{
+    size_t count = 0;
+    for (int32_t i = 0; i < from->members.count; i++) {
+        count += (size_t)from->members.items[i].subscribed_topic_names.count;
+    }
+    struct model_subscription *all = arena_array(&draft->arena, count + 1, sizeof *all);
+    count = 0;
+    for (int32_t i = 0; i < from->members.count; i++) {
+        const struct share_group_describe_response_member *m = &from->members.items[i];
+        for (int32_t j = 0; j < m->subscribed_topic_names.count; j++) {
+            all[count].topic = group_update_topic(draft, m->subscribed_topic_names.items[j]);
+            count += all[count].topic != NULL;
+        }
+    }
+    qsort(all, count, sizeof *all, by_topic);
+    g->subscriptions = all;
+    for (size_t i = 0; i < count; i++) {
+        if (i == 0 || by_topic(&all[i], &all[g->subscription_count - 1]) != 0) {
+            all[g->subscription_count++] = all[i];
+        }
+    }
+}
+
 void apply_share_groups(struct model *draft, const struct share_group_describe_response *r,
                         int64_t now_ms)
 {
     for (int32_t i = 0; i < r->groups.count; i++) {
         const struct share_group_describe_response_group *from = &r->groups.items[i];
-        struct model_group *g = begin_group_update(draft, "ShareGroupDescribe", from->group_id,
+        struct model_group *g = group_update_begin(draft, "ShareGroupDescribe", from->group_id,
                                                    from->error_code, now_ms);
         if (g != NULL &&
-            admit_members(draft, g, estimate_bytes(&wire_share_group_describe_response, r, i))) {
-            g->state = text_of(draft, from->group_state);
-            g->protocol = text_of(draft, from->assignor_name);
+            group_update_admit(draft, g,
+                               group_update_estimate(&wire_share_group_describe_response, r, i))) {
+            g->state = group_update_text(draft, from->group_state);
+            g->protocol = group_update_text(draft, from->assignor_name);
             g->member_count = from->members.count;
             g->members =
                 arena_array(&draft->arena, (size_t)g->member_count + 1, sizeof *g->members);
             for (int j = 0; j < g->member_count; j++) {
                 g->members[j] = share_member_of(draft, &from->members.items[j]);
             }
-            merge_assignments(draft, g);
+            g->epoch = from->group_epoch;
+            g->assigned_epoch = from->assignment_epoch;
+            read_subscriptions(draft, g, from);
+            group_update_merge(draft, g);
         }
     }
 }
@@ -588,7 +625,7 @@ static void read_share_offsets(struct model *draft, struct model_group *g,
     g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
     g->offset_count = 0;
     for (int32_t i = 0; i < from->topics.count; i++) {
-        const char *topic = topic_named(draft, from->topics.items[i].topic_name);
+        const char *topic = group_update_topic(draft, from->topics.items[i].topic_name);
         for (int32_t j = 0; topic != NULL && j < from->topics.items[i].partitions.count; j++) {
             const struct describe_share_group_offsets_response_partition *p =
                 &from->topics.items[i].partitions.items[j];
@@ -608,11 +645,11 @@ void apply_share_offsets(struct model *draft, const struct describe_share_group_
         const struct describe_share_group_offsets_response_group *from = &r->groups.items[i];
         struct model_group *g = begin_offsets_update(draft, "DescribeShareGroupOffsets",
                                                      from->group_id, from->error_code, now_ms);
-        if (g != NULL &&
-            admit_offsets(draft, g,
-                          estimate_bytes(&wire_describe_share_group_offsets_response, r, i))) {
+        if (g != NULL && admit_offsets(draft, g,
+                                       group_update_estimate(
+                                           &wire_describe_share_group_offsets_response, r, i))) {
             read_share_offsets(draft, g, from);
-            merge_assignments(draft, g);
+            group_update_merge(draft, g);
         }
     }
 }
@@ -639,7 +676,7 @@ static bool update_commits(struct model *draft, const struct model_group *g,
     bool complete = true;
     for (int32_t i = 0; i < from->topics.count; i++) {
         const struct describe_statistics_response_group_topic *t = &from->topics.items[i];
-        const char *topic = topic_named(draft, t->name);
+        const char *topic = group_update_topic(draft, t->name);
         for (int32_t j = 0; topic != NULL && j < t->offsets.count; j++) {
             struct model_offset *o =
                 model_find_offset(g, g->offset_count, topic, t->offsets.items[j].partition);
@@ -663,7 +700,7 @@ static void replace_commits(struct model *draft, struct model_group *g,
     for (int32_t i = 0; i < from->topics.count; i++) {
         count += (size_t)from->topics.items[i].offsets.count;
     }
-    if (!admit_offsets(draft, g, count * PARTITION_BYTES)) {
+    if (!admit_offsets(draft, g, count * GROUP_PARTITION_BYTES)) {
         return;
     }
     g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
@@ -672,7 +709,7 @@ static void replace_commits(struct model *draft, struct model_group *g,
     }
     for (int32_t i = 0; i < from->topics.count; i++) {
         const struct describe_statistics_response_group_topic *t = &from->topics.items[i];
-        const char *topic = topic_named(draft, t->name);
+        const char *topic = group_update_topic(draft, t->name);
         for (int32_t j = 0; topic != NULL && j < t->offsets.count; j++) {
             int32_t partition = t->offsets.items[j].partition;
             const struct model_offset *known =
@@ -685,7 +722,7 @@ static void replace_commits(struct model *draft, struct model_group *g,
         }
     }
     g->offsets_state = from->has_all_offsets ? MODEL_READ : g->offsets_state;
-    merge_assignments(draft, g);
+    group_update_merge(draft, g);
 }
 
 static void add_reported_groups(struct model *draft, const struct describe_statistics_response *r)

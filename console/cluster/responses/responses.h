@@ -118,6 +118,9 @@ void apply_share_groups(struct model *draft, const struct share_group_describe_r
                         int64_t now_ms);
 void apply_share_offsets(struct model *draft, const struct describe_share_group_offsets_response *r,
                          int64_t now_ms);
+/* Applies StreamsGroupDescribe (KIP-1071). */
+void apply_streams_groups(struct model *draft, const struct streams_group_describe_response *r,
+                          int64_t now_ms);
 /* Records that a request to the group's coordinator failed. */
 void apply_group_error(struct model *draft, const char *group, const char *why);
 

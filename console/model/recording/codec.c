@@ -10,6 +10,7 @@
 #include "console/model/damage.h"
 #include "console/model/fields.h"
 #include "console/model/health_conditions.h"
+#include "console/model/topology.h"
 
 enum wire_type { WIRE_NUMBER, WIRE_TRUE, WIRE_BYTES, WIRE_STRUCTS, WIRE_TYPES };
 /* The encodings of a sample time. With the first two, an idle partition has the same bytes in every
@@ -251,18 +252,30 @@ static int64_t get_number(struct codec *c, const struct field_table *t, const st
     return value;
 }
 
-/* Checks the constraints that involve more than one field. */
-static bool is_consistent(const struct field_table *t, const void *object)
+static bool is_consistent_group(const struct model_group *g)
 {
-    const struct model_group *g = object;
-    const struct damaged_range *range = object;
-    const struct log_conflicts *conflicts = object;
-    for (int i = 0; t == &group_fields && i < g->offset_count; i++) {
+    const struct model_topology *topology = topology_of(g);
+    for (int i = 0; i < g->offset_count; i++) {
         if (g->offsets[i].member < -1 || g->offsets[i].member >= g->member_count) {
             return false;
         }
     }
-    return t == &group_fields           ? g->members_behind <= g->member_count
+    for (int i = 0; i < topology->task_count; i++) {
+        if (topology->tasks[i].member >= g->member_count ||
+            topology->tasks[i].subtopology >= topology->subtopology_count) {
+            return false;
+        }
+    }
+    return g->members_behind <= g->member_count &&
+           (g->progress != MODEL_NOT_READY || g->obstacle != NULL);
+}
+
+/* Checks the constraints that involve more than one field. */
+static bool is_consistent(const struct field_table *t, const void *object)
+{
+    const struct damaged_range *range = object;
+    const struct log_conflicts *conflicts = object;
+    return t == &group_fields           ? is_consistent_group(object)
            : t == &damaged_range_fields ? range->first_offset <= range->next_offset
            : t == &conflict_fields      ? conflicts->first_offset <= conflicts->next_offset
                                         : true;

@@ -1,18 +1,19 @@
 /* The view of one group. It has a row for each assigned or committed partition and each idle
  * member. */
-#include <stdio.h>
+#include "console/ui/views/group_detail.h"
 
-#include "common/base/mem.h"
-#include "console/ui/views/view.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/group_obstacle.h"
 #include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
+#include "console/model/topology.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */
     const struct model_member *member; /* NULL if the partition is unassigned. */
-    bool stale;                        /* The group's offsets are too old to have a status. */
+    int member_count; /* A share group may assign the partition to several members. */
+    bool stale;       /* The group's offsets are too old to have a status. */
 };
 
 static void topic_value(const struct row *row, struct cell *c)
@@ -70,14 +71,14 @@ static void status_value(const struct row *row, struct cell *c)
     const struct model_offset *o = l->offset;
     char status[TEXT_MAX];
     if (o == NULL) {
-        cell_text(c, l->member->partition_count == 0 ? "idle" : "sharing");
+        cell_text(c, "idle");
         c->style = STYLE_DIM;
     } else if (o->committed == MODEL_NONE) {
-        cell_text(c, "no commit");
+        cell_text(c, group_type_of(row->owner)->has_share_state ? "no start offset" : "no commit");
         c->style = STYLE_NOTICE;
     } else if (l->stale) {
         cell_text(c, NULL);
-    } else if (model_at_marker(o)) {
+    } else if (model_at_marker(row->owner, o)) {
         cell_text(c, "ok (txn marker)");
         c->style = STYLE_GOOD;
     } else {
@@ -86,15 +87,30 @@ static void status_value(const struct row *row, struct cell *c)
     }
 }
 
-static void client_value(const struct row *row, struct cell *c)
+void group_detail_client(struct cell *c, const struct model_group *g,
+                         const struct model_member *member)
 {
-    const struct line *l = row->item;
-    cell_text(c, l->member == NULL ? glyph(GLYPH_NONE) : l->member->client_id);
-    c->style = l->member == NULL ? STYLE_DIM : STYLE_NORMAL;
-    if (l->member != NULL && group_waits_for(row->owner, l->member)) {
+    cell_text(c, member == NULL ? glyph(GLYPH_NONE) : member->client_id);
+    c->style = member == NULL ? STYLE_DIM : STYLE_NORMAL;
+    if (member != NULL && group_waits_for(g, member)) {
         text_add(c->text, " (awaited)");
         c->style = STYLE_NOTICE;
     }
+}
+
+static void client_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    group_detail_client(c, row->owner, l->member);
+    if (l->member_count > 1) {
+        text_add(c->text, " (+%d)", l->member_count - 1);
+    }
+}
+
+static void member_count_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    cell_number(c, l->offset == NULL ? MODEL_NONE : l->member_count);
 }
 
 static void host_value(const struct row *row, struct cell *c)
@@ -123,33 +139,66 @@ static const struct column columns[] = {
     {"member", 8, 64, TEXT_NAME, 9, member_value},
 };
 
+static const struct column share_columns[] = {
+    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
+    {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
+    {"start", 9, 0, TEXT_RIGHT, 0, committed_value},
+    {"end", 9, 0, TEXT_RIGHT, 4, end_value},
+    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
+    {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
+    {"rec/s", 5, 0, TEXT_RIGHT, 4, rate_value},
+    {"status", 12, 48, TEXT_LEFT, 0, status_value},
+    {"members", 7, 0, TEXT_RIGHT, 1, member_count_value},
+    {"client", 12, 32, TEXT_NAME, 3, client_value},
+};
+
+const struct model_group *group_detail_selected(const struct view *v)
+{
+    const struct row *row = v->id == VIEW_GROUPS ? table_selected(&v->table) : NULL;
+    const char *name = view_is_of_group(v->id) ? v->scope.group : row == NULL ? NULL : row->id.name;
+    return name == NULL || v->model == NULL ? NULL : model_find_group(v->model, name);
+}
+
+void group_detail_set_columns(struct view *v, const struct column *of_type, int count)
+{
+    if (v->table.columns != of_type) {
+        v->table.columns = of_type;
+        v->table.column_count = count;
+        v->table.sort_column = -1;
+    }
+}
+
 static void load(struct view *v)
 {
-    const struct model_group *g = model_find_group(v->model, v->scope.group);
+    const struct model_group *g = group_detail_selected(v);
     if (g == NULL) {
         return;
     }
-    struct line *lines = mem_array((size_t)(g->offset_count + g->member_count + 1), sizeof *lines);
-    int count = 0;
-    v->extra = lines;
+    if (group_type_of(g)->has_share_state) {
+        group_detail_set_columns(v, share_columns, sizeof share_columns / sizeof *share_columns);
+    } else {
+        group_detail_set_columns(v, columns, sizeof columns / sizeof *columns);
+    }
+    struct line *lines =
+        arena_array(&v->arena, (size_t)(g->offset_count + g->member_count) + 1, sizeof *lines);
     for (int i = 0; i < g->offset_count; i++) {
         const struct model_offset *o = &g->offsets[i];
-        struct line *l = &lines[count++];
-        l->offset = o;
-        l->stale = model_sample_is_stale(v->model, g->offsets_read_ms);
-        l->member = o->member < 0 ? NULL : &g->members[o->member];
-        table_add(&v->table, (struct row){{o->topic, o->partition}, l, g});
+        lines[i] = (struct line){o, o->member < 0 ? NULL : &g->members[o->member],
+                                 .stale = model_sample_is_stale(v->model, g->offsets_read_ms)};
+        table_add(&v->table, (struct row){{o->topic, o->partition}, &lines[i], g});
     }
     for (int i = 0; i < g->member_count; i++) {
-        /* A partition's row names one member, but a share group may assign it to several. */
-        bool listed = false;
-        for (int j = 0; j < g->offset_count && !listed; j++) {
-            listed = g->offsets[j].member == i;
+        const struct model_member *m = &g->members[i];
+        for (int j = 0; j < m->partition_count; j++) {
+            const struct model_offset *o = model_find_offset(
+                g, g->offset_count, m->partitions[j].topic, m->partitions[j].partition);
+            if (o != NULL) {
+                lines[o - g->offsets].member_count++;
+            }
         }
-        if (!listed) {
-            struct line *l = &lines[count++];
-            l->member = &g->members[i];
-            table_add(&v->table, (struct row){{l->member->member_id, -1}, l, g});
+        if (m->partition_count == 0) {
+            lines[g->offset_count + i].member = m;
+            table_add(&v->table, (struct row){{m->member_id, -1}, &lines[g->offset_count + i], g});
         }
     }
 }
@@ -192,6 +241,10 @@ static const char *describe_problem(const struct model_group *g, char out[TEXT_M
         uncommitted = uncommitted || g->offsets[i].committed == MODEL_NONE;
     }
     out[0] = '\0';
+    if (g->obstacle != NULL) {
+        text_add(out, "%s: ", g->member_count > 0 ? "not ready" : "cannot start");
+        return group_obstacle_describe(g->obstacle, out);
+    }
     if (group_describe_rebalance(g, out)) {
         return out;
     }
@@ -199,10 +252,13 @@ static const char *describe_problem(const struct model_group *g, char out[TEXT_M
         text_add(out, "%s; %s", cause.what, cause.remedy);
         return out;
     }
+    if (uncommitted && group_type_of(g)->has_share_state) {
+        return "some partitions have no start offset or lag until a record is acknowledged";
+    }
     return uncommitted ? "some partitions have no committed offset" : NULL;
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+bool group_detail_head(const struct view *v, int index, struct cell *line)
 {
     const struct model_group *g = model_find_group(v->model, v->scope.group);
     char number[TEXT_MAX];
@@ -219,6 +275,10 @@ static bool header_line(const struct view *v, int index, struct cell *line)
         line->style = STYLE_NOTICE;
         return true;
     }
+    if (index == 2 && g != NULL && g->obstacle != NULL) {
+        text_add(line->text, "remedy: %s", group_obstacle_remedy(g->obstacle));
+        return true;
+    }
     if (index > 0) {
         return false;
     }
@@ -233,6 +293,9 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     text_add(line->text, "state %.40s, members %s",
              g->state == NULL ? glyph(GLYPH_MISSING) : g->state,
              text_count(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN, number));
+    if (g->topology != NULL) {
+        text_add(line->text, ", processes %s", text_count(g->topology->process_count, number));
+    }
     text_add(line->text, ", lag %s%s",
              model_group_lag(g) > 0 && !model_group_lag_is_complete(g) ? ">=" : "",
              text_count(model_group_lag(g), number));
@@ -257,6 +320,16 @@ static bool header_line(const struct view *v, int index, struct cell *line)
     return true;
 }
 
+bool group_detail_streams_head(const struct view *v, int index, struct cell *line)
+{
+    const struct model_group *g = group_detail_selected(v);
+    if (index == 1 && g != NULL && !group_type_of(g)->has_topology) {
+        text_add(line->text, "only a streams group has tasks and a topology");
+        return true;
+    }
+    return group_detail_head(v, index, line);
+}
+
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)
 {
     const struct line *l = row->item;
@@ -271,12 +344,13 @@ const struct view_ops view_group = {
     .name = "group",
     .columns = columns,
     .column_count = sizeof columns / sizeof *columns,
-    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
+    .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,
+    .has_settings = true,
     .resets = true,
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,
     .open = open_row,
-    .head = header_line,
+    .head = group_detail_head,
 };

@@ -170,6 +170,7 @@ const struct view_ops view_groups = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_OFFSETS,
     .rows_from = MODEL_GROUPS,
     .row_groups = true,
+    .has_settings = true,
     .resets = true,
     .deletes = true,
     .load = load,

@@ -21,6 +21,9 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_FEATURES] = &view_features,
     [VIEW_LOG_DIRS] = &view_log_dirs,
     [VIEW_GROUP] = &view_group,
+    [VIEW_GROUP_MEMBERS] = &view_group_members,
+    [VIEW_GROUP_TASKS] = &view_group_tasks,
+    [VIEW_GROUP_TOPOLOGY] = &view_group_topology,
     [VIEW_MESSAGES] = &view_messages,
     [VIEW_MESSAGE] = &view_message,
     [VIEW_CONTEXTS] = &view_contexts,
@@ -59,7 +62,8 @@ bool view_is_specific_key(enum input input)
            input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
            input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE ||
            input == INPUT_UNDO || input == INPUT_RESUME || input == INPUT_SCHEMA ||
-           input == INPUT_MUTE || input == INPUT_QUOTA || input == INPUT_WHAT_IF;
+           input == INPUT_MUTE || input == INPUT_QUOTA || input == INPUT_WHAT_IF ||
+           input == INPUT_MEMBERS;
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -89,8 +93,10 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_ABORT:
         return ops->rows_from == MODEL_TRANSACTIONS;
     case INPUT_RESET:
-    case INPUT_MUTE:
         return ops->resets;
+    case INPUT_MUTE:
+    case INPUT_MEMBERS:
+        return ops == &view_groups || view_is_of_group(view_id_of(ops));
     case INPUT_EVACUATE:
     case INPUT_WHAT_IF:
         return ops->elects == VIEW_ELECTS_BROKER;
@@ -128,7 +134,7 @@ const char *view_required_acls(enum model_part_id part)
         [MODEL_OFFSETS] = "ListOffsets (DESCRIBE on topics)",
         [MODEL_GROUPS] = "ListGroups (DESCRIBE on groups or the cluster)",
         [MODEL_MEMBERS] =
-            ("DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe, "
+            ("DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe, StreamsGroupDescribe, "
              "OffsetFetch, DescribeShareGroupOffsets (DESCRIBE on groups and "
              "topics); to explain lag, Fetch, DescribeProducers (READ on topics), "
              "ListTransactions, DescribeTransactions (DESCRIBE on transactional ids)"),
@@ -144,6 +150,11 @@ const char *view_required_acls(enum model_part_id part)
     };
     ASSERT((int)part >= 0 && part < MODEL_PART_COUNT && needs[part] != NULL);
     return needs[part];
+}
+
+bool view_is_of_group(enum view_id id)
+{
+    return id >= VIEW_GROUP && id <= VIEW_GROUP_TOPOLOGY;
 }
 
 bool view_by_name(const char *name, enum view_id *id)

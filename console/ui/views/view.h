@@ -32,7 +32,10 @@ enum view_id {
     VIEW_CERTIFICATES,
     VIEW_CONFIGS,
     VIEW_LOG_DIRS,
-    VIEW_GROUP,        /* One group's members and offsets. */
+    VIEW_GROUP, /* One group's partitions and offsets. The next three show other parts. */
+    VIEW_GROUP_MEMBERS,
+    VIEW_GROUP_TASKS,
+    VIEW_GROUP_TOPOLOGY,
     VIEW_MESSAGES,     /* The records of a topic or partition that match a query. */
     VIEW_MESSAGE,      /* One record in full. */
     VIEW_DRAFT,        /* The preview of a record to produce. */
@@ -173,7 +176,7 @@ struct view_ops {
     bool row_partitions;
     bool row_groups; /* True if each table row is a consumer group, identified by its group id. */
     enum view_elects elects;
-    bool has_settings; /* The `d` key shows the settings of the row's topic or broker. */
+    bool has_settings; /* The `d` key shows the settings of the row's topic, group or broker. */
     /* True if the user can delete the selected topic or group, or unregister the selected
      * broker. */
     bool deletes;
@@ -222,6 +225,9 @@ extern const struct view_ops view_log_dirs;
 extern const struct view_ops view_dir_replicas;
 extern const struct view_ops view_damage;
 extern const struct view_ops view_group;
+extern const struct view_ops view_group_members;
+extern const struct view_ops view_group_tasks;
+extern const struct view_ops view_group_topology;
 extern const struct view_ops view_messages;
 extern const struct view_ops view_message;
 extern const struct view_ops view_draft;
@@ -251,6 +257,8 @@ bool view_is_specific_key(enum input input);
 /* Returns text for the manual page that names the Kafka APIs and ACLs needed to fetch one kind of
  * cluster data. */
 const char *view_required_acls(enum model_part_id part);
+/* Returns true for the views of one group, from VIEW_GROUP to VIEW_GROUP_TOPOLOGY. */
+bool view_is_of_group(enum view_id id);
 /* Finds a cluster-wide view, such as "brokers", by name. Returns false if there is none. */
 bool view_by_name(const char *name, enum view_id *id);
 enum view_id view_id_of(const struct view_ops *ops);

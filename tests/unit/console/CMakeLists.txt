@@ -31,9 +31,11 @@ unit_test(test_console_navigation
   SOURCES test_console_navigation.c screen_fixture.c cluster_snapshot_fixture.c
   USES console_app console_ui console_views console_term console_model base)
 
-unit_test(test_console_clients
-  SOURCES test_console_clients.c screen_fixture.c cluster_snapshot_fixture.c
-  USES console_app console_ui console_views console_responses console_recording console_model base)
+foreach(test test_console_clients test_console_group_types)
+  unit_test(${test}
+    SOURCES ${test}.c screen_fixture.c cluster_snapshot_fixture.c
+    USES console_app console_ui console_views console_responses console_recording console_model base)
+endforeach()
 
 foreach(test test_console_column_layout test_console_table)
   unit_test(${test}
@@ -120,14 +122,12 @@ unit_test(test_console_resume_undo
   SOURCES test_console_resume_undo.c action_fixture.c bulk_action_fixture.c
   USES console_app console_kinds console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
-unit_test(test_console_reset_offsets
-  SOURCES test_console_reset_offsets.c action_fixture.c group_fixture.c command_fixture.c
-  USES console_app console_kinds console_actions console_ui console_model client wire base
-  LINKS ${FAKE_ADMIN_CLIENT})
-unit_test(test_console_reset_offsets_targets
-  SOURCES test_console_reset_offsets_targets.c action_fixture.c group_fixture.c command_fixture.c
-  USES console_app console_kinds console_actions console_ui console_model client wire base
-  LINKS ${FAKE_ADMIN_CLIENT})
+foreach(test test_console_reset_offsets test_console_reset_offsets_targets test_console_group_type_actions)
+  unit_test(${test}
+    SOURCES ${test}.c action_fixture.c group_fixture.c command_fixture.c
+    USES console_app console_kinds console_actions console_ui console_model client wire base
+    LINKS ${FAKE_ADMIN_CLIENT})
+endforeach()
 unit_test(test_console_playback
   SOURCES test_console_playback.c cluster_snapshot_fixture.c
   USES console_app console_recording console_ui console_model base)

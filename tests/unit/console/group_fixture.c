@@ -5,6 +5,9 @@
 #include <stddef.h>
 #include <cmocka.h>
 
+#include "console/model/group_type.h"
+#include "console/model/topology.h"
+
 const struct cluster_state defaults = {
     .read_ms = BEFORE_MS, .topics = 2, .partitions = 2, .start = 10};
 
@@ -14,6 +17,7 @@ static void add_group(struct model *m, const struct cluster_state *s)
     struct model_group *g = model_set_groups(m, 1);
     g->group = "readers";
     g->state = s->members > 0 ? "Stable" : "Empty";
+    g->type = s->type;
     g->coordinator = 1;
     g->members_state = MODEL_READ;
     g->offsets_state = MODEL_READ;
@@ -30,6 +34,13 @@ static void add_group(struct model *m, const struct cluster_state *s)
         g->offsets[i] = (struct model_offset){.topic = names[t], .partition = i % s->partitions};
         g->offsets[i].committed = 50 + i % s->partitions + s->moved;
         g->offsets[i].member = -1;
+    }
+    if (group_type_of(g)->has_topology) {
+        static struct topology_topic topics[] = {{"a", TOPIC_SOURCE, 0, 0},
+                                                 {"b", TOPIC_REPARTITION_SOURCE, 0, 0}};
+        static struct subtopology subtopology = {"0", topics, 2};
+        static struct model_topology topology = {.subtopologies = &subtopology, 1};
+        g->topology = &topology;
     }
 }
 

@@ -23,6 +23,7 @@ struct cluster_state {
     bool gone;
     bool topic_gone; /* The first topic has been deleted. */
     const char *error;
+    const char *type; /* The group's type, or NULL. */
 };
 extern const struct cluster_state defaults;
 

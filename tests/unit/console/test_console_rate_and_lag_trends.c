@@ -647,7 +647,7 @@ static void test_transactions_explain_a_lag(void **state)
     s.record_ms = s.now_ms;
     s.marker = true;
     steps(&s, 10, 0, 0);
-    assert_true(model_at_marker(offset(&s)));
+    assert_true(model_at_marker(group(&s), offset(&s)));
     assert_int_equal(offset(&s)->lag_ms, 0);
     assert_int_equal(offset(&s)->progress, MODEL_KEEPS_UP);
     assert_false(model_at_open_transaction(offset(&s)));

@@ -1,0 +1,89 @@
+#include "console/actions/kinds/share_offsets.h"
+
+#include <string.h>
+
+enum { NO_START_OFFSET = -1 };
+
+static bool is_sent(const struct action_plan *plan, int row)
+{
+    return action_row_changes(plan, &plan->rows[row]);
+}
+
+static void read_alter_response(struct admin_request *r, const void *body)
+{
+    const struct alter_share_group_offsets_response *from = body;
+    if (from->error_code != KAFKA_NONE) {
+        admin_request_set_result(r, action_map_coordinator_error(from->error_code),
+                                 from->error_message);
+        return;
+    }
+    for (int32_t i = 0; i < from->responses.count; i++) {
+        const struct alter_share_group_offsets_response_topic *t = &from->responses.items[i];
+        for (int32_t j = 0; j < t->partitions.count; j++) {
+            const struct alter_share_group_offsets_response_partition *p = &t->partitions.items[j];
+            admin_request_add_result(r, t->topic_name, p->partition_index,
+                                     action_map_coordinator_error(p->error_code), p->error_message);
+        }
+    }
+}
+
+void share_offsets_alter(struct admin_request *r, const char *group)
+{
+    const struct action_plan *plan = r->plan;
+    struct alter_share_group_offsets_request *q = arena_alloc(&r->arena, sizeof *q);
+    q->group_id = wire_str(group);
+    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
+    for (int first = 0, count; first < plan->row_count; first += count) {
+        struct alter_share_group_offsets_request_topic *t = &q->topics.items[q->topics.count];
+        count = action_rows_of_topic(plan, first);
+        t->topic_name = wire_str(plan->rows[first].topic);
+        t->partitions.items = arena_array(&r->arena, (size_t)count, sizeof *t->partitions.items);
+        for (int i = first; i < first + count; i++) {
+            const struct action_row *row = &plan->rows[i];
+            t->partitions.items[t->partitions.count] =
+                (struct alter_share_group_offsets_request_partition){
+                    row->partition, row->after == MODEL_NONE ? NO_START_OFFSET : row->after};
+            t->partitions.count += is_sent(plan, i);
+        }
+        q->topics.count += t->partitions.count > 0;
+    }
+    r->read_response = read_alter_response;
+    admin_request_send(r, cluster_coordinator(group), WIRE_ALTER_SHARE_GROUP_OFFSETS, INT16_MAX, q);
+}
+
+static void read_delete_response(struct admin_request *r, const void *body)
+{
+    const struct delete_share_group_offsets_response *from = body;
+    if (from->error_code != KAFKA_NONE) {
+        admin_request_set_result(r, action_map_coordinator_error(from->error_code),
+                                 from->error_message);
+        return;
+    }
+    for (int32_t i = 0; i < from->responses.count; i++) {
+        const struct delete_share_group_offsets_response_topic *t = &from->responses.items[i];
+        for (int row = 0; row < r->plan->row_count; row++) {
+            if (is_sent(r->plan, row) && wire_str_is(t->topic_name, r->plan->rows[row].topic)) {
+                admin_request_add_row_result(r, row, action_map_coordinator_error(t->error_code),
+                                             t->error_message);
+            }
+        }
+    }
+}
+
+void share_offsets_delete(struct admin_request *r, const char *group)
+{
+    const struct action_plan *plan = r->plan;
+    struct delete_share_group_offsets_request *q = arena_alloc(&r->arena, sizeof *q);
+    const char *last = "";
+    q->group_id = wire_str(group);
+    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
+    for (int i = 0; i < plan->row_count; i++) {
+        if (is_sent(plan, i) && strcmp(plan->rows[i].topic, last) != 0) {
+            last = plan->rows[i].topic;
+            q->topics.items[q->topics.count++].topic_name = wire_str(last);
+        }
+    }
+    r->read_response = read_delete_response;
+    admin_request_send(r, cluster_coordinator(group), WIRE_DELETE_SHARE_GROUP_OFFSETS, INT16_MAX,
+                       q);
+}

@@ -1,0 +1,185 @@
+/* The members of one group, with their partitions or tasks. */
+#include <string.h>
+
+#include "console/model/group_type.h"
+#include "console/model/topology.h"
+#include "console/ui/views/group_detail.h"
+
+struct line {
+    const struct model_member *member;
+    int64_t lag; /* Of its partitions, which it may share with other members. */
+    int tasks[TASK_ROLE_COUNT];
+};
+
+static const struct model_member *member_of(const struct row *row)
+{
+    return ((const struct line *)row->item)->member;
+}
+
+static void client_value(const struct row *row, struct cell *c)
+{
+    group_detail_client(c, row->owner, member_of(row));
+}
+
+static void host_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, member_of(row)->host);
+}
+
+static void process_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, member_of(row)->process_id);
+}
+
+static void endpoint_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, member_of(row)->endpoint != NULL ? member_of(row)->endpoint : glyph(GLYPH_NONE));
+}
+
+static void epoch_value(const struct row *row, struct cell *c)
+{
+    cell_id(c, group_type_of(row->owner)->has_epochs ? member_of(row)->epoch : MODEL_NONE);
+}
+
+static void id_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, member_of(row)->member_id);
+}
+
+static void instance_value(const struct row *row, struct cell *c)
+{
+    const char *id = member_of(row)->instance_id;
+    cell_text(c, id != NULL ? id : glyph(GLYPH_NONE));
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, ((const struct line *)row->item)->lag);
+}
+
+static void active_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, ((const struct line *)row->item)->tasks[TASK_ACTIVE]);
+}
+
+static void standby_value(const struct row *row, struct cell *c)
+{
+    const struct line *l = row->item;
+    cell_number(c, l->tasks[TASK_STANDBY] + l->tasks[TASK_WARMUP]);
+}
+
+static void partition_count_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, member_of(row)->partition_count);
+}
+
+static bool follows(const struct model_assigned *a, const struct model_assigned *previous)
+{
+    return a->partition == (int64_t)previous->partition + 1 &&
+           strcmp(a->topic, previous->topic) == 0;
+}
+
+/* Shows the partitions as in "orders:0-2,7 refunds:4". */
+static void assignment_value(const struct row *row, struct cell *c)
+{
+    const struct model_member *m = member_of(row);
+    cell_text(c, m->partition_count == 0 ? glyph(GLYPH_NONE) : "");
+    for (int i = 0; i < m->partition_count; i++) {
+        const struct model_assigned *a = &m->partitions[i];
+        if (strlen(c->text) + strlen(a->topic) > TEXT_MAX - 32) {
+            text_add(c->text, " %s", glyph(GLYPH_ELLIPSIS));
+            return;
+        }
+        if (i == 0 || strcmp(a->topic, a[-1].topic) != 0) {
+            text_add(c->text, "%s%s:%d", i == 0 ? "" : " ", a->topic, (int)a->partition);
+        } else {
+            text_add(c->text, ",%d", (int)a->partition);
+        }
+        while (i + 1 < m->partition_count && follows(&m->partitions[i + 1], &m->partitions[i])) {
+            i++;
+        }
+        if (a != &m->partitions[i]) {
+            text_add(c->text, "-%d", (int)m->partitions[i].partition);
+        }
+    }
+}
+
+static const struct column columns[] = {
+    {"client", 12, 48, TEXT_NAME, 0, client_value},
+    {"host", 10, 32, TEXT_LEFT, 1, host_value},
+    {"epoch", 5, 0, TEXT_RIGHT, 5, epoch_value},
+    {"parts", 5, 0, TEXT_RIGHT, 0, partition_count_value},
+    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
+    {"assignment", 12, 60, TEXT_NAME, 2, assignment_value},
+    {"instance", 8, 32, TEXT_NAME, 8, instance_value},
+    {"member", 8, 64, TEXT_NAME, 9, id_value},
+};
+
+static const struct column streams_columns[] = {
+    {"client", 12, 48, TEXT_NAME, 0, client_value},
+    {"host", 10, 32, TEXT_LEFT, 2, host_value},
+    {"process", 9, 36, TEXT_NAME, 1, process_value},
+    {"epoch", 5, 0, TEXT_RIGHT, 5, epoch_value},
+    {"active", 6, 0, TEXT_RIGHT, 0, active_value},
+    {"standby", 7, 0, TEXT_RIGHT, 0, standby_value},
+    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
+    {"endpoint", 8, 40, TEXT_NAME, 7, endpoint_value},
+    {"instance", 8, 32, TEXT_NAME, 8, instance_value},
+    {"member", 8, 64, TEXT_NAME, 9, id_value},
+};
+
+static int64_t lag_of(const struct model_group *g, const struct model_member *m)
+{
+    int64_t lag = MODEL_NONE;
+    for (int i = 0; i < m->partition_count; i++) {
+        const struct model_assigned *a = &m->partitions[i];
+        const struct model_offset *o =
+            model_find_offset(g, g->offset_count, a->topic, a->partition);
+        if (o == NULL || (!model_known(o->lag) && o->lag != MODEL_NONE)) {
+            return MODEL_UNKNOWN;
+        }
+        lag = model_sum(lag, o->lag);
+    }
+    return lag;
+}
+
+static void load(struct view *v)
+{
+    const struct model_group *g = group_detail_selected(v);
+    if (g == NULL) {
+        return;
+    }
+    if (group_type_of(g)->has_topology) {
+        group_detail_set_columns(v, streams_columns,
+                                 sizeof streams_columns / sizeof *streams_columns);
+    } else {
+        group_detail_set_columns(v, columns, sizeof columns / sizeof *columns);
+    }
+    const struct model_topology *t = topology_of(g);
+    struct line *lines = arena_array(&v->arena, (size_t)g->member_count + 1, sizeof *lines);
+    for (int i = 0; i < t->task_count; i++) {
+        lines[t->tasks[i].member].tasks[t->tasks[i].role]++;
+    }
+    for (int i = 0; i < g->member_count; i++) {
+        lines[i].member = &g->members[i];
+        lines[i].lag = lag_of(g, &g->members[i]);
+        table_add(&v->table, (struct row){{g->members[i].member_id, -1}, &lines[i], g});
+    }
+}
+
+static bool is_reconciling(const struct row *row)
+{
+    return member_of(row)->reconciling;
+}
+
+const struct view_ops view_group_members = {
+    .name = "members of group",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = GROUP_DETAIL_PARTS,
+    .rows_from = MODEL_GROUPS,
+    .has_settings = true,
+    .load = load,
+    .has_problem = is_reconciling,
+    .head = group_detail_head,
+};

@@ -1,0 +1,102 @@
+/* The tasks of a streams group. A task has a row for each member that runs it or keeps a copy. */
+#include "console/model/topology.h"
+#include "console/ui/views/group_detail.h"
+
+static const struct model_member *member_of(const struct row *row)
+{
+    const struct model_group *g = row->owner;
+    return &g->members[((const struct model_task *)row->item)->member];
+}
+
+static void task_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, row->id.name);
+}
+
+static void role_value(const struct row *row, struct cell *c)
+{
+    const struct model_task *task = row->item;
+    cell_text(c, topology_task_role_name(task->role));
+    c->style = task->role == TASK_ACTIVE ? STYLE_NORMAL : STYLE_DIM;
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, topology_task_lag(row->owner, row->item));
+}
+
+static void changelog_lag_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, topology_changelog_lag(row->item));
+}
+
+static void client_value(const struct row *row, struct cell *c)
+{
+    group_detail_client(c, row->owner, member_of(row));
+}
+
+static void host_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, member_of(row)->host);
+}
+
+static void process_value(const struct row *row, struct cell *c)
+{
+    cell_text(c, member_of(row)->process_id);
+}
+
+static void input_value(const struct row *row, struct cell *c)
+{
+    const struct model_task *task = row->item;
+    const struct subtopology *s = &topology_of(row->owner)->subtopologies[task->subtopology];
+    int count = topology_input_count(s);
+    cell_text(c, count == 0 ? glyph(GLYPH_NONE) : s->topics->name);
+    if (count > 1) {
+        text_add(c->text, " (+%d)", count - 1);
+    }
+}
+
+static const struct column columns[] = {
+    {"task", 5, 24, TEXT_NAME, 0, task_value},
+    {"role", 7, 0, TEXT_LEFT, 0, role_value},
+    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
+    {"state lag", 9, 0, TEXT_RIGHT, 1, changelog_lag_value},
+    {"client", 12, 48, TEXT_NAME, 0, client_value},
+    {"host", 10, 32, TEXT_LEFT, 2, host_value},
+    {"process", 9, 36, TEXT_NAME, 7, process_value},
+    {"input", 12, 60, TEXT_NAME, 3, input_value},
+};
+
+static void load(struct view *v)
+{
+    const struct model_group *g = group_detail_selected(v);
+    const struct model_topology *t = g == NULL ? NULL : g->topology;
+    int copy = 0;
+    for (int i = 0; t != NULL && i < t->task_count; i++) {
+        const struct model_task *task = &t->tasks[i];
+        bool is_copy = i > 0 && task->subtopology == task[-1].subtopology &&
+                       task->partition == task[-1].partition;
+        copy = is_copy ? copy + 1 : 0;
+        /* Kafka Streams names tasks in this way in its logs and state directories. */
+        const char *name = arena_printf(
+            &v->arena, "%.64s_%d", t->subtopologies[task->subtopology].id, (int)task->partition);
+        table_add(&v->table, (struct row){{name, copy}, task, g});
+    }
+}
+
+static bool has_lag(const struct row *row)
+{
+    return topology_task_lag(row->owner, row->item) > 0 || topology_changelog_lag(row->item) > 0;
+}
+
+const struct view_ops view_group_tasks = {
+    .name = "tasks of group",
+    .columns = columns,
+    .column_count = sizeof columns / sizeof *columns,
+    .parts = GROUP_DETAIL_PARTS,
+    .rows_from = MODEL_GROUPS,
+    .has_settings = true,
+    .load = load,
+    .has_problem = has_lag,
+    .head = group_detail_streams_head,
+};
