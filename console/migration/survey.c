@@ -85,32 +85,6 @@ static char *check_node(const struct survey *s, int32_t id)
     return migration_config_value(s->report, configs, "controller.quorum.voters");
 }
 
-static void check_groups(const struct survey *s, int32_t broker)
-{
-    struct list_groups_request body = {0};
-    struct list_groups_response response;
-    struct survey_request r = {survey_node_name(s, broker), "groups", broker,
-                               API(LIST_GROUPS, list_groups, &body)};
-    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
-    FOR_EACH_ITEM(group, response.groups) {
-        bool is_share = wire_str_is(group->protocol_type, "share");
-        bool is_empty = wire_str_is(group->group_state, "Empty");
-        if (is_share || wire_str_is(group->protocol_type, "streams")) {
-            migration_report_add(
-                s->report, is_empty ? MIGRATION_WARNING : MIGRATION_BLOCKER,
-                survey_name(s, "group", group->group_id),
-                is_share ? "Move the application to a consumer group with another id. The share "
-                           "group's state is kept for a return to Kafka."
-                         : "Stop every instance of the application, and restart it with "
-                           "group.protocol=classic. Its offsets are kept.",
-                "%s groups are not supported, and these %s.", is_share ? "Share" : "Streams",
-                is_empty ? "empty ones cannot be used" : "have members");
-        }
-    }
-}
-
 static const char *voter_address(const struct survey *s,
                                  const struct describe_quorum_response *quorum,
                                  const char *static_voters, int32_t id)
@@ -274,11 +248,6 @@ static void check_brokers(const struct survey *s, const struct describe_cluster_
         }
         const char *voters = check_node(s, broker->broker_id);
         static_voters = voters != NULL ? voters : static_voters;
-        check_groups(s, broker->broker_id);
-    }
-    if (!((uint32_t)cluster->cluster_authorized_operations & 1u << ACL_DESCRIBE)) {
-        struct survey_request groups = {.object = "cluster", .subject = "complete list of groups"};
-        survey_succeeded(s, &groups, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
     }
     check_controllers(s, cluster, static_voters);
     struct metadata_request body = {.topics.count = -1};
@@ -310,7 +279,6 @@ static void check_cluster(const struct survey *s)
     check_features(s, &versions);
     bool of_brokers = offers(&versions, WIRE_METADATA, 0);
     struct describe_cluster_request body = {
-        .include_cluster_authorized_operations = true,
         .endpoint_type = of_brokers ? ENDPOINT_BROKERS : ENDPOINT_CONTROLLERS,
         .include_fenced_brokers = of_brokers && offers(&versions, WIRE_DESCRIBE_CLUSTER, 2)};
     struct describe_cluster_response cluster;
@@ -327,7 +295,7 @@ static void check_cluster(const struct survey *s)
         }
         migration_report_add(s->report, MIGRATION_UNCHECKED, "cluster",
                              "Also run the check with -b set to a broker.",
-                             "Brokers, topics and groups cannot be read through a controller.");
+                             "Brokers and topics cannot be read through a controller.");
     }
     if (offers(&versions, WIRE_LIST_CONFIG_RESOURCES, 0)) {
         check_config_resources(s);

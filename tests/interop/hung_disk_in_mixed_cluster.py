@@ -23,7 +23,7 @@ def under_kafka(tools, cleanup):
     """Returns the address of the controller, and the Kafka broker."""
     address = '127.0.0.1:%d' % cluster_fixture.free_ports(1)[0]
     return address, Apache(1, CLUSTER_ID, tools, 'process.roles=broker,controller', 'listeners=LISTENER,CONTROLLER://' + address,
-                           'controller.quorum.voters=1@' + address, features=['metadata.version=33', 'share.version=0', 'streams.version=0'])
+                           'controller.quorum.voters=1@' + address)
 
 
 def under_barnabas(tools, cleanup):

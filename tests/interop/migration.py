@@ -3,8 +3,10 @@
 
     migration.py [dynamic|static]    the kind of quorum (default: dynamic)
 
-The cluster has Kafka's default feature levels, TLS, SCRAM and ACLs. run.sh sets the environment.
+The cluster has Kafka's default feature levels, TLS, SCRAM and ACLs, and no feature is disabled. A consumer group, a share group
+and a streams group run throughout. run.sh sets the environment.
 """
+import atexit
 import itertools
 import json
 import os
@@ -17,7 +19,7 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
 
-from three_broker_compatibility import Tools, java_command
+from three_broker_compatibility import Tools, java, java_command
 import guide_steps
 from certificates import Authority
 from cluster_fixture import BARNABAS, BARNABASD, Broker, Cluster, wait_for
@@ -61,12 +63,42 @@ class Nodes(Cluster):
     broker_type = Node
 
 
-class Traffic:
-    """A producer writes each number to every partition in one transaction, and aborts every fifth. A KIP-848 group reads them."""
+class JavaClients:
+    """A share consumer and a Kafka Streams application (MigrationClients.java)."""
 
-    def __init__(self, config):
+    def __init__(self, properties):
+        self.log = Path(properties).with_name('clients.log')
+        with open(self.log, 'w') as errors:
+            self.process = java('warn', 'MigrationClients', properties, stdout=subprocess.PIPE, stderr=errors, text=True)
+        atexit.register(self.close)
+        self.received, self.accepted, self.unconfirmed, self.redelivered = set(), set(), set(), []
+        threading.Thread(target=self.read, daemon=True).start()
+
+    def read(self):
+        for event, *fields in map(str.split, self.process.stdout):
+            record = tuple(map(int, fields))
+            if event == 'received' and record in self.accepted:
+                self.redelivered.append(record)
+            getattr(self, event).add(record)
+
+    def have_accepted(self, number):
+        """Returns True if the share group has accepted this number or a later one in every partition."""
+        assert self.process.poll() is None, self.log.read_text()[-5000:]
+        assert not self.redelivered, self.redelivered
+        return len({partition for partition, value in self.accepted.copy() if value >= number}) == PARTITIONS
+
+    def close(self):
+        self.process.kill()
+        self.process.wait()
+
+
+class Traffic:
+    """A producer writes each number to every partition in one transaction, and aborts every fifth. A group of each type reads them."""
+
+    def __init__(self, config, properties):
         self.config, self.committed, self.stopping = config, [], False
         self.consumed = [[] for _ in range(PARTITIONS)]
+        self.java, self.sums, self.sum_consumer = JavaClients(properties), [[] for _ in range(10)], self.join('sums', 'sums', 'classic')
         self.producer = Producer({**config, 'transactional.id': 'shop', 'transaction.timeout.ms': TIMEOUT_S * 1000})
         self.consumer = self.join('billing')
         self.thread = threading.Thread(target=self.run, daemon=True)
@@ -106,13 +138,34 @@ class Traffic:
         for number in itertools.takewhile(lambda _: not self.stopping, itertools.count()):
             self.transact(number)
 
+    def count_sums(self):
+        for message in self.sum_consumer.consume(1000, 0.2):
+            assert not message.error(), message.error()
+            self.sums[int(message.key())].append(int(message.value()))
+        return sum(map(len, self.sums))
+
     def wait_for_progress(self):
         target = len(self.committed) + 2
         wait_for('new transactions are consumed', lambda: min(map(len, self.consumed)) >= target or not self.thread.is_alive(), TIMEOUT_S)
         assert self.thread.is_alive()
+        wait_for('the share group accepts them', lambda: self.java.have_accepted(self.committed[target - 2]), TIMEOUT_S)
+        wait_for('the streams group adds them', lambda: self.java.have_accepted(0) and self.count_sums() >= target * PARTITIONS, TIMEOUT_S)
+
+    def verify_share_group(self):
+        """A record whose acknowledgement was not confirmed may be delivered again, but need not be."""
+        expected = set(itertools.product(range(PARTITIONS), self.committed))
+        wait_for('the share group has every record', lambda: self.java.have_accepted(0) and self.java.accepted | self.java.unconfirmed >= expected, TIMEOUT_S)
+        assert self.java.received == expected and not self.java.redelivered, (self.java.received - expected, self.java.redelivered)
+
+    def verify_streams_group(self):
+        """The partitions are read in any order, so the steps of each running sum are compared as a sorted list."""
+        wait_for('the last sum is written', lambda: self.count_sums() >= len(self.committed) * PARTITIONS, TIMEOUT_S)
+        steps = sorted(after - before for sums in self.sums for before, after in zip([0] + sums, sums))
+        assert steps == sorted(self.committed * PARTITIONS), (steps, self.committed)
+        self.sum_consumer.close()
 
     def verify(self):
-        """Compares both what the group received and what is stored now with the committed transactions."""
+        """Compares both what the groups received and what is stored now with the committed transactions."""
         self.wait_for_progress()
         self.stopping = True
         self.thread.join(TIMEOUT_S)
@@ -120,6 +173,8 @@ class Traffic:
             wait_for('the last transaction is read', lambda: self.read(consumer, numbers) or all(self.committed[-1] in n for n in numbers), TIMEOUT_S)
             assert numbers == [self.committed] * PARTITIONS, (numbers, self.committed)
             consumer.close()
+        self.verify_share_group()
+        self.verify_streams_group()
 
 
 class Migration:
@@ -191,42 +246,28 @@ class Migration:
     def alter(self, *args):
         self.tools('Completed', 'ConfigCommand', *self.at, '--alter', *args)
 
-    def receive(self, kind, group, value):
-        self.tools(r'^received %s\s*$' % value, 'MigrationClients', kind, self.admin, group)
-
     def populate(self):
-        for line in ('topic create orders 3', 'topic create secrets 3', 'topic create jobs 1', 'acl allow app read,write topic:*',
-                     'acl allow app read group:*', 'acl allow app write transactional-id:shop', 'acl deny app write topic:secrets',
-                     'topic produce jobs first'):
+        for line in ('topic create orders 3', 'topic create secrets 3', 'topic create sums 1', 'acl allow app read,write topic:*',
+                     'acl allow app read group:*', 'acl allow app write transactional-id:shop', 'acl deny app write topic:secrets'):
             self.console(line)
-        for group in 'share-kept', 'share-deleted':
-            self.alter('--group', group, '--add-config', 'share.auto.offset.reset=earliest')
-            self.receive('share', group, 'first')
-        for group in 'streams-kept', 'streams-reused':
-            self.receive('streams', group, 'first')
-        self.console('topic produce jobs second')
-        self.traffic = Traffic(self.client)
+        self.alter('--group', 'workers', '--add-config', 'share.auto.offset.reset=earliest,share.isolation.level=read_committed')
+        self.traffic = Traffic(self.client, self.admin)
         self.traffic.wait_for_progress()
 
     def prepare(self):
         node = self.nodes[0]
-        warnings = ('warning group share-deleted, group share-kept: Share', 'warning group streams-kept, group streams-reused: Streams',
-                    'warning .*share.auto.offset.reset')
         self.alter('--ip', 'localhost', '--add-config', 'connection_creation_rate=1000')
-        self.expect_findings('blocker.*share.version=2', 'blocker.*streams.version=1', 'blocker ip localhost', *warnings)
+        self.expect_findings('blocker ip localhost')
         self.step(PREPARE, 1, node, status=2)
-        output = self.run(BARNABASD, '--config', node.properties, status=3)
-        assert 'share.version=0' in output and 'streams.version=0' in output, output
-        self.step(PREPARE, 2, node)
         self.alter('--ip', 'localhost', '--delete-config', 'connection_creation_rate')
-        self.expect_findings(*warnings)
-        self.step(PREPARE, 1, node, status=1)
+        self.expect_findings()
+        self.step(PREPARE, 1, node)
         assert 'another process uses' in self.run(BARNABASD, '--config', node.properties, status=3)
         unprivileged = Path(self.cluster.root, 'app.properties')
         unprivileged.touch(0o600)
         unprivileged.write_text(Path(self.admin).read_text().replace('"admin"', '"app"'))
         lines = self.findings('--command-config', str(unprivileged))
-        for subject in 'configs', 'list of groups', 'list of topics', 'list of controllers', 'quotas', 'ACLs':
+        for subject in 'configs', 'list of topics', 'list of controllers', 'quotas', 'ACLs':
             assert any(line.startswith('unchecked') and subject in line for line in lines), (subject, lines)
         self.console('topic create hidden 1')
         self.console('acl deny app describe topic:hidden')
@@ -257,24 +298,16 @@ class Migration:
                 self.mixed_controllers.add(active.service)
             log('Node %d runs %s; the active controller is node %d (%s)' % (node.node_id, service, active.node_id, active.service))
 
-    def reuse_group_ids(self):
-        """Kafka must still be able to load __consumer_offsets after consumer groups have taken over these ids."""
-        def first_message(group, protocol='consumer'):
-            consumer = self.traffic.join(group, 'jobs', protocol)
-            message = consumer.poll(TIMEOUT_S)
-            consumer.close()
-            return message.error().code() if message.error() else message.value()
-        assert first_message('share-kept', 'classic') == KafkaError.INCONSISTENT_GROUP_PROTOCOL
-        assert first_message('streams-reused') == b'second'
-        self.console('group delete share-deleted --confirm share-deleted')
-        assert first_message('share-deleted') == b'first'
+    def describe(self, group):
+        return json.loads(self.console('group list-members %s --format json' % group))[0]
 
-    def check_groups_resume(self):
-        self.step(RETURN, 4, self.nodes[0])
-        self.expect_findings('blocker.*share.version', 'blocker.*streams.version', 'warning group share-kept: Share',
-                             'warning group streams-kept: Streams', 'warning .*share.auto.offset.reset')
-        self.receive('share', 'share-kept', 'second')
-        self.receive('streams', 'streams-kept', 'second')
+    def check_groups(self):
+        """The console shows that each group has kept its type and its one member."""
+        for name, kind, partitions in ('workers', 'share', PARTITIONS), ('adder', 'streams', 2 * PARTITIONS):
+            def is_settled():
+                group = self.describe(name)
+                return (group['type'], [len(member['partitions']) for member in group['members'] or []]) == (kind, [partitions])
+            wait_for('group %s has one member with all partitions' % name, is_settled, TIMEOUT_S)
 
 
 def main(quorum='dynamic'):
@@ -287,10 +320,15 @@ def main(quorum='dynamic'):
     migration.prepare()
     log('The cluster is prepared')
     migration.roll('barnabasd', REPLACE, (2, 3), (4, 5))
-    migration.reuse_group_ids()
+    migration.check_groups()
+    migration.console('group create-share late 1 orders')
     migration.roll('kafka', RETURN, (1,), (2, 3))
     migration.traffic.verify()
-    migration.check_groups_resume()
+    migration.check_groups()
+    assert [offset['committed'] for offset in migration.describe('late')['offsets']] == [1] * PARTITIONS
+    wait_for('the share group has no lag', lambda: [offset['lag'] for offset in migration.describe('workers')['offsets']] == [0] * PARTITIONS, TIMEOUT_S)
+    migration.traffic.verify_share_group()
+    migration.traffic.java.close()
     assert migration.mixed_controllers == {'kafka', 'barnabasd'}, migration.mixed_controllers
     for node in migration.nodes:
         node.check_log()

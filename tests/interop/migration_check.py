@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs `barnabas cluster check-migration` against an Apache Kafka 4.4.0 broker and a separate controller that have many obstacles.
 
-migration.py covers features, groups and permissions. run.sh sets the environment.
+migration.py covers quotas and permissions. run.sh sets the environment.
 """
 import re
 import struct
@@ -60,7 +60,7 @@ def main():
     check(broker.address, 2, tokens, 'BLOCKER sasl.mechanism.inter.broker.protocol is OAUTHBEARER', r'BLOCKER \S+ ?\S+ is set, but Java plug-ins',
           'BLOCKER max.connections.per.ip.overrides', 'BLOCKER Records in .* Affects topic old Remedy',
           'UNCHECKED Listener NODES shows no signing keys', 'WARNING custom.setting')
-    check(quorum, 2, tokens, 'UNCHECKED Brokers, topics and groups')
+    check(quorum, 2, tokens, 'UNCHECKED Brokers and topics')
     check(unused, 3, 'UNCHECKED Cannot read')
     tools.close()
 

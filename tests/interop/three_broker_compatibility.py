@@ -66,7 +66,7 @@ class Tools:
 
     def call(self, name, *args):
         """Runs a tool and returns (exit code, output)."""
-        name = name if name.startswith(('kafka.', 'MigrationClients')) else 'org.apache.kafka.tools.' + name
+        name = name if name.startswith('kafka.') else 'org.apache.kafka.tools.' + name
         self.process.stdin.write('\t'.join([name, *args]) + '\n')
         self.process.stdin.flush()
         output = []
@@ -284,7 +284,7 @@ def first_segment(data, topic, partition):
 class Apache:
     """An Apache Kafka node with two log directories."""
 
-    def __init__(self, node_id, cluster_id, tools, *settings, features=(), args=()):
+    def __init__(self, node_id, cluster_id, tools, *settings, args=()):
         self.node_id, self.process, self.starts = node_id, None, 0
         self.port, = cluster_fixture.free_ports(1)
         self.address = '127.0.0.1:%d' % self.port
@@ -297,8 +297,7 @@ class Apache:
                                   'listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT',
                                   'offsets.topic.num.partitions=4', 'group.initial.rebalance.delay.ms=200', '']
                                  + [setting.replace('LISTENER', listener).replace('ADDRESS', self.address) + '\n' for setting in settings]))
-        levels = [word for feature in features for word in ('--feature', feature)]
-        tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', cluster_id, '-c', self.settings, *levels, *args)
+        tools('Formatting', 'kafka.tools.StorageTool', 'format', '-t', cluster_id, '-c', self.settings, *args)
         cluster_fixture.LIVE.append(self)
 
     def start(self):
@@ -475,10 +474,8 @@ def test_barnabas_joins_kafka():
     tools = Tools()
     controller = '127.0.0.1:%d' % cluster_fixture.free_ports(1)[0]
     cluster_id = 'MkU3OEVBNTcwNTJENDM2Qg'
-    lowered = ['share.version', 'streams.version']
     apache = Apache(1, cluster_id, tools, 'process.roles=broker,controller', 'listeners=LISTENER,CONTROLLER://' + controller,
-                    'controller.quorum.voters=1@' + controller, 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000',
-                    features=['metadata.version=33'] + [name + '=0' for name in lowered])
+                    'controller.quorum.voters=1@' + controller, 'offsets.topic.replication.factor=2', 'broker.session.timeout.ms=4000')
     apache.start()
     ours = Broker('node.id=2', 'process.roles=broker', 'controller.listener.names=CONTROLLER', 'cluster.id=' + cluster_id,
                   'controller.quorum.voters=1@' + controller, 'group.initial.rebalance.delay.ms=200', 'offsets.topic.num.partitions=4',

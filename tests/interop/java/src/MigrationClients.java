@@ -1,49 +1,69 @@
-// The Java clients of migration.py, which runs them inside Tools. The arguments are share|streams PROPERTIES_FILE GROUP.
+// The Java clients of migration.py, which read the topic "orders" until they are killed. The argument is a properties file.
 import java.io.FileReader;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.*;
-import java.util.concurrent.*;
-import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.streams.*;
-import org.apache.kafka.streams.kstream.Consumed;
+import org.apache.kafka.streams.kstream.Materialized;
+import org.apache.kafka.streams.state.Stores;
 
 public class MigrationClients {
-    /** Prints and acknowledges the next records of the topic "jobs" in a share group. */
-    static void share(Properties config) {
-        try (var consumer = new KafkaShareConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
-            consumer.subscribe(List.of("jobs"));
-            for (var record : consumer.poll(Duration.ofMinutes(3))) System.out.println("received " + record.value());
-            consumer.commitSync();
+    /** Prints "received PARTITION VALUE" for each delivery, and "accepted PARTITION VALUE" once the broker has confirmed that. */
+    static void runShareConsumer(Properties config) {
+        config.put("group.id", "workers");
+        config.put("share.acknowledgement.mode", "explicit");
+        var consumer = new KafkaShareConsumer<>(config, new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(List.of("orders"));
+        while (true) {
+            var records = consumer.poll(Duration.ofSeconds(1));
+            for (var record : records) {
+                System.out.println("received " + record.partition() + " " + record.value());
+                consumer.acknowledge(record, AcknowledgeType.ACCEPT);
+            }
+            consumer.commitSync().forEach((partition, error) -> {
+                for (var record : records.records(partition.topicPartition())) {
+                    System.out.println((error.isEmpty() ? "accepted " : "unconfirmed ") + record.partition() + " " + record.value());
+                }
+            });
         }
     }
 
-    /** Prints and commits the next record of the topic "jobs" in a streams group. */
-    static void streams(Properties config) throws InterruptedException {
-        var received = new LinkedBlockingQueue<String>();
-        var builder = new StreamsBuilder();
-        builder.stream("jobs", Consumed.with(Serdes.String(), Serdes.String())).foreach((key, value) -> received.add(value));
+    /** Repartitions the numbers by their last digit, and writes every running sum to the topic "sums". */
+    static void startStreams(Properties config, Path stateDirectory) {
+        config.put("application.id", "adder");
         config.put("group.protocol", "streams");
-        try (var streams = new KafkaStreams(builder.build(), config)) {
-            streams.start();
-            System.out.println("received " + received.poll(3, TimeUnit.MINUTES));
-            streams.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
-        }
+        config.put("state.dir", stateDirectory.toString());
+        config.put("processing.guarantee", "exactly_once_v2");
+        config.put("statestore.cache.max.bytes", 0);
+        config.put("commit.interval.ms", 500);
+        config.put("transaction.timeout.ms", 120000);
+        config.put("default.key.serde", Serdes.StringSerde.class);
+        config.put("default.value.serde", Serdes.StringSerde.class);
+        var builder = new StreamsBuilder();
+        builder.<String, String>stream("orders")
+                .groupBy((key, value) -> value.substring(value.length() - 1))
+                .reduce((sum, value) -> "" + (Long.parseLong(sum) + Long.parseLong(value)), Materialized.as(Stores.inMemoryKeyValueStore("sums")))
+                .toStream().to("sums");
+        var streams = new KafkaStreams(builder.build(), config);
+        streams.setUncaughtExceptionHandler(error -> fail(error));
+        streams.start();
+    }
+
+    static <T> T fail(Throwable error) {
+        error.printStackTrace();
+        Runtime.getRuntime().halt(1);
+        return null;
     }
 
     public static void main(String[] args) throws Exception {
         var config = new Properties();
-        try (var file = new FileReader(args[1])) {
+        try (var file = new FileReader(args[0])) {
             config.load(file);
         }
-        if (args[0].equals("share")) {
-            config.put("group.id", args[2]);
-            share(config);
-        } else {
-            config.put("application.id", args[2]);
-            config.put("state.dir", Path.of(args[1]).resolveSibling("streams").toString());
-            streams(config);
-        }
+        Thread.setDefaultUncaughtExceptionHandler((thread, error) -> fail(error));
+        startStreams((Properties) config.clone(), Path.of(args[0]).resolveSibling("streams"));
+        runShareConsumer(config);
     }
 }
