@@ -63,6 +63,7 @@ static int64_t entry_limit(const struct request *request)
     switch (request->header.api_key) {
     case WIRE_ADD_PARTITIONS_TO_TXN:
     case WIRE_WRITE_TXN_MARKERS:
+    case WIRE_WRITE_SHARE_GROUP_STATE:
         if (api_is_allowed(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
             return ENTRIES_MAX;
         }

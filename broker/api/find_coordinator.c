@@ -1,9 +1,9 @@
-/* FindCoordinator returns the leader of the key's __consumer_offsets or __transaction_state
- * partition, and creates that topic on first use. Version 4 batches keys (KIP-699). Share groups
- * are not supported, and get an error that clients do not retry. */
+/* FindCoordinator returns the leader of the key's partition of an internal topic, and creates that
+ * topic on first use. Version 4 batches keys (KIP-699). */
 #include "broker/api/handlers.h"
+#include "broker/coordinator/share/share_coordinator.h"
 
-enum { BATCHED_SINCE = 4 };
+enum { BATCHED_SINCE = 4, SHARE_SINCE = 6 };
 
 struct coordinator_result {
     int16_t error;
@@ -13,28 +13,38 @@ struct coordinator_result {
     int32_t port;
 };
 
-/* Returns the error code for an unsupported coordinator type. librdkafka uses request versions
- * below 4 and retries most errors forever, so those versions get CLUSTER_AUTHORIZATION_FAILED,
- * which it reports to the application. */
-static int16_t unsupported_error(int16_t version)
+/* Authorizes and validates a key, and gives a share partition's key its canonical form. */
+static int16_t check_key(struct request *request, struct wire_str *key, int8_t key_type,
+                         const char **message)
 {
-    return version < BATCHED_SINCE ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : KAFKA_UNSUPPORTED_VERSION;
+    if (key_type == COORDINATOR_GROUP || key_type == COORDINATOR_TRANSACTION) {
+        *message = "not authorized: Describe is required on the group or transactional id";
+        return api_authorize(request, ACL_DESCRIBE,
+                             key_type == COORDINATOR_GROUP ? ACL_GROUP : ACL_TRANSACTIONAL_ID,
+                             *key);
+    }
+    if (key_type != COORDINATOR_SHARE || request->header.api_version < SHARE_SINCE) {
+        *message = "this version of FindCoordinator does not have that key type";
+        return KAFKA_INVALID_REQUEST;
+    }
+    int16_t denied = api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    if (denied != KAFKA_NONE) {
+        *message = "not authorized: ClusterAction is required on the cluster";
+        return denied;
+    }
+    *key = share_coordinator_parse_key(&request->arena, *key);
+    *message = "the key of a share partition must have the form GROUP:TOPIC_ID:PARTITION";
+    return key->size >= 0 ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }
 
 static struct coordinator_result find(struct request *request, struct wire_str key, int8_t key_type)
 {
     struct coordinator_result found = {KAFKA_COORDINATOR_NOT_AVAILABLE, NULL, -1, "", -1};
-    int16_t denied =
-        api_authorize(request, ACL_DESCRIBE,
-                      key_type == COORDINATOR_TRANSACTION ? ACL_TRANSACTIONAL_ID : ACL_GROUP, key);
-    if (denied != KAFKA_NONE) {
-        found.error = denied;
-        found.message = "not authorized: Describe is required on the group or transactional id";
-        return found;
-    }
-    if (key_type != COORDINATOR_GROUP && key_type != COORDINATOR_TRANSACTION) {
-        found.error = unsupported_error(request->header.api_version);
-        found.message = "this version of Barnabas coordinates only groups and transactions";
+    const char *message;
+    int16_t error = check_key(request, &key, key_type, &message);
+    if (error != KAFKA_NONE) {
+        found.error = error;
+        found.message = message;
         return found;
     }
     const struct internal_topic *topic = &internal_topics[key_type];

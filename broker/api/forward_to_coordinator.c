@@ -1,8 +1,9 @@
-/* Passes requests to the group or transaction coordinator, and relays the response. */
+/* Passes requests to a coordinator, and relays the response. */
 #include <fnmatch.h>
 #include <string.h>
 
 #include "broker/api/handlers.h"
+#include "broker/coordinator/share/share_coordinator.h"
 
 static void on_done(struct coordinator_call *call)
 {
@@ -87,6 +88,11 @@ void api_list_groups(struct request *request)
         call->may_describe_group = may_describe_group;
     }
     groups_submit(request->api->groups, call);
+}
+
+void api_share_state_call(struct request *request)
+{
+    share_coordinator_submit(request->api->share_coordinator, api_coordinator_call(request));
 }
 
 void api_transaction_call(struct request *request)

@@ -131,6 +131,7 @@ void api_fetch(struct request *request);
 void api_list_offsets(struct request *request);
 void api_delete_records(struct request *request);
 void api_offset_for_leader_epoch(struct request *request);
+void api_share_state_call(struct request *request);
 void api_transaction_call(struct request *request);
 void api_write_txn_markers(struct request *request);
 void api_init_producer_id(struct request *request);

@@ -269,14 +269,15 @@ const struct setting_def table_group[] = {
            IGNORED, CLUSTER,
            "The maximum size of a write buffer that the share coordinator keeps for reuse."),
     NUMBER("share.coordinator.cold.partition.snapshot.interval.ms", INT, "300000", 1, INT32_MAX,
-           "ms", IGNORED, HIDDEN,
+           "ms", IMPLEMENTED, HIDDEN,
            "Specifies how often the share coordinator writes a new state snapshot for share "
            "partitions that have had no recent updates."),
-    NUMBER("share.coordinator.load.buffer.size", INT, "5242880", 1, INT32_MAX, "bytes", IGNORED, 0,
+    NUMBER("share.coordinator.load.buffer.size", INT, "5242880", 1, INT32_MAX, "bytes", IMPLEMENTED,
+           0,
            "The number of bytes that the share coordinator reads at a time when it loads a "
            "partition of the __share_group_state topic."),
     NUMBER("share.coordinator.snapshot.update.records.per.snapshot", INT, "500", 0, 500, "",
-           IGNORED, 0,
+           IMPLEMENTED, 0,
            "The number of share-group state updates that are written between two snapshots."),
     NUMBER("share.coordinator.state.topic.compression.codec", INT, "0", 0, 0, "", IGNORED, 0,
            "The numeric id of the compression codec for the __share_group_state topic. A value of "
@@ -287,7 +288,7 @@ const struct setting_def table_group[] = {
     NUMBER("share.coordinator.state.topic.num.partitions", INT, "50", 1, INT32_MAX, "", IMPLEMENTED,
            0, "The number of partitions with which the __share_group_state topic is created."),
     NUMBER("share.coordinator.state.topic.prune.interval.ms", INT, "300000", 1, INT32_MAX, "ms",
-           IGNORED, HIDDEN,
+           IMPLEMENTED, HIDDEN,
            "Specifies how often the share coordinator deletes obsolete records from the "
            "__share_group_state topic."),
     NUMBER("share.coordinator.state.topic.replication.factor", SHORT, "3", 1, INT16_MAX, "",
@@ -298,7 +299,7 @@ const struct setting_def table_group[] = {
            IMPLEMENTED, 0, "The segment size of the __share_group_state topic."),
     NUMBER("share.coordinator.threads", INT, "1", 1, INT32_MAX, "", IGNORED, 0,
            "The number of threads that the share coordinator uses."),
-    NUMBER("share.coordinator.write.timeout.ms", INT, "5000", 1, INT32_MAX, "ms", IGNORED, 0,
+    NUMBER("share.coordinator.write.timeout.ms", INT, "5000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long the share coordinator waits for a write of share-group state to be "
            "replicated before it fails the request."),
     NUMBER("share.fetch.purgatory.purge.interval.requests", INT, "1000", 0, 0, "", IGNORED, 0,

@@ -117,6 +117,8 @@ static const struct coordinator_type {
         decoder, type, &wire_##name##_key, &wire_##name##_value                                    \
     }
     ROW(DUMP_TRANSACTION_LOG, 0, transaction_log),
+    ROW(DUMP_SHARE_GROUP_STATE, 0, share_snapshot),
+    ROW(DUMP_SHARE_GROUP_STATE, 1, share_update),
     ROW(DUMP_OFFSETS, 0, offset_commit),
     ROW(DUMP_OFFSETS, 1, offset_commit),
     ROW(DUMP_OFFSETS, 2, group_metadata),

@@ -20,7 +20,13 @@ static inline enum inspect_status inspect_worst(enum inspect_status a, enum insp
     return a > b ? a : b;
 }
 
-enum dump_decoder { DUMP_TEXT, DUMP_OFFSETS, DUMP_TRANSACTION_LOG, DUMP_CLUSTER_METADATA };
+enum dump_decoder {
+    DUMP_TEXT,
+    DUMP_OFFSETS,
+    DUMP_TRANSACTION_LOG,
+    DUMP_SHARE_GROUP_STATE,
+    DUMP_CLUSTER_METADATA
+};
 
 /* Each field is the option of kafka-dump-log with the same name. */
 struct dump_log_options {

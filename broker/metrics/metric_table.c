@@ -350,4 +350,18 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_OLDEST_TRANSACTION] = {"barnabas_oldest_transaction_age_seconds", "gauge", "",
                                    "The age of the oldest open transaction, or 0 if there is none.",
                                    NULL},
+
+    [METRIC_SHARE_STATES] = {"barnabas_share_state_partitions", "gauge", "",
+                             "Share partitions whose state the broker stores as coordinator.",
+                             "The stored state of share groups"},
+    [METRIC_SHARE_STATE_UPDATES] = {"barnabas_share_state_updates_total", "counter", "",
+                                    "ShareUpdate records that the coordinator has written.", NULL},
+    [METRIC_SHARE_STATE_SNAPSHOTS] = {"barnabas_share_state_snapshots_total", "counter", "",
+                                      "ShareSnapshot records that the coordinator has written.",
+                                      NULL},
+    [METRIC_SHARE_STATE_PRUNED] = {"barnabas_share_state_pruned_records_total", "counter", "",
+                                   "Obsolete records that the coordinator has deleted.", NULL},
+    [METRIC_SHARE_STATE_TIMEOUTS] =
+        {"barnabas_share_state_timeouts_total", "counter", "",
+         "Reads and writes by this broker that found no share coordinator in time.", NULL},
 };

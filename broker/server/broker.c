@@ -104,6 +104,8 @@ void broker_free(struct broker *broker)
         transactions_free(broker->transactions);
         groups_free(broker->groups);
     }
+    persister_free(broker->persister);
+    share_coordinator_free(broker->share_coordinator);
     if (broker->replicas != NULL) {
         replicas_free(broker->replicas);
     }

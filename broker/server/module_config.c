@@ -189,6 +189,20 @@ struct replication_settings module_config_replication(const struct broker *broke
     };
 }
 
+struct share_coordinator_config module_config_share_coordinator(const struct broker *broker)
+{
+    const struct settings *values = broker->settings->values;
+    return (struct share_coordinator_config){
+        .updates_per_snapshot =
+            settings_int(values, "share.coordinator.snapshot.update.records.per.snapshot"),
+        .cold_snapshot_ms =
+            settings_int(values, "share.coordinator.cold.partition.snapshot.interval.ms"),
+        .prune_interval_ms =
+            settings_int(values, "share.coordinator.state.topic.prune.interval.ms"),
+        .write_timeout_ms = settings_int(values, "share.coordinator.write.timeout.ms"),
+        .load_buffer_bytes = settings_int(values, "share.coordinator.load.buffer.size")};
+}
+
 struct transactions_config module_config_transactions(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;

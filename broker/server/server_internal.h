@@ -4,6 +4,8 @@
 
 #include <stdio.h>
 #include "broker/connections/socket_server.h"
+#include "broker/coordinator/share/persister.h"
+#include "broker/coordinator/share/share_coordinator.h"
 #include "broker/forwarding/controller_client.h"
 #include "broker/rpc/controller_request.h"
 #include "common/base/hash.h"
@@ -169,6 +171,8 @@ struct broker {
     struct replica_manager *replicas;
     struct groups *groups;
     struct transactions *transactions;
+    struct share_coordinator *share_coordinator;
+    struct persister *persister;
     /* The runtimes of those coordinators, indexed by enum coordinator_type. */
     struct coordinator *coordinators[INTERNAL_TOPIC_COUNT];
     struct hung_disks *hung_disks;
@@ -322,6 +326,7 @@ int32_t module_config_positive(const struct settings *values, const char *name);
 struct replication_settings module_config_replication(const struct broker *broker);
 struct groups_config module_config_groups(struct broker *broker);
 struct transactions_config module_config_transactions(struct broker *broker);
+struct share_coordinator_config module_config_share_coordinator(const struct broker *broker);
 struct controller_config module_config_controller(struct broker *broker);
 
 #endif

@@ -509,9 +509,20 @@ static void create_clients(struct broker *broker)
     broker->api.batcher = broker->batcher;
 }
 
+static void create_share_coordinator(struct broker *broker)
+{
+    struct share_coordinator_config config = module_config_share_coordinator(broker);
+    broker->share_coordinator = share_coordinator_new(broker->env, &config);
+    broker->persister = persister_new(broker->env, broker->image, broker->batcher);
+    broker->coordinators[COORDINATOR_SHARE] = share_coordinator_runtime(broker->share_coordinator);
+    broker->api.share_coordinator = broker->share_coordinator;
+    broker->api.persister = broker->persister;
+}
+
 static void open_quorum(struct broker *broker)
 {
     create_clients(broker);
+    create_share_coordinator(broker);
     struct replicas_config replicas = {.broker_id = broker->node_id,
                                        .topic_settings = module_config_topic,
                                        .throttle_rates = module_config_throttle_rates,

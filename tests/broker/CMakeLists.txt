@@ -41,6 +41,7 @@ unit_test(test_broken_links SOURCES test_broken_links.c three_broker_fixture.c s
 unit_test(test_unclean_election SOURCES test_unclean_election.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_transactions SOURCES test_transactions.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_transaction_recovery SOURCES test_transaction_recovery.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_share_coordinator SOURCES test_share_coordinator.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_read_committed SOURCES test_read_committed.c single_broker_fixture.c ../unit/log/txn_batches.c USES server simenv)
 unit_test(test_alter_replica_log_dirs SOURCES test_alter_replica_log_dirs.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_unsupported_apis SOURCES test_unsupported_apis.c single_broker_fixture.c USES server simenv)

@@ -3,32 +3,6 @@
 #include "common/wire/kafka_error.h"
 #include "tests/broker/single_broker_fixture.h"
 
-enum { KEY_SHARE = 2 };
-
-static void test_share_coordinator(void **state)
-{
-    (void)state;
-    struct one_broker *b = one_broker_new(1, NULL);
-    struct raw_conn *c = raw_conn_new(b);
-    struct arena arena = {0};
-    struct find_coordinator_request *r = request_new(WIRE_FIND_COORDINATOR, &arena);
-    r->key_type = KEY_SHARE;
-    struct wire_str id = wire_str("id");
-    r->key = id;
-    const struct find_coordinator_response *out =
-        raw_conn_call(c, WIRE_FIND_COORDINATOR, 2, r, &arena);
-    assert_int_equal(out->error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
-    assert_non_null(strstr(wire_str_dup(&arena, out->error_message), "only groups and"));
-    r->key = wire_str("");
-    r->coordinator_keys.items = &id;
-    r->coordinator_keys.count = 1;
-    out = raw_conn_call(c, WIRE_FIND_COORDINATOR, 4, r, &arena);
-    assert_int_equal(out->coordinators.items[0].error_code, KAFKA_UNSUPPORTED_VERSION);
-    arena_free(&arena);
-    raw_conn_free(c);
-    one_broker_free(b);
-}
-
 static void test_sasl(void **state)
 {
     (void)state;
@@ -68,8 +42,6 @@ static void test_acls(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_share_coordinator),
-
-                                       cmocka_unit_test(test_sasl), cmocka_unit_test(test_acls)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_sasl), cmocka_unit_test(test_acls)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,6 @@
 #ifndef BROKER_COORDINATOR_SHARE_PERSISTER_H
 #define BROKER_COORDINATOR_SHARE_PERSISTER_H
 
-#include "broker/memory/account.h"
 #include "common/wire/wire.h"
 
 struct persister;
@@ -50,7 +49,7 @@ struct share_state {
     int32_t partition;
     int32_t state_epoch;  /* The group epoch at the last initialization. */
     int32_t leader_epoch; /* A read stores it, which fences earlier leaders. */
-    int64_t start_offset; /* -1: not chosen yet, or in a write, unchanged. */
+    int64_t start_offset; /* -1 if it is not chosen yet. A write never lowers it. */
     /* The number of acknowledged or archived records from start_offset on. -1 if unknown. */
     int32_t delivery_complete_count;
     /* A read gives them in ascending order, without overlaps, and from start_offset on. */
@@ -58,10 +57,9 @@ struct share_state {
     int32_t batch_count;
     /* Out, as a Kafka code:
      *   FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH: the stored epoch is higher;
-     *   INVALID_REQUEST: a read or write of a partition that is not initialized (a summary gives
-     *     start_offset -1 instead, and a deletion succeeds);
-     *   UNKNOWN_TOPIC_OR_PARTITION: the coordinator does not know the partition, even after a few
-     *     retries, or this broker does not;
+     *   INVALID_REQUEST: a negative epoch, or a read or write of a partition that is not
+     *     initialized (a summary gives start_offset -1 instead, and a deletion succeeds);
+     *   UNKNOWN_TOPIC_OR_PARTITION: neither the coordinator nor this broker knows the partition;
      *   COORDINATOR_NOT_AVAILABLE: the call timed out, and a change may still take effect;
      *   any other error of the coordinator, such as CLUSTER_AUTHORIZATION_FAILED. */
     int16_t error;
@@ -76,8 +74,6 @@ struct persister_call {
     struct share_state *partitions;
     int32_t partition_count; /* At least 1. */
     int32_t timeout_ms;      /* 0 selects one minute, which outlasts a coordinator's failover. */
-    /* Pays for the state that an initialization creates on this broker. May be NULL. */
-    struct memory_account *account;
     /* Runs once, after every partition has its result and never from inside persister_submit. It
      * may free or resubmit the call. The batches and messages of the results are valid only until
      * it returns. */
@@ -94,5 +90,16 @@ void persister_submit(struct persister *persister, struct persister_call *call);
 /* Ensures that `done` never runs. A change that was already sent may still take effect. Does
  * nothing unless the call is pending. */
 void persister_cancel(struct persister_call *call);
+
+struct env;
+struct image;
+struct rpc_batcher;
+/* The arguments must outlive the persister. */
+struct persister *persister_new(struct env *env, const struct image *image,
+                                struct rpc_batcher *batcher);
+/* Frees a persister whose calls have all ended or been cancelled. Accepts NULL. */
+void persister_free(struct persister *persister);
+/* Returns how many operations on a partition have timed out. */
+int64_t persister_timeout_count(const struct persister *persister);
 
 #endif

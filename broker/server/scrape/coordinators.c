@@ -31,6 +31,19 @@ bool scrape_transactions(struct scrape *scrape)
     return false;
 }
 
+bool scrape_share_state(struct scrape *scrape)
+{
+    struct share_coordinator_metrics metrics =
+        share_coordinator_metrics(scrape->broker->share_coordinator);
+    samples_add(scrape->samples, METRIC_SHARE_STATES, NULL, metrics.partition_count);
+    samples_add(scrape->samples, METRIC_SHARE_STATE_UPDATES, NULL, metrics.update_count);
+    samples_add(scrape->samples, METRIC_SHARE_STATE_SNAPSHOTS, NULL, metrics.snapshot_count);
+    samples_add(scrape->samples, METRIC_SHARE_STATE_PRUNED, NULL, metrics.pruned_record_count);
+    samples_add(scrape->samples, METRIC_SHARE_STATE_TIMEOUTS, NULL,
+                persister_timeout_count(scrape->broker->persister));
+    return false;
+}
+
 static void add_group(struct scrape *scrape, const struct group_scan *group)
 {
     scrape->groups.labels = samples_label(scrape->samples, NULL, "consumergroup", group->group_id);

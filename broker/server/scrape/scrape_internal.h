@@ -64,6 +64,7 @@ bool scrape_node(struct scrape *scrape);
 bool scrape_requests(struct scrape *scrape);
 bool scrape_partitions(struct scrape *scrape);
 bool scrape_transactions(struct scrape *scrape);
+bool scrape_share_state(struct scrape *scrape);
 bool scrape_groups(struct scrape *scrape);
 bool scrape_watermarks(struct scrape *scrape);
 bool scrape_group_lag(struct scrape *scrape);

@@ -5,7 +5,7 @@ Rights are granted on the topic and the group `mine`. Requests also name `other`
 import dataclasses
 
 from .batch_codec import TRANSACTIONAL, new_batch
-from .broker_fixtures import NODE_ID, TIMEOUT_MS
+from .broker_fixtures import NODE_ID, SHARE_KEY, TIMEOUT_MS
 from .compare_responses import outcomes
 from .normalize_ids import LOG_DIR, UNKNOWN_UUID
 
@@ -150,6 +150,10 @@ CASES = [
          lambda c: dict(PRODUCER, GroupId='mine', Topics=with_ids(c, Partitions=partitions()))),
     Case('EndTxn', ['Write TransactionalId'], PRODUCER),
     Case('WriteTxnMarkers', ['ClusterAction Cluster'], dict(Markers=[dict(Topics=named(PartitionIndexes=[5]))]), also=[['Alter Cluster']]),
+    Case('FindCoordinator', ['ClusterAction Cluster'], dict(CoordinatorKeys=[SHARE_KEY, 'invalid'], KeyType=2), since=4),
+    *(Case(api, ['ClusterAction Cluster'], lambda c: dict(GroupId='mine', Topics=[dict(TopicId=c.ids['mine'], Partitions=[dict(Partition=5)])]))
+      for api in ('InitializeShareGroupState', 'ReadShareGroupState', 'WriteShareGroupState', 'DeleteShareGroupState',
+                  'ReadShareGroupStateSummary')),
     Case('DescribeTransactions', ['Describe TransactionalId', 'Describe Topic'], dict(TransactionalIds=NAMES)),
     Case('ListTransactions', ['Describe TransactionalId'], {}, also=[['Describe Cluster']]),
 

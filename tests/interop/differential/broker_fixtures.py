@@ -23,10 +23,14 @@ TIMEOUT_MS = TIMEOUT_S * 1000
 GROUP_MAX_SIZE = 4
 # The name of the topic and the group that the test modifies to find out whether a broker has caught up.
 BARRIER = 'barrier'
+SHARE_KEY = BARRIER + ':AAAAAAAAAAAAAAAAAAAAAQ:0'
+UNKNOWN_TOPIC_OR_PARTITION = 3
 NEVER_MS = 10 ** 9
 SETTINGS = [
     'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', 'group.initial.rebalance.delay.ms=0',
     'transaction.state.log.num.partitions=1', 'transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1',
+    'share.coordinator.state.topic.num.partitions=2', 'share.coordinator.state.topic.replication.factor=1',
+    'share.coordinator.state.topic.min.isr=1', 'share.coordinator.snapshot.update.records.per.snapshot=5',
     'group.max.size=%d' % GROUP_MAX_SIZE,
     'max.incremental.fetch.session.cache.slots=100000', 'offsets.commit.timeout.ms=%d' % TIMEOUT_MS,
     # Disable time-based segment rolling, retention, expiry and fencing, so that responses do not depend on
@@ -38,7 +42,7 @@ KAFKA_SETTINGS = [
     # With one thread per stage, Kafka handles requests in arrival order across connections. await_groups() relies on that.
     'num.network.threads=1', 'num.io.threads=1', 'group.coordinator.threads=1',
     'controller.quorum.append.linger.ms=0', 'group.coordinator.append.linger.ms=0', 'log.initial.task.delay.ms=%d' % NEVER_MS,
-    'log.cleaner.dedupe.buffer.size=4194304', 'group.consumer.assignor.offload.enable=false']
+    'share.coordinator.append.linger.ms=0', 'log.cleaner.dedupe.buffer.size=4194304', 'group.consumer.assignor.offload.enable=false']
 # Kafka is formatted with the same feature levels as a new Barnabas cluster.
 KAFKA_FEATURES = ['metadata.version=33', 'group.version=1', 'transaction.version=2', 'share.version=2', 'streams.version=1']
 
@@ -114,9 +118,17 @@ class Node:
         self.wait('producer ids', lambda: self.call('InitProducerId', 0, TransactionalId=None)['ErrorCode'] == 0)
         self.wait('the transaction coordinator', lambda: self.call('FindCoordinator', 1, Key=BARRIER, KeyType=1)['ErrorCode'] == 0)
         self.init_transactions(BARRIER)
+        self.wait('the share coordinator', self._has_share_coordinator)
         # Create the group whose id is the empty string. All scenarios share it, so whether it exists must not
         # depend on which scenarios have run.
         self._commit_offset('')
+
+    def _has_share_coordinator(self):
+        if self.call('FindCoordinator', 6, KeyType=2, CoordinatorKeys=[SHARE_KEY])['Coordinators'][0]['ErrorCode'] != 0:
+            return False
+        # The keys of consecutive partitions belong to different partitions of the state topic.
+        results = self.call('ReadShareGroupStateSummary', 0, GroupId=BARRIER, Topics=[dict(Partitions=[dict(Partition=i) for i in (0, 1)])])
+        return all(partition['ErrorCode'] == UNKNOWN_TOPIC_OR_PARTITION for partition in results['Results'][0]['Partitions'])
 
     def call(self, api, version, **body):
         self.control.send(api, version, body)

@@ -239,5 +239,5 @@ def delete_groups(s):
 
 @generator('FindCoordinator', groups=1)
 def find_coordinator(s):
-    key_type, case = (0, None) if s.version == 0 or s.chance(0.8) else s.pick((1, None), (2, 'share groups'))
-    s.send(case, Key=pick_group(s).id, KeyType=key_type, CoordinatorKeys=pick_group_ids(s))
+    key_type = 0 if s.version == 0 or s.chance(0.8) else s.pick(1, 2)
+    s.send(Key=pick_group(s).id, KeyType=key_type, CoordinatorKeys=pick_group_ids(s))
