@@ -128,6 +128,8 @@ void api_describe_acls(struct request *request);
 void api_find_coordinator(struct request *request);
 void api_produce(struct request *request);
 void api_fetch(struct request *request);
+void api_share_fetch(struct request *request);
+void api_share_acknowledge(struct request *request);
 void api_list_offsets(struct request *request);
 void api_delete_records(struct request *request);
 void api_offset_for_leader_epoch(struct request *request);

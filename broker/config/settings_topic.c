@@ -21,7 +21,7 @@ const struct setting_def table_topic[] = {
     NUMBER("delete.retention.ms", LONG, "86400000", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long a compacted topic keeps tombstones (records with a null value) "
            "before the log cleaner removes them."),
-    TEXT("errors.deadletterqueue.group.enable", BOOL, "false", IGNORED, 0,
+    TEXT("errors.deadletterqueue.group.enable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether share groups may use this topic as their dead-letter queue (KIP-1191)."),
     NUMBER("file.delete.delay.ms", LONG, "60000", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long the files of a deleted log segment are kept before they are removed "

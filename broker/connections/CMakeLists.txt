@@ -1,1 +1,1 @@
-module(connections USES api security metrics metadata config memory env acl sasl wire base)
+module(connections USES api share security metrics metadata config memory env acl sasl wire base)

@@ -16,6 +16,7 @@
 #include "broker/connections/client_authentication.h"
 #include "broker/connections/network_offload.h"
 #include "broker/connections/client_connection.h"
+#include "broker/share/share.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -329,6 +330,7 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
     request->header.api_key =
         (int16_t)(frame->size >= sizeof(int16_t) ? frame->data[0] << 8 | frame->data[1] : -1);
     request->conn = conn;
+    request->share_sessions = &conn->share_sessions;
     list_init(&request->node);
     list_init(&request->jobs);
     return request;
@@ -582,6 +584,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     conn->peer = *peer;
     conn->heartbeat_broker_id = -1;
     list_init(&conn->requests);
+    list_init(&conn->share_sessions);
     conn->start_deferred.run = on_start_deferred;
     conn_set_principal(conn, principal_new_anonymous());
     request_memory_attach(conn);
@@ -605,6 +608,7 @@ static void conn_free(struct conn *conn)
 {
     ASSERT(list_empty(&conn->requests) && conn->depth == 0);
     client_unbind(&conn->counted_as, env_now_ms(conn->server->env));
+    shares_on_disconnect(conn->server->api->shares, &conn->share_sessions);
     request_memory_detach(conn);
     client_backlog_detach(conn);
     memory_charge_release(&conn->charge);

@@ -18,6 +18,7 @@ struct conn {
     struct authentication *authentication; /* NULL if the listener does not use SASL. */
     struct list node; /* Entry in server->conns, which is ordered least recently used first. */
     int64_t used_ms;
+    struct list share_sessions;  /* The share sessions that this connection has opened. */
     struct list requests;        /* Pending requests, in order of arrival. */
     struct memory_charge charge; /* For the connection itself. */
     struct client_binding counted_as;

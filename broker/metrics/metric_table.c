@@ -71,6 +71,23 @@ const struct metric_def metric_table[METRICS] = {
         {"barnabas_certificate_expiry_timestamp_seconds", "gauge", "listener",
          "The earliest expiry in the listener's certificate chain, as Unix time.", NULL},
 
+    [METRIC_SHARE_SESSIONS] = {"barnabas_share_sessions", "gauge", "", "Open share sessions.",
+                               "Share consumers"},
+    [METRIC_SHARE_PARTITIONS] = {"barnabas_share_partitions", "gauge", "",
+                                 "Pairs of a share group and a partition that the broker serves.",
+                                 NULL},
+    [METRIC_SHARE_ACKNOWLEDGEMENTS] =
+        {"barnabas_share_acknowledged_records_total", "counter", "type",
+         "Acknowledged offsets, by type: gap, accept, release, reject or renew.", NULL},
+    [METRIC_SHARE_EXPIRED_LOCKS] =
+        {"barnabas_share_expired_locks_total", "counter", "",
+         "Records whose acquisition lock expired before they were acknowledged.", NULL},
+    [METRIC_DEAD_LETTERS_WRITTEN] = {"barnabas_share_dead_letters_written_total", "counter", "",
+                                     "Records that were written to a dead-letter topic.", NULL},
+    [METRIC_DEAD_LETTERS_DROPPED] =
+        {"barnabas_share_dead_letters_dropped_total", "counter", "",
+         "Records that were archived without the dead letter that their group asks for.", NULL},
+
     [METRIC_MEMORY_BUDGET] = {"barnabas_client_memory_budget_bytes", "gauge", "",
                               "The value of client.memory.max.bytes that is in effect.",
                               "Client memory"},

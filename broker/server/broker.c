@@ -9,6 +9,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/broker_client.h"
+#include "broker/share/share.h"
 #include "common/base/mem.h"
 
 static void on_step(struct env_post *post)
@@ -109,6 +110,7 @@ void broker_free(struct broker *broker)
     if (broker->replicas != NULL) {
         replicas_free(broker->replicas);
     }
+    shares_free(broker->api.shares);
     rpc_batcher_free(broker->batcher);
     topic_creator_free(broker->topic_creator);
     broker_client_free(broker->rpc);

@@ -12,6 +12,7 @@
 #include "broker/log/batch_cache.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/server_internal.h"
+#include "broker/share/share.h"
 #include "common/base/assert.h"
 #include "common/base/version.h"
 #include "broker/rpc/quorum_client.h"
@@ -548,6 +549,9 @@ static void open_quorum(struct broker *broker)
     struct controller_writer writer = metadata_publisher_controller_writer(broker);
     struct quorum_config quorum = quorum_config_of(broker);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
+    struct shares_config shares = {broker->settings,  broker->image,   broker->replicas,
+                                   broker->persister, broker->batcher, broker->topic_creator};
+    broker->api.shares = shares_new(broker->env, &shares);
     broker->groups = groups_new(broker->env, &groups);
     struct transactions_config transactions = module_config_transactions(broker);
     broker->transactions = transactions_new(broker->env, &transactions);

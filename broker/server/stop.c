@@ -8,6 +8,7 @@
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/broker_client.h"
 #include "broker/server/scrape/scrape.h"
+#include "broker/share/share.h"
 #include "common/base/assert.h"
 
 static void finish_shutdown(struct broker *broker);
@@ -150,6 +151,7 @@ void stop_cancel_tasks(struct broker *broker)
     controller_request_cancel(&broker->assignments.request, broker->env);
     controller_request_cancel(&broker->controller_registration.request, broker->env);
     controller_request_cancel(&broker->producer_ids.request, broker->env);
+    shares_stop(broker->api.shares);
     topic_creator_stop(broker->topic_creator);
 }
 

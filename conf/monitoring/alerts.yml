@@ -196,6 +196,14 @@ groups:
           summary: "{{ $labels.instance }} rejects or disconnects clients that use too much memory."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasclientmemoryexhausted
 
+      - alert: BarnabasDeadLettersDropped
+        expr: increase(barnabas_share_dead_letters_dropped_total[10m]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} archives a share group's records without writing their dead letters."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdeadlettersdropped
+
       - alert: BarnabasGroupStalled
         expr: |
           count by (job, consumergroup, topic) (

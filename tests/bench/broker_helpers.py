@@ -1,8 +1,10 @@
 """Helpers for single-broker benchmarks: start a broker, measure its resource use and build record batches."""
 import contextlib
+import glob
 import os
 import shutil
 import socket
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -10,6 +12,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'integration'))
 import kafka_client as admin  # noqa: E402
+from cluster_fixture import read  # noqa: E402
 from record_batch_builder import batch  # noqa: E402, F401
 
 
@@ -45,6 +48,20 @@ def broker(binary, *settings):
         process.kill()
         process.wait()
         shutil.rmtree(data)
+
+
+def cpu_us(broker):
+    """Returns the CPU time of a cluster fixture's broker, without that of a JIT compiler."""
+    return sum(int(read(task + '/schedstat').split()[0]) / 1000
+               for task in glob.glob('/proc/%d/task/*' % broker.process.pid) if 'CompilerThre' not in read(task + '/comm'))
+
+
+def report(name, unit, pairs):
+    """Prints the medians of (Kafka's, Barnabas's) measurements."""
+    ratios = [ours / theirs for theirs, ours in pairs]
+    theirs, ours = map(statistics.median, zip(*pairs))
+    print('%-24s Kafka %7.1f %s  Barnabas %7.1f %s  ratio %.2f (%.2f to %.2f)' % (
+        name, theirs, unit, ours, unit, statistics.median(ratios), min(ratios), max(ratios)), flush=True)
 
 
 class Usage:

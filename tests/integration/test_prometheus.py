@@ -27,6 +27,7 @@ DEPENDING_ON_THE_HOST = {'DiskSpaceLow', 'SlowFsync', 'EventLoopDelayed'}
 # For each alert that a crash does not cause: {series: (healthy values, faulty values)}, as START+STEP per minute.
 FAULTS = {
     'NodeNotReady': {'barnabas_ready': ('1+0', '0+0')},
+    'DeadLettersDropped': {'barnabas_share_dead_letters_dropped_total': ('5+0', '5+1')},
     'NoActiveController': {'kafka_controller_kafkacontroller_activecontrollercount': ('1+0', '0+0')},
     'MetadataLagging': {'kafka_server_raft_metrics_high_watermark': ('9+120', '9+120'),
                         'kafka_server_broker_metadata_metrics_last_applied_record_offset': ('0+120', '0+0')},

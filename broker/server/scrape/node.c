@@ -5,6 +5,7 @@
 #include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/server/status.h"
+#include "broker/share/share.h"
 #include "common/base/version.h"
 
 _Static_assert((int)QUOTA_KINDS <= (int)COUNTED_QUOTAS, "every quota needs a counter");
@@ -59,6 +60,21 @@ static void add_link(void *ctx, const struct replication_link *link)
                 link->is_inbound_lost);
 }
 
+static void add_shares(const struct share_statistics *shares, struct samples *out)
+{
+    static const char *const types[SHARE_ACK_TYPES] = {"gap", "accept", "release", "reject",
+                                                       "renew"};
+    samples_add(out, METRIC_SHARE_SESSIONS, NULL, shares->sessions);
+    samples_add(out, METRIC_SHARE_PARTITIONS, NULL, shares->partitions);
+    for (int i = 0; i < SHARE_ACK_TYPES; i++) {
+        samples_add(out, METRIC_SHARE_ACKNOWLEDGEMENTS, samples_label(out, NULL, "type", types[i]),
+                    shares->acknowledged[i]);
+    }
+    samples_add(out, METRIC_SHARE_EXPIRED_LOCKS, NULL, shares->expired_locks);
+    samples_add(out, METRIC_DEAD_LETTERS_WRITTEN, NULL, shares->dead_letters_written);
+    samples_add(out, METRIC_DEAD_LETTERS_DROPPED, NULL, shares->dead_letters_dropped);
+}
+
 static void add_broker(struct scrape *scrape)
 {
     const struct broker *broker = scrape->broker;
@@ -77,6 +93,7 @@ static void add_broker(struct scrape *scrape)
     if (server_is_serving(broker->phase)) {
         samples_add(out, METRIC_FETCH_SESSIONS, NULL,
                     fetch_sessions_count(broker->api.fetch_sessions));
+        add_shares(shares_statistics(broker->api.shares), out);
         replicas_each_link(broker->replicas, add_link, out);
     }
 }

@@ -102,6 +102,8 @@ def send(nodes, report, case, rights, listener, version):
     for node in nodes:
         ids = {topic['Name']: topic['TopicId'] for topic in node.call('Metadata', 12, Topics=[dict(Name=name) for name in TOPICS])['Topics']}
         exchange.body = case.body(types.SimpleNamespace(version=version, ids=ids, apis=node.apis)) if callable(case.body) else case.body
+        if case.prepare:
+            case.prepare(node)
         aliases = Aliases(node)
         aliases.locations.update({str(port): '<%s port>' % name for name, port in node.process.user_ports.items()})
         aliases.normalize('Metadata', dict(Topics=[dict(Name=name, TopicId=ids[name]) for name in TOPICS]))

@@ -28,6 +28,7 @@ class Case:
     label: str = None  # Identifies the case in compatibility.md.
     deletes: bool = False  # The topics and groups must be restored after each request.
     verdict_only: bool = False  # If both brokers allow the request, their responses are not compared.
+    prepare: object = None  # Is called with each broker before the request.
     decode: object = None  # Transforms a response before the comparison.
 
 
@@ -68,6 +69,11 @@ def produce(c, **batch):
 
 def fetch(c, **fields):
     return dict(Topics=with_ids(c, 'Topic', Partitions=partitions('Partition', PartitionMaxBytes=1 << 20)), **fields)
+
+
+def share_topics(c, batches):
+    """Names a partition that does not exist, so that an allowed request needs no share-group state."""
+    return with_ids(c, Partitions=[dict(PartitionIndex=5, AcknowledgementBatches=batches)])
 
 
 def offset_fetch(c):
@@ -131,6 +137,10 @@ CASES = [
     Case('Produce', ['Write Topic'], produce),
     Case('Fetch', ['Read Topic'], fetch, listener='broker'),
     Case('Fetch', ['ClusterAction Cluster'], lambda c: fetch(c, ReplicaId=7, ReplicaState=dict(ReplicaId=7)), listener='broker', verdict_only=True),
+    Case('ShareFetch', ['Read Group', 'Read Topic'], lambda c: dict(GroupId='mine', MemberId='m', MaxRecords=1, Topics=share_topics(c, []))),
+    Case('ShareAcknowledge', ['Read Group', 'Read Topic'], lambda c: dict(
+        GroupId='mine', MemberId='m', ShareSessionEpoch=-1, Topics=share_topics(c, [dict(AcknowledgeTypes=[1])])),
+        prepare=lambda node: node.call('ShareFetch', 1, GroupId='mine', MemberId='m')),
     Case('ListOffsets', ['Describe Topic'], dict(ReplicaId=-1, Topics=named(Partitions=partitions(Timestamp=-1)))),
     Case('OffsetForLeaderEpoch', ['Describe Topic'], dict(Topics=named('Topic', Partitions=partitions('Partition'))), also=[['ClusterAction Cluster']]),
     Case('DeleteRecords', ['Delete Topic'], dict(Topics=named(Partitions=partitions(Offset=1)), TimeoutMs=TIMEOUT_MS)),

@@ -34,6 +34,11 @@ LOG_DIR = Alias('<log dir>')
 BROKER_TIME = Alias('<broker time>')
 
 
+def has_share_result(partition):
+    """A broker may omit a partition that has neither records nor an error."""
+    return partition['ErrorCode'] or partition.get('AcknowledgeErrorCode') or partition.get('AcquiredRecords')
+
+
 class Aliases:
     def __init__(self, node):
         self.started_ms = node.started_ms
@@ -57,6 +62,8 @@ class Aliases:
         """Prepares the response `struct` for comparison: replaces broker-specific values with placeholders and
         error codes with names, decodes the record batches, and drops the error messages.
         """
+        if api in ('ShareFetch', 'ShareAcknowledge') and 'Partitions' in struct:
+            struct = dict(struct, Partitions=list(filter(has_share_result, struct['Partitions'])))
         return {name: self._normalize_field(api, struct, name, value) for name, value in struct.items() if name not in MESSAGE_FIELDS}
 
     def _alias(self, kind, value, label=''):
@@ -79,6 +86,10 @@ class Aliases:
             return None
         if name == 'Records':
             value = decode_batches(value)
+        if name == 'Records' and api == 'ShareFetch':  # Kafka also sends the batches between the acquired ones.
+            value = [batch for batch in value if any(
+                batch['BaseOffset'] <= one['LastOffset'] and one['FirstOffset'] <= batch['BaseOffset'] + batch['LastOffsetDelta']
+                for one in struct['AcquiredRecords'])]
         if api.startswith('ConsumerGroup') and name in ('Partitions', 'SubscribedTopicNames'):
             value = sorted(value)
         if name == 'TransactionStates':  # Producer ids must get their aliases in the same order on both brokers.

@@ -1,0 +1,665 @@
+/* Handles ShareFetch and ShareAcknowledge (KIP-932). A ShareAcknowledge request is treated as a
+ * ShareFetch request that asks for no records.
+ *
+ * Happy path: the handler updates the share session, applies the acknowledgements and waits until
+ * they are committed. It then polls the session's partitions, and responds once it has acquired
+ * records. With a min_bytes above 1 it acquires nothing until that much is available, so no lock
+ * runs down while the request waits. Partitions that returned records move to the back of the
+ * session's order.
+ *
+ * Failure modes: a new partition error ends the wait, but a repeated one does not, so that a client
+ * with outdated metadata does not spin. If the client disconnects, its acknowledgements are still
+ * stored. A client that is over its quota acquires nothing. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/api/handlers.h"
+#include "broker/api/long_poll.h"
+#include "broker/metrics/counters.h"
+#include "broker/api/throttling.h"
+#include "broker/replica/statistics.h"
+#include "broker/share/share.h"
+#include "common/base/assert.h"
+#include "common/base/utf8.h"
+
+enum { MEMBER_ID_MAX_LENGTH = 36, ACQUIRE_BATCH_OPTIMIZED = 0, ACQUIRE_RECORD_LIMIT = 1 };
+
+/* The result of the acknowledgements that the request lists for a partition, or that of a fetch. */
+struct result {
+    struct share_partition_key key;
+    struct share_call *call;
+    size_t position; /* The order of creation, which makes sorting deterministic. */
+    struct share_acknowledgement acknowledgement;
+    struct share_fetch_response_partition out;
+    struct api_range range;
+    int64_t record_count;
+};
+
+struct share_call {
+    struct long_poll poll; /* Initialized once the acknowledgements are committed. */
+    struct request *request;
+    const struct share_fetch_request *body;
+    struct share_request attachment;
+    struct share_session *session; /* NULL if it is closed, or if none could be opened. */
+    int16_t error;                 /* A top-level error that is reported after the wait. */
+    int32_t lock_duration_ms;
+    struct result **results;
+    size_t result_count;
+    size_t result_capacity;
+    int32_t pending_acknowledgements;
+    bool fetches;
+    bool is_polling;
+    bool is_reading; /* The pass waits for a read of the log. */
+    bool only_measures;
+    bool has_enough; /* The last pass has measured min_bytes. */
+    bool is_urgent;
+    struct list served;   /* The partitions that have a result. */
+    struct list measured; /* The partitions with records that this pass has not acquired. */
+    int64_t byte_limit;
+    int64_t measured_bytes;
+    int64_t bytes;
+    int64_t records;
+};
+
+static void detach(struct share_call *call)
+{
+    if (call->is_polling) {
+        long_poll_stop(&call->poll);
+    }
+    if (call->session != NULL) {
+        struct list *due = share_session_due(call->session);
+        list_splice(due, &call->measured);
+        list_splice(due, &call->served);
+        share_session_detach(call->session);
+        call->session = NULL;
+    }
+}
+
+static void free_results(struct share_call *call)
+{
+    for (size_t i = 0; i < call->result_count; i++) {
+        list_remove(&call->results[i]->acknowledgement.node);
+        if (call->results[i]->out.records.splice == NULL) {
+            buf_unref(call->results[i]->range.bytes);
+        }
+    }
+    mem_free((void *)call->results);
+}
+
+static void on_cancel(struct request *request)
+{
+    detach(request->state);
+    free_results(request->state);
+}
+
+static void reject(struct request *request, int16_t error, const char *message)
+{
+    void *response = api_response(request);
+    const struct wire_api *api = wire_api_of(request->header.api_key);
+    wire_value_reject(wire_value_of(api->response, request->encode_version, response),
+                      wire_value_of(api->request, request->encode_version, request->body), error,
+                      message, &request->arena);
+    request_respond(request, response);
+}
+
+static void on_abort(struct share_request *attachment, int16_t error)
+{
+    struct request *request = CONTAINER_OF(attachment, struct share_call, attachment)->request;
+    on_cancel(request);
+    reject(request, error, NULL);
+}
+
+static struct result *add_result(struct share_call *call, const struct share_partition_key *key)
+{
+    struct result *result = arena_alloc(&call->request->arena, sizeof *result);
+    *result = (struct result){.key = *key, .call = call, .position = call->result_count};
+    list_init(&result->acknowledgement.node);
+    result->out.partition_index = key->partition;
+    result->out.error_message = WIRE_STR_NULL;
+    result->out.acknowledge_error_message = WIRE_STR_NULL;
+    call->results = mem_grow((void *)call->results, call->result_count, &call->result_capacity,
+                             sizeof(struct result *));
+    return call->results[call->result_count++] = result;
+}
+
+static int compare_results(const void *left, const void *right)
+{
+    const struct result *a = *(struct result *const *)left;
+    const struct result *b = *(struct result *const *)right;
+    int order = memcmp(&a->key.topic_id, &b->key.topic_id, sizeof a->key.topic_id);
+    if (order != 0 || a->key.partition != b->key.partition) {
+        return order != 0 ? order : a->key.partition < b->key.partition ? -1 : 1;
+    }
+    return (a->position > b->position) - (a->position < b->position);
+}
+
+/* Sorts the results and leaves one for each partition. A fetch's result is the latest one, and
+ * takes over the first acknowledgement error. */
+static void merge_results(struct share_call *call)
+{
+    size_t count = 0;
+    if (call->result_count > 1) {
+        qsort((void *)call->results, call->result_count, sizeof(struct result *), compare_results);
+    }
+    for (size_t i = 0; i < call->result_count; i++) {
+        struct result *result = call->results[i];
+        const struct result *last = count > 0 ? call->results[count - 1] : NULL;
+        if (last != NULL && memcmp(&last->key, &result->key, sizeof last->key) == 0) {
+            ASSERT(last->range.bytes == NULL);
+            if (last->acknowledgement.error != KAFKA_NONE) {
+                result->acknowledgement.error = last->acknowledgement.error;
+                result->acknowledgement.message = last->acknowledgement.message;
+            }
+            count--;
+        }
+        call->results[count++] = result;
+    }
+    call->result_count = count;
+}
+
+static void count_consumed(struct request *request, const struct result *result)
+{
+    const struct share_partition_key *key = &result->key;
+    struct replica *replica = replicas_find(request->api->replicas, &key->topic_id, key->partition);
+    struct client_transfer transfer = {.bytes_out = result->range.size,
+                                       .records_out = result->record_count};
+    counters_add_topic(request->api->counters, &key->topic_id, COUNTER_BYTES_OUT,
+                       transfer.bytes_out);
+    client_count_transfer(&request->counted_as, &key->topic_id, key->partition, transfer,
+                          env_now_ms(request->api->env));
+    if (replica != NULL) {
+        replica_count_consumed(replica, transfer.bytes_out, transfer.records_out);
+    }
+}
+
+/* Completes result->out, which takes over the records. Returns the leader hint (KIP-951). */
+static struct api_leader finish_result(struct request *request, struct result *result)
+{
+    struct share_fetch_response_partition *out = &result->out;
+    out->acknowledge_error_code = result->acknowledgement.error;
+    out->acknowledge_error_message = wire_str(result->acknowledgement.message);
+    if (result->range.bytes != NULL) {
+        out->records.size = (int32_t)result->range.size;
+        out->records.splice = &result->range;
+        count_consumed(request, result);
+    }
+    int16_t error = out->error_code != KAFKA_NONE ? out->error_code : out->acknowledge_error_code;
+    struct api_leader leader =
+        api_leader_hint(request, &result->key.topic_id, result->key.partition, error);
+    if (error == KAFKA_NOT_LEADER_OR_FOLLOWER) {
+        out->current_leader.leader_id = leader.id;
+        out->current_leader.leader_epoch = leader.epoch;
+    }
+    return leader;
+}
+
+static void build_response(struct share_call *call, struct share_fetch_response *response)
+{
+    struct request *request = call->request;
+    merge_results(call);
+    size_t count = call->result_count;
+    struct api_leader *leaders = arena_array(&request->arena, count, sizeof *leaders);
+    struct share_fetch_response_partition *all = arena_array(&request->arena, count, sizeof *all);
+    struct share_fetch_response_topic *topic = NULL;
+    response->acquisition_lock_timeout_ms = call->lock_duration_ms;
+    response->responses.items = arena_array(&request->arena, count, sizeof *topic);
+    for (size_t i = 0; i < count; i++) {
+        struct result *result = call->results[i];
+        if (topic == NULL || !uuid_equal(&topic->topic_id, &result->key.topic_id)) {
+            topic = &response->responses.items[response->responses.count++];
+            topic->topic_id = result->key.topic_id;
+            topic->partitions.items = &all[i];
+        }
+        leaders[i] = finish_result(request, result);
+        topic->partitions.items[topic->partitions.count++] = result->out;
+    }
+    struct api_leader_endpoint *nodes = NULL;
+    int32_t node_count = api_leader_endpoints(request, leaders, (int32_t)count, &nodes);
+    API_ARRAY(request, response->node_endpoints, node_count);
+    for (int32_t i = 0; i < node_count; i++) {
+        response->node_endpoints.items[i] = (struct share_fetch_response_node_endpoint){
+            nodes[i].id, nodes[i].host, nodes[i].port, nodes[i].rack};
+    }
+}
+
+static void convert_response(struct request *request, const struct share_fetch_response *from,
+                             struct share_acknowledge_response *to)
+{
+    to->acquisition_lock_timeout_ms = from->acquisition_lock_timeout_ms;
+    API_ARRAY(request, to->responses, from->responses.count);
+    for (int32_t i = 0; i < from->responses.count; i++) {
+        const struct share_fetch_response_topic *topic = &from->responses.items[i];
+        to->responses.items[i].topic_id = topic->topic_id;
+        API_ARRAY(request, to->responses.items[i].partitions, topic->partitions.count);
+        for (int32_t k = 0; k < topic->partitions.count; k++) {
+            const struct share_fetch_response_partition *each = &topic->partitions.items[k];
+            to->responses.items[i].partitions.items[k] =
+                (struct share_acknowledge_response_partition){
+                    each->partition_index,
+                    each->acknowledge_error_code,
+                    each->acknowledge_error_message,
+                    {each->current_leader.leader_id, each->current_leader.leader_epoch}};
+        }
+    }
+    API_ARRAY(request, to->node_endpoints, from->node_endpoints.count);
+    for (int32_t i = 0; i < from->node_endpoints.count; i++) {
+        const struct share_fetch_response_node_endpoint *node = &from->node_endpoints.items[i];
+        to->node_endpoints.items[i] = (struct share_acknowledge_response_node_endpoint){
+            node->node_id, node->host, node->port, node->rack};
+    }
+}
+
+static void respond(struct share_call *call)
+{
+    struct request *request = call->request;
+    detach(call);
+    if (call->error != KAFKA_NONE) {
+        free_results(call);
+        reject(request, call->error, NULL);
+        return;
+    }
+    void *response = api_response(request);
+    if (request->header.api_key == WIRE_SHARE_FETCH) {
+        throttling_charge(request, QUOTA_FETCH, (double)call->bytes);
+        build_response(call, response);
+    } else {
+        struct share_fetch_response fetched = {0};
+        build_response(call, &fetched);
+        convert_response(request, &fetched, response);
+    }
+    free_results(call);
+    request_respond(request, response);
+}
+
+/* Returns the partition's replica if this broker leads it and the client may read it. Otherwise
+ * returns NULL and sets *error. */
+static struct replica *find_leader(struct request *request, const struct share_partition_key *key,
+                                   int16_t *error)
+{
+    const struct image_topic *topic = image_topic_by_id(request->api->image, &key->topic_id);
+    struct replica *replica = NULL;
+    *error = topic != NULL ? api_authorize(request, ACL_READ, ACL_TOPIC, wire_str(topic->name))
+                           : KAFKA_NONE;
+    if (*error == KAFKA_NONE) {
+        replica = api_replica(request, topic, true, key->partition, error);
+    }
+    if (replica != NULL) {
+        *error = replica_check(replica, -1, true);
+    }
+    return *error == KAFKA_NONE ? replica : NULL;
+}
+
+static void add_fetched(struct share_call *call, struct share_session_part *part,
+                        const struct share_fetch *fetch)
+{
+    struct result *result = add_result(call, &part->key);
+    result->out.error_code = fetch->error;
+    result->out.error_message = wire_str(fetch->message);
+    call->is_urgent |= fetch->error != part->sent_error;
+    part->sent_error = fetch->error;
+    API_ARRAY(call->request, result->out.acquired_records, fetch->acquired.count);
+    for (size_t i = 0; i < fetch->acquired.count; i++) {
+        const struct in_flight_range *range = &fetch->acquired.items[i];
+        result->out.acquired_records.items[i] = (struct share_fetch_response_acquired_records){
+            range->first_offset, range->end_offset - 1, range->delivery_count};
+        result->record_count += range->end_offset - range->first_offset;
+    }
+    if (fetch->records != NULL) {
+        result->range.bytes = fetch->records;
+        result->range.size = (uint32_t)fetch->records->size;
+    }
+    call->bytes += result->range.size;
+    call->records += result->record_count;
+    mem_free(fetch->acquired.items);
+}
+
+static int64_t wanted_bytes(const struct share_call *call)
+{
+    return call->body->min_bytes < call->byte_limit ? call->body->min_bytes : call->byte_limit;
+}
+
+/* Returns false if the pass must wait for a read. */
+static bool fetch_partition(struct share_call *call, struct share_session_part *part)
+{
+    const struct share_fetch_request *body = call->body;
+    struct share_fetch fetch = {
+        .limits = {.max_records = body->max_records - call->records,
+                   .max_bytes = call->byte_limit - call->bytes,
+                   .batch_size = body->batch_size,
+                   .is_record_limit = body->share_acquire_mode == ACQUIRE_RECORD_LIMIT,
+                   .min_one_batch = call->bytes == 0},
+        .only_measures = call->only_measures};
+    if (call->only_measures) {
+        fetch.limits.max_records = INT32_MAX;
+        fetch.limits.max_bytes = wanted_bytes(call);
+    }
+    struct replica *replica = find_leader(call->request, &part->key, &fetch.error);
+    if (replica != NULL && !share_acquire(part, replica, &fetch)) {
+        return false;
+    }
+    list_remove(&part->due);
+    if (fetch.error != KAFKA_NONE || fetch.records != NULL) {
+        add_fetched(call, part, &fetch);
+        list_push(&call->served, &part->due);
+    } else if (fetch.available_bytes > 0) {
+        call->measured_bytes += fetch.available_bytes;
+        list_push(&call->measured, &part->due);
+    }
+    return true;
+}
+
+static void begin_pass(struct long_poll *poll)
+{
+    struct share_call *call = CONTAINER_OF(poll, struct share_call, poll);
+    int64_t limit = call->request->api->fetch_max_bytes;
+    int64_t allowance = call->fetches ? throttling_fetch_allowance(call->request) : 0;
+    limit = call->body->max_bytes < limit ? call->body->max_bytes : limit;
+    call->byte_limit = allowance < limit ? allowance : limit;
+    call->only_measures = wanted_bytes(call) > 1 && !poll->wait_expired && !call->has_enough;
+    call->has_enough = false;
+    call->measured_bytes = 0;
+}
+
+static bool is_full(const struct share_call *call)
+{
+    return call->only_measures
+               ? call->measured_bytes >= wanted_bytes(call)
+               : call->records >= call->body->max_records || call->bytes >= call->byte_limit;
+}
+
+static void end_pass(struct share_call *call)
+{
+    struct long_poll *poll = &call->poll;
+    bool must_end = poll->wait_expired || call->is_urgent;
+    if (call->only_measures) {
+        struct list *due = share_session_due(call->session);
+        list_splice(&call->measured, due);
+        list_splice(due, &call->measured);
+        call->has_enough = must_end || is_full(call);
+        if (call->has_enough) {
+            long_poll_wake(poll);
+        }
+        long_poll_wait(poll);
+    } else if (must_end || (call->fetches && (call->records > 0 || call->byte_limit == 0 ||
+                                              call->body->min_bytes <= 0))) {
+        respond(call);
+    } else {
+        long_poll_wait(poll);
+    }
+}
+
+static void continue_pass(struct long_poll *poll)
+{
+    struct share_call *call = CONTAINER_OF(poll, struct share_call, poll);
+    struct list *due = call->fetches ? share_session_due(call->session) : NULL;
+    for (int checks = 1; due != NULL && !list_empty(due) && !is_full(call); checks++) {
+        if (poll->late && call->records > 0) {
+            break; /* max_wait_ms has expired, so skip the remaining reads. */
+        }
+        if (long_poll_yields(poll, checks)) {
+            return;
+        }
+        call->is_reading = true;
+        if (!fetch_partition(call, CONTAINER_OF(due->next, struct share_session_part, due))) {
+            return;
+        }
+        call->is_reading = false;
+    }
+    call->is_reading = false;
+    end_pass(call);
+}
+
+static void on_wake(struct share_request *attachment)
+{
+    struct share_call *call = CONTAINER_OF(attachment, struct share_call, attachment);
+    if (call->is_reading) {
+        long_poll_resume(&call->poll);
+    } else if (call->is_polling) {
+        long_poll_wake(&call->poll);
+    }
+}
+
+static void init_poll(struct share_call *call)
+{
+    static const struct long_poll_ops ops = {"ShareFetch", begin_pass, continue_pass};
+    bool waits = call->fetches || call->error != KAFKA_NONE;
+    long_poll_init(&call->poll, call->request, &ops, waits ? call->body->max_wait_ms : 0);
+    call->is_polling = true;
+}
+
+static void on_acknowledged(struct share_acknowledgement *acknowledgement)
+{
+    struct share_call *call = CONTAINER_OF(acknowledgement, struct result, acknowledgement)->call;
+    call->is_urgent |= acknowledgement->error != KAFKA_NONE;
+    if (--call->pending_acknowledgements == 0) {
+        init_poll(call);
+        long_poll_wake(&call->poll);
+    }
+}
+
+/* Returns why the partition's acknowledgements are malformed, or NULL. */
+static const char *check_batches(const struct share_call *call,
+                                 const struct share_fetch_request_partition *partition)
+{
+    int8_t max_type = call->body->is_renew_ack ? SHARE_ACK_RENEW : SHARE_ACK_REJECT;
+    int64_t previous = -1;
+    for (int32_t i = 0; i < partition->acknowledgement_batches.count; i++) {
+        const struct share_fetch_request_acknowledgement_batch *batch =
+            &partition->acknowledgement_batches.items[i];
+        int32_t count = batch->acknowledge_types.count;
+        if (batch->first_offset < previous || batch->last_offset < batch->first_offset) {
+            return "the acknowledged offsets must be in ascending order";
+        }
+        uint64_t span = (uint64_t)batch->last_offset - (uint64_t)batch->first_offset;
+        if (count != 1 && (count <= 0 || span != (uint64_t)count - 1)) {
+            return "a batch must have one acknowledge type, or one for each offset";
+        }
+        for (int32_t k = 0; k < count; k++) {
+            if (batch->acknowledge_types.items[k] < 0 ||
+                batch->acknowledge_types.items[k] > max_type) {
+                return "an acknowledge type is unknown, or renews a lock without IsRenewAck";
+            }
+        }
+        previous = batch->last_offset;
+    }
+    return NULL;
+}
+
+static void acknowledge(struct share_call *call, const struct share_partition_key *key,
+                        const struct share_fetch_request_partition *partition)
+{
+    struct share_acknowledgement *acknowledgement = &add_result(call, key)->acknowledgement;
+    int32_t count = partition->acknowledgement_batches.count;
+    if (count <= 0 && call->request->header.api_key == WIRE_SHARE_FETCH) {
+        return;
+    }
+    bool is_led = find_leader(call->request, key, &acknowledgement->error) != NULL;
+    if (acknowledgement->error != KAFKA_UNKNOWN_TOPIC_ID) {
+        acknowledgement->message = check_batches(call, partition);
+    }
+    acknowledgement->done = on_acknowledged;
+    if (acknowledgement->message != NULL) {
+        acknowledgement->error = KAFKA_INVALID_REQUEST;
+    } else if (is_led && count > 0 &&
+               !share_acknowledge(call->session, key, partition->acknowledgement_batches.items,
+                                  count, acknowledgement)) {
+        call->pending_acknowledgements++;
+    }
+}
+
+/* Returns false if the client has no memory for the partitions. */
+static bool update_session(struct share_call *call)
+{
+    const struct share_fetch_request *body = call->body;
+    for (int32_t i = 0; i < body->topics.count; i++) {
+        const struct share_fetch_request_topic *topic = &body->topics.items[i];
+        for (int32_t k = 0; k < topic->partitions.count; k++) {
+            struct share_partition_key key = {topic->topic_id,
+                                              topic->partitions.items[k].partition_index};
+            if (!share_session_add(call->session, &key)) {
+                return false;
+            }
+        }
+    }
+    for (int32_t i = 0; body->share_session_epoch > 0 && i < body->forgotten_topics_data.count;
+         i++) {
+        const struct share_fetch_request_forgotten_topic *topic =
+            &body->forgotten_topics_data.items[i];
+        for (int32_t k = 0; k < topic->partitions.count; k++) {
+            struct share_partition_key key = {topic->topic_id, topic->partitions.items[k]};
+            share_session_forget(call->session, &key);
+        }
+    }
+    return true;
+}
+
+static void close_session(struct share_call *call)
+{
+    struct share_session *session = call->session;
+    detach(call);
+    share_session_close(session);
+}
+
+static void use_session(struct share_call *call)
+{
+    const struct share_fetch_request *body = call->body;
+    bool closes = body->share_session_epoch == SHARE_EPOCH_CLOSE;
+    bool is_fetch = call->request->header.api_key == WIRE_SHARE_FETCH && !closes;
+    if (is_fetch && !update_session(call)) {
+        call->error = KAFKA_SHARE_SESSION_LIMIT_REACHED;
+        close_session(call);
+        return;
+    }
+    call->lock_duration_ms = share_session_settings(call->session)->record_lock_duration_ms;
+    call->fetches = is_fetch && body->max_records > 0 && body->max_bytes > 0 &&
+                    !share_session_is_empty(call->session);
+    for (int32_t i = 0; i < body->topics.count; i++) {
+        const struct share_fetch_request_topic *topic = &body->topics.items[i];
+        for (int32_t k = 0; k < topic->partitions.count; k++) {
+            const struct share_fetch_request_partition *partition = &topic->partitions.items[k];
+            struct share_partition_key key = {topic->topic_id, partition->partition_index};
+            acknowledge(call, &key, partition);
+        }
+    }
+    if (closes) {
+        close_session(call);
+    }
+}
+
+static bool has_acknowledgements(const struct share_fetch_request *body)
+{
+    for (int32_t i = 0; i < body->topics.count; i++) {
+        for (int32_t k = 0; k < body->topics.items[i].partitions.count; k++) {
+            if (body->topics.items[i].partitions.items[k].acknowledgement_batches.count > 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Returns why the request is invalid, or NULL. */
+static const char *check_request(const struct share_fetch_request *body)
+{
+    if (body->group_id.size <= 0) {
+        return "the group ID must not be empty";
+    }
+    if (body->member_id.size <= 0 ||
+        utf8_utf16_length(body->member_id.data, (size_t)body->member_id.size) >
+            MEMBER_ID_MAX_LENGTH) {
+        return "the member ID must have 1 to 36 characters";
+    }
+    if (body->is_renew_ack && (body->max_bytes != 0 || body->min_bytes != 0 ||
+                               body->max_records != 0 || body->max_wait_ms != 0)) {
+        return "MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0 if IsRenewAck is set";
+    }
+    if (body->share_acquire_mode != ACQUIRE_BATCH_OPTIMIZED &&
+        body->share_acquire_mode != ACQUIRE_RECORD_LIMIT) {
+        return "the acquire mode must be 0 or 1";
+    }
+    return NULL;
+}
+
+static void handle(struct request *request, const struct share_fetch_request *body)
+{
+    bool is_fetch = request->header.api_key == WIRE_SHARE_FETCH;
+    bool opens = body->share_session_epoch == SHARE_EPOCH_OPEN;
+    const char *invalid = check_request(body);
+    if (!shares_are_enabled(request->api->shares)) {
+        reject(request, KAFKA_UNSUPPORTED_VERSION,
+               "share groups are disabled; upgrade the feature share.version");
+        return;
+    }
+    if (invalid != NULL || (opens && (!is_fetch || has_acknowledgements(body)))) {
+        reject(request,
+               invalid != NULL || is_fetch ? KAFKA_INVALID_REQUEST
+                                           : KAFKA_INVALID_SHARE_SESSION_EPOCH,
+               invalid != NULL ? invalid : "a new share session has no records to acknowledge");
+        return;
+    }
+    struct share_call *call = arena_alloc(&request->arena, sizeof *call);
+    *call =
+        (struct share_call){.request = request, .body = body, .attachment = {on_wake, on_abort}};
+    list_init(&call->served);
+    list_init(&call->measured);
+    struct share_session_key key = {body->group_id, body->member_id, body->share_session_epoch,
+                                    request->share_sessions, request->context.account};
+    call->error =
+        share_session_attach(request->api->shares, &key, &call->attachment, &call->session);
+    /* As in Kafka, a client that gets no session waits, so that it does not retry at once. */
+    if (call->error != KAFKA_NONE && call->error != KAFKA_SHARE_SESSION_LIMIT_REACHED) {
+        reject(request, call->error, NULL);
+        return;
+    }
+    request->state = call;
+    request->cancel = on_cancel;
+    if (call->session != NULL) {
+        use_session(call);
+    }
+    if (call->pending_acknowledgements == 0) {
+        init_poll(call);
+        long_poll_run(&call->poll);
+    }
+}
+
+void api_share_fetch(struct request *request)
+{
+    handle(request, request->body);
+}
+
+static void convert_partition(struct request *request,
+                              const struct share_acknowledge_request_partition *from,
+                              struct share_fetch_request_partition *to)
+{
+    to->partition_index = from->partition_index;
+    API_ARRAY(request, to->acknowledgement_batches, from->acknowledgement_batches.count);
+    for (int32_t i = 0; i < from->acknowledgement_batches.count; i++) {
+        const struct share_acknowledge_request_acknowledgement_batch *batch =
+            &from->acknowledgement_batches.items[i];
+        to->acknowledgement_batches.items[i] = (struct share_fetch_request_acknowledgement_batch){
+            batch->first_offset,
+            batch->last_offset,
+            {batch->acknowledge_types.items, batch->acknowledge_types.count}};
+    }
+}
+
+void api_share_acknowledge(struct request *request)
+{
+    const struct share_acknowledge_request *from = request->body;
+    struct share_fetch_request *body = arena_alloc(&request->arena, sizeof *body);
+    *body = (struct share_fetch_request){.group_id = from->group_id,
+                                         .member_id = from->member_id,
+                                         .share_session_epoch = from->share_session_epoch,
+                                         .is_renew_ack = from->is_renew_ack};
+    API_ARRAY(request, body->topics, from->topics.count);
+    for (int32_t i = 0; i < from->topics.count; i++) {
+        const struct share_acknowledge_request_topic *topic = &from->topics.items[i];
+        body->topics.items[i].topic_id = topic->topic_id;
+        API_ARRAY(request, body->topics.items[i].partitions, topic->partitions.count);
+        for (int32_t k = 0; k < topic->partitions.count; k++) {
+            convert_partition(request, &topic->partitions.items[k],
+                              &body->topics.items[i].partitions.items[k]);
+        }
+    }
+    handle(request, body);
+}

@@ -1,0 +1,428 @@
+/* Reads the log for acquisitions. The broker must know the batch boundaries before it can acquire
+ * anything, and each member takes only a few hundred records. A share partition therefore reads
+ * ahead into memory, so that one disk job serves many fetches.
+ *
+ * Read-aheads have one limit for the whole broker, and are dropped when they are not used. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/share/share_internal.h"
+#include "common/base/assert.h"
+#include "common/wire/batch.h"
+
+enum {
+    READ_MIN_BYTES = 64 << 10,
+    READ_FIRST_BYTES = 256 << 10,
+    READ_MAX_BYTES = 1 << 20,
+    READ_AHEAD_TOTAL_BYTES = 32 << 20,
+    READ_AHEAD_EXPIRY_MS = 2000,
+    /* A partition with more ranges acquires new offsets only while its account has room. */
+    FREE_RANGES = 64
+};
+
+static int64_t held_bytes(const struct read_ahead *ahead)
+{
+    return ahead->bytes != NULL ? (int64_t)ahead->bytes->size : 0;
+}
+
+/* Returns true if the size limit or the end of a segment ended the read. */
+static bool is_partial(const struct read_ahead *ahead)
+{
+    return ahead->bytes != NULL && ahead->end_offset < ahead->limit_offset;
+}
+
+/* The next read is larger if this one was too short, and smaller if it was wasted. */
+static void drop(struct share_partition *p, bool was_wasted)
+{
+    struct read_ahead *ahead = &p->ahead;
+    if (was_wasted && ahead->bytes != NULL && ahead->read_bytes > READ_MIN_BYTES) {
+        ahead->read_bytes /= 2;
+    } else if (!was_wasted && is_partial(ahead) && ahead->read_bytes < READ_MAX_BYTES) {
+        ahead->read_bytes *= 2;
+    }
+    p->group->shares->read_ahead_bytes -= held_bytes(ahead);
+    list_remove(&ahead->node);
+    buf_unref(ahead->bytes);
+    mem_free(ahead->batches);
+    ahead->bytes = NULL;
+    ahead->batches = NULL;
+    ahead->batch_count = 0;
+}
+
+void acquire_init(struct share_partition *p)
+{
+    p->ahead = (struct read_ahead){.read_bytes = READ_FIRST_BYTES};
+    list_init(&p->ahead.node);
+}
+
+void acquire_reset(struct share_partition *p)
+{
+    if (p->ahead.read != NULL) {
+        log_read_cancel(p->ahead.read);
+        mem_free(p->ahead.read);
+    }
+    drop(p, true);
+    acquire_init(p);
+}
+
+static void trim(struct shares *shares)
+{
+    int64_t expired_ms = env_now_ms(shares->env) - READ_AHEAD_EXPIRY_MS;
+    LIST_FOREACH(node, &shares->read_aheads) {
+        struct share_partition *p = CONTAINER_OF(node, struct share_partition, ahead.node);
+        bool has_expired = p->ahead.used_ms <= expired_ms;
+        if (!has_expired && shares->read_ahead_bytes <= READ_AHEAD_TOTAL_BYTES) {
+            break;
+        }
+        if (has_expired || !p->ahead.is_new) { /* A request waits for a new one. */
+            drop(p, true);
+        }
+    }
+    if (!list_empty(&shares->read_aheads) && !env_timer_armed(&shares->read_ahead_expiry)) {
+        env_timer_after(shares->env, &shares->read_ahead_expiry, READ_AHEAD_EXPIRY_MS);
+    }
+}
+
+static void on_expiry(struct env_timer *timer)
+{
+    trim(CONTAINER_OF(timer, struct shares, read_ahead_expiry));
+}
+
+static void mark_used(struct share_partition *p)
+{
+    struct shares *shares = p->group->shares;
+    p->ahead.used_ms = env_now_ms(shares->env);
+    list_remove(&p->ahead.node);
+    list_push(&shares->read_aheads, &p->ahead.node);
+}
+
+struct aborted_txn {
+    int64_t producer_id;
+    int64_t first_offset;
+    bool has_ended;
+};
+
+struct aborted_txns {
+    struct aborted_txn *items;
+    size_t count;
+    size_t capacity;
+};
+
+static void add_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
+{
+    struct aborted_txns *txns = ctx;
+    *MEM_PUSH(txns->items, txns->count, txns->capacity) =
+        (struct aborted_txn){producer_id, first_offset, false};
+}
+
+static int compare_txns(const void *left, const void *right)
+{
+    const struct aborted_txn *a = left;
+    const struct aborted_txn *b = right;
+    if (a->producer_id != b->producer_id) {
+        return a->producer_id < b->producer_id ? -1 : 1;
+    }
+    return (a->first_offset > b->first_offset) - (a->first_offset < b->first_offset);
+}
+
+/* Call this for each batch in order. `txns` is sorted. */
+static bool is_aborted(struct aborted_txns *txns, const struct batch *batch)
+{
+    struct aborted_txn key = {batch->producer_id, batch_last_offset(batch), false};
+    size_t low = 0;
+    for (size_t high = txns->count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (compare_txns(&txns->items[middle], &key) <= 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    if (low == 0 || txns->items[low - 1].producer_id != batch->producer_id) {
+        return false;
+    }
+    struct aborted_txn *latest = &txns->items[low - 1];
+    latest->has_ended |= (batch->attributes & BATCH_CONTROL) != 0;
+    return !latest->has_ended && (batch->attributes & BATCH_TRANSACTIONAL) != 0;
+}
+
+static void index_batches(struct read_ahead *ahead, const struct log *log)
+{
+    struct aborted_txns txns = {0};
+    size_t capacity = 0;
+    if (ahead->is_committed &&
+        log_each_aborted_txn(log, ahead->first_offset, ahead->end_offset, add_aborted, &txns) > 0) {
+        qsort(txns.items, txns.count, sizeof *txns.items, compare_txns);
+    }
+    for (uint32_t at = 0; at < held_bytes(ahead);) {
+        struct batch batch;
+        enum err error =
+            batch_parse(ahead->bytes->data + at, ahead->bytes->size - at, &batch, NULL);
+        ASSERT(error == ERR_NONE); /* The log has checked the copy. */
+        *MEM_PUSH(ahead->batches, ahead->batch_count, capacity) =
+            (struct in_flight_batch){batch.base_offset, batch_next_offset(&batch), at, batch.size,
+                                     is_aborted(&txns, &batch)};
+        at += batch.size;
+    }
+    mem_free(txns.items);
+}
+
+static void end_read(struct share_partition *p)
+{
+    struct shares *shares = p->group->shares;
+    struct read_ahead *ahead = &p->ahead;
+    struct log_read *read = ahead->read;
+    struct replica *replica = share_partition_replica(p);
+    ahead->read = NULL;
+    ahead->error = replica != NULL ? read->error : ERR_CANCELLED;
+    if (ahead->error == ERR_NONE) {
+        ASSERT(read->file == NULL);
+        ahead->bytes = read->bytes;
+        ahead->end_offset = read->next_offset;
+        ahead->is_new = true;
+        index_batches(ahead, replica_log(replica));
+        shares->read_ahead_bytes += held_bytes(ahead);
+        shares->read_ahead_expiry.fire = on_expiry;
+        mark_used(p);
+        trim(shares);
+    } else if (read->error == ERR_NONE) {
+        buf_unref(read->bytes);
+    } else if (read->error == ERR_IO && read->damage_end_offset < 0) {
+        logger_warn(env_logger(shares->env), "cannot read records for a ShareFetch request: %s",
+                    read->text.text);
+    }
+    mem_free(read);
+}
+
+static void on_read(struct log_read *read)
+{
+    struct share_partition *p = read->ctx;
+    end_read(p);
+    share_partition_wake(p);
+}
+
+static int64_t limit_offset_of(struct share_partition *p, const struct replica *replica)
+{
+    int64_t high_watermark = replica_high_watermark(replica);
+    return share_group_settings(p->group)->read_committed
+               ? log_last_stable_offset(replica_log(replica), high_watermark)
+               : high_watermark;
+}
+
+static void start_read(struct share_partition *p, struct replica *replica, int64_t offset)
+{
+    struct read_ahead *ahead = &p->ahead;
+    drop(p, offset < ahead->first_offset);
+    ahead->first_offset = offset;
+    ahead->limit_offset = limit_offset_of(p, replica);
+    ahead->is_committed = share_group_settings(p->group)->read_committed;
+    ahead->read = mem_alloc(sizeof *ahead->read);
+    *ahead->read = (struct log_read){.offset = offset,
+                                     .limit_offset = ahead->limit_offset,
+                                     .max_bytes = ahead->read_bytes,
+                                     .min_one_batch = true,
+                                     .want_bytes = true,
+                                     .copy_max_bytes = ahead->read_bytes,
+                                     .for_consumer = true,
+                                     .done = on_read,
+                                     .ctx = p};
+    if (log_read(replica_log(replica), ahead->read)) {
+        end_read(p);
+    }
+}
+
+/* Returns the index of the first batch that ends above `offset`. */
+static size_t batch_index(const struct read_ahead *ahead, int64_t offset)
+{
+    size_t low = 0;
+    for (size_t high = ahead->batch_count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (ahead->batches[middle].end_offset <= offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static int64_t bytes_from(const struct read_ahead *ahead, int64_t offset)
+{
+    size_t i = batch_index(ahead, offset);
+    return i < ahead->batch_count ? held_bytes(ahead) - ahead->batches[i].position : 0;
+}
+
+/* Returns true if another read would not give the fetch more records. */
+static bool suffices(struct share_partition *p, const struct replica *replica, int64_t offset,
+                     const struct in_flight_limits *limits)
+{
+    const struct read_ahead *ahead = &p->ahead;
+    if (list_empty(&ahead->node) ||
+        ahead->is_committed != share_group_settings(p->group)->read_committed) {
+        return false;
+    }
+    int64_t limit_offset = limit_offset_of(p, replica);
+    if (offset == ahead->first_offset && (ahead->is_new || ahead->limit_offset == limit_offset)) {
+        return true;
+    }
+    return offset >= ahead->first_offset && offset < ahead->end_offset &&
+           (ahead->end_offset >= limit_offset ||
+            ahead->end_offset - p->records.end_offset >= limits->max_records ||
+            (is_partial(ahead) && offset < p->records.end_offset) ||
+            bytes_from(ahead, offset) >= limits->max_bytes);
+}
+
+/* Returns the size of the batches that hold acquired records, and appends them to `out` unless that
+ * is NULL. */
+static size_t copy_batches(const struct read_ahead *ahead, const struct in_flight_ranges *acquired,
+                           struct buf *out)
+{
+    size_t size = 0;
+    size_t i = batch_index(ahead, acquired->items[0].first_offset);
+    for (size_t k = 0; k < acquired->count; k++) {
+        for (; i < ahead->batch_count &&
+               ahead->batches[i].first_offset < acquired->items[k].end_offset;
+             i++) {
+            const struct in_flight_batch *batch = &ahead->batches[i];
+            if (batch->end_offset <= acquired->items[k].first_offset) {
+                continue;
+            }
+            if (out != NULL) {
+                memcpy(out->data + size, ahead->bytes->data + batch->position, batch->size);
+            }
+            size += batch->size;
+        }
+    }
+    return size;
+}
+
+/* A part of the read-ahead is copied, so that a slow client keeps no more than it is charged for.
+ */
+static struct buf *records_of(const struct read_ahead *ahead,
+                              const struct in_flight_ranges *acquired)
+{
+    size_t size = copy_batches(ahead, acquired, NULL);
+    if (size == ahead->bytes->size) {
+        return buf_ref(ahead->bytes);
+    }
+    struct buf *copy = buf_new(size);
+    copy->size = copy_batches(ahead, acquired, copy);
+    return copy;
+}
+
+int64_t acquire_next_offset(struct share_partition *p, const struct replica *replica,
+                            const struct in_flight_summary *summary)
+{
+    int64_t offset = summary->next_offset;
+    if (offset < 0 || offset >= limit_offset_of(p, replica) ||
+        (offset == p->records.end_offset && p->records.ranges.count > FREE_RANGES &&
+         !memory_has_room(p->charge.account, MEMORY_SHARE_PARTITIONS, 1))) {
+        return -1;
+    }
+    /* If the start offset were lost with this leader, so would be the records delivered from it. */
+    if (p->is_start_volatile && !p->needs_write && p->call.pending == NULL) {
+        p->needs_write = true;
+        share_partition_schedule(p);
+    }
+    return p->is_start_volatile ? -1 : offset;
+}
+
+static int64_t next_offset(struct share_partition *p, const struct replica *replica)
+{
+    struct in_flight_summary summary = in_flight_summarize(
+        &p->records, share_group_settings(p->group)->partition_max_record_locks);
+    return acquire_next_offset(p, replica, &summary);
+}
+
+/* Passed offsets are stored only through the start offset, on which the group's lag depends. */
+static void note_change(struct share_partition *p, int64_t old_start_offset)
+{
+    p->needs_write |= p->records.start_offset > old_start_offset;
+    share_partition_schedule(p);
+}
+
+/* Returns false if the fetch should try again. */
+static bool report_read_error(struct share_session_part *part, struct share_fetch *fetch)
+{
+    enum err error = part->partition->ahead.error;
+    part->partition->ahead.error = ERR_NONE;
+    if (error == ERR_OUT_OF_RANGE) { /* The log start offset has moved during the read. */
+        share_session_wake(part);
+        return false;
+    }
+    /* With ERR_BUSY, the replica's watch fires when the damaged batch has been repaired. */
+    fetch->error = error == ERR_BUSY                               ? KAFKA_NONE
+                   : error == ERR_CORRUPT                          ? KAFKA_CORRUPT_MESSAGE
+                   : error == ERR_CANCELLED || error == ERR_CLOSED ? KAFKA_NOT_LEADER_OR_FOLLOWER
+                                                                   : KAFKA_KAFKA_STORAGE_ERROR;
+    return true;
+}
+
+/* Returns false if offsets were only passed, so that the fetch should try again. */
+static bool acquire_from(struct share_session_part *part, struct replica *replica, int64_t offset,
+                         struct share_fetch *fetch)
+{
+    struct share_partition *p = part->partition;
+    struct read_ahead *ahead = &p->ahead;
+    struct in_flight_actor actor = share_group_actor(p->group, part->session->owner);
+    int64_t start_offset = p->records.start_offset;
+    size_t first = batch_index(ahead, offset);
+    in_flight_acquire(&p->records, &actor, &fetch->limits,
+                      ahead->batches != NULL ? ahead->batches + first : NULL,
+                      ahead->batch_count - first, offset, ahead->end_offset, &fetch->acquired);
+    if (fetch->acquired.count > 0) {
+        fetch->records = records_of(ahead, &fetch->acquired);
+    } else if (next_offset(p, replica) == offset) {
+        /* The batch does not fit into this response, or nothing is readable yet. */
+        fetch->available_bytes = bytes_from(ahead, offset);
+        return true;
+    } else {
+        share_session_wake(part);
+    }
+    note_change(p, start_offset);
+    return fetch->records != NULL;
+}
+
+bool share_acquire(struct share_session_part *part, struct replica *replica,
+                   struct share_fetch *fetch)
+{
+    if (part->partition == NULL && !share_partition_join(part, true)) {
+        fetch->error = KAFKA_UNKNOWN_SERVER_ERROR;
+        fetch->message = "the client has no memory left for another share partition; raise the "
+                         "broker's client.memory.max.bytes";
+        return true;
+    }
+    struct share_partition *p = part->partition;
+    if (!share_partition_load(p, replica, &fetch->error)) {
+        fetch->message = fetch->error != KAFKA_NONE ? "the share partition cannot be loaded; the "
+                                                      "broker's log has the reason"
+                                                    : NULL;
+        return true;
+    }
+    int64_t offset = next_offset(p, replica);
+    if (offset >= 0 && offset < log_start(replica_log(replica))) {
+        int64_t start_offset = p->records.start_offset;
+        in_flight_skip_to(&p->records, log_start(replica_log(replica)));
+        note_change(p, start_offset);
+        offset = next_offset(p, replica);
+    }
+    if (offset < 0) {
+        return true;
+    }
+    struct read_ahead *ahead = &p->ahead;
+    if (ahead->read == NULL && ahead->error == ERR_NONE &&
+        !suffices(p, replica, offset, &fetch->limits)) {
+        start_read(p, replica, offset);
+    }
+    if (ahead->read != NULL || ahead->error != ERR_NONE) {
+        return ahead->read == NULL && report_read_error(part, fetch);
+    }
+    ahead->is_new = false;
+    mark_used(p);
+    if (fetch->only_measures) {
+        fetch->available_bytes =
+            is_partial(ahead) ? fetch->limits.max_bytes : bytes_from(ahead, offset);
+        return true;
+    }
+    return acquire_from(part, replica, offset, fetch);
+}

@@ -1,0 +1,458 @@
+/* The life of a share partition. Every change schedules advance(), which decides what follows, so
+ * no caller has to expect the partition to be freed.
+ *
+ * A partition has one call to the share coordinator in progress. The changes that arrive meanwhile,
+ * from any member, share the next write. */
+#include "broker/share/share_internal.h"
+
+#include "common/base/assert.h"
+
+enum { WARNING_INTERVAL_MS = 10000 };
+
+/* A log cannot cancel a search, so this may outlive its partition. */
+struct start_lookup {
+    struct list node;
+    struct log_lookup lookup;
+    struct share_partition *partition; /* NULL once the result is not needed. */
+};
+
+static void advance(struct share_partition *p);
+
+static struct env *env_of(const struct share_partition *p)
+{
+    return p->group->shares->env;
+}
+
+void share_partition_schedule(struct share_partition *p)
+{
+    env_post(env_of(p), &p->advance);
+}
+
+void share_partition_wake(struct share_partition *p)
+{
+    LIST_FOREACH(node, &p->users) {
+        share_session_wake(CONTAINER_OF(node, struct share_session_part, user_node));
+    }
+}
+
+static void complete(struct list *acknowledgements, int16_t error)
+{
+    struct list *node;
+    while ((node = list_pop(acknowledgements)) != NULL) {
+        struct share_acknowledgement *each = CONTAINER_OF(node, struct share_acknowledgement, node);
+        each->error = error;
+        each->message = error == KAFKA_NONE
+                            ? NULL
+                            : "the share coordinator has not confirmed the acknowledgement, so the "
+                              "records may be delivered again";
+        each->done(each);
+    }
+}
+
+/* Forgets the state and the locks. The next fetch loads the partition again. */
+static void unload(struct share_partition *p, int16_t error)
+{
+    persister_cancel(&p->call);
+    mem_free(p->written);
+    p->written = NULL;
+    complete(&p->sent, error);
+    complete(&p->queued, error);
+    if (p->lookup != NULL) {
+        p->lookup->partition = NULL;
+        p->lookup = NULL;
+    }
+    acquire_reset(p);
+    dead_letter_cancel(p);
+    in_flight_free(&p->records);
+    replica_watch_cancel(&p->watch);
+    env_timer_cancel(env_of(p), &p->lock_timer);
+    p->phase = PARTITION_UNLOADED;
+    p->needs_write = false;
+    p->needs_state_check = false;
+    share_partition_wake(p);
+}
+
+void share_partition_free(struct share_partition *p)
+{
+    struct share_group *group = p->group;
+    ASSERT(list_empty(&p->users));
+    unload(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    env_post_cancel(env_of(p), &p->advance);
+    memory_charge_release(&p->charge);
+    HASH_DEL(group->partitions, p);
+    mem_free(p);
+    group->shares->statistics.partitions--;
+    share_group_free_if_unused(group);
+}
+
+struct replica *share_partition_replica(struct share_partition *p)
+{
+    const struct shares_config *config = &p->group->shares->config;
+    struct replica *replica = replicas_find(config->replicas, &p->key.topic_id, p->key.partition);
+    if (replica == NULL || replica_log(replica) == NULL ||
+        replica_leader_id(replica) != config->settings->node_id ||
+        replica_leader_epoch(replica) - 1 > p->leader_epoch) {
+        return NULL;
+    }
+    /* If the epoch has risen by one, no other broker can have led in between. */
+    p->leader_epoch = replica_leader_epoch(replica);
+    return replica;
+}
+
+static void unload_if_deposed(struct share_partition *p)
+{
+    if (p->phase != PARTITION_UNLOADED && share_partition_replica(p) == NULL) {
+        unload(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        share_partition_schedule(p);
+    }
+}
+
+/* Returns the error that a client receives for the failed call, as in Kafka. */
+static int16_t report_failure(const struct share_partition *p, const char *action)
+{
+    struct shares *shares = p->group->shares;
+    int16_t error = p->state.error;
+    if (error == KAFKA_FENCED_LEADER_EPOCH || error == KAFKA_FENCED_STATE_EPOCH) {
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    }
+    const struct image_topic *topic = image_topic_by_id(shares->config.image, &p->key.topic_id);
+    if (topic != NULL && !list_empty(&p->users) &&
+        logger_limit_is_first(&shares->state_warnings, env_now_ms(shares->env),
+                              WARNING_INTERVAL_MS)) {
+        logger_partition(env_logger(shares->env), LOGGER_WARN, topic->name, p->key.partition,
+                         "share group %.200s: cannot %s the state of %s-%d: %s (%s)", p->group->id,
+                         action, topic->name, p->key.partition, p->state.error_message,
+                         kafka_error_name(error));
+    }
+    return error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+               ? error
+               : KAFKA_UNKNOWN_SERVER_ERROR;
+}
+
+static void call_coordinator(struct share_partition *p, int16_t api_key, struct share_state state,
+                             void (*done)(struct persister_call *call))
+{
+    ASSERT(p->call.pending == NULL);
+    p->state = state;
+    p->state.topic_id = p->key.topic_id;
+    p->state.partition = p->key.partition;
+    p->state.leader_epoch = p->leader_epoch;
+    p->call = (struct persister_call){.api_key = api_key,
+                                      .group_id = p->group->id,
+                                      .partitions = &p->state,
+                                      .partition_count = 1,
+                                      .done = done,
+                                      .ctx = p};
+    persister_submit(p->group->shares->config.persister, &p->call);
+}
+
+static void activate(struct share_partition *p, int64_t start_offset,
+                     const struct share_state_batch *batches, int32_t batch_count)
+{
+    in_flight_load(&p->records, start_offset, batches, batch_count,
+                   share_group_settings(p->group)->delivery_count_limit);
+    p->phase = PARTITION_ACTIVE;
+}
+
+static void fail_load(struct share_partition *p, int16_t error)
+{
+    /* The next fetch simply tries again, because clients do not expect this error from a fetch. */
+    p->load_error = error == KAFKA_COORDINATOR_NOT_AVAILABLE ? KAFKA_NONE : error;
+    unload(p, error);
+}
+
+static void on_state_read(struct persister_call *call)
+{
+    struct share_partition *p = call->ctx;
+    p->state_epoch = p->state.state_epoch;
+    p->stored_start_offset = p->state.start_offset;
+    p->is_start_volatile = false;
+    if (p->state.error != KAFKA_NONE) {
+        fail_load(p, report_failure(p, "read"));
+    } else if (p->state.start_offset >= 0) {
+        activate(p, p->state.start_offset, p->state.batches, p->state.batch_count);
+    } else {
+        p->phase = PARTITION_CHOOSING_START;
+    }
+    advance(p);
+}
+
+static void on_start_found(struct log_lookup *lookup)
+{
+    struct start_lookup *search = lookup->ctx;
+    struct share_partition *p = search->partition;
+    if (p != NULL) {
+        p->lookup = NULL;
+        if (lookup->error != ERR_NONE) {
+            fail_load(p, lookup->error == ERR_CANCELLED ? KAFKA_NOT_LEADER_OR_FOLLOWER
+                                                        : KAFKA_KAFKA_STORAGE_ERROR);
+        } else {
+            activate(p, lookup->offset >= 0 ? lookup->offset : lookup->limit_offset, NULL, 0);
+        }
+        share_partition_schedule(p);
+    }
+    list_remove(&search->node);
+    mem_free(search);
+}
+
+void share_partition_free_lookups(struct shares *shares)
+{
+    LIST_FOREACH(node, &shares->lookups) {
+        mem_free(CONTAINER_OF(node, struct start_lookup, node));
+    }
+}
+
+/* Applies share.auto.offset.reset. */
+static void choose_start(struct share_partition *p, struct replica *replica)
+{
+    const struct share_group_settings *settings = share_group_settings(p->group);
+    p->is_start_volatile = settings->offset_reset != SHARE_RESET_EARLIEST;
+    if (settings->offset_reset == SHARE_RESET_EARLIEST) {
+        activate(p, log_start(replica_log(replica)), NULL, 0);
+    } else if (!replica_high_watermark_known(replica)) {
+        return;
+    } else if (settings->offset_reset == SHARE_RESET_LATEST) {
+        activate(p, replica_high_watermark(replica), NULL, 0);
+    } else {
+        int64_t since_ms = env_wall_ms(env_of(p)) - settings->offset_reset_duration_ms;
+        p->lookup = mem_alloc(sizeof *p->lookup);
+        *p->lookup = (struct start_lookup){.partition = p,
+                                           .lookup.timestamp_ms = since_ms > 0 ? since_ms : 0,
+                                           .lookup.limit_offset = replica_high_watermark(replica),
+                                           .lookup.done = on_start_found,
+                                           .lookup.ctx = p->lookup};
+        list_push(&p->group->shares->lookups, &p->lookup->node);
+        log_lookup(replica_log(replica), &p->lookup->lookup);
+    }
+}
+
+bool share_partition_load(struct share_partition *p, struct replica *replica, int16_t *error)
+{
+    unload_if_deposed(p);
+    *error = p->load_error;
+    p->load_error = KAFKA_NONE;
+    if (p->phase == PARTITION_UNLOADED && *error == KAFKA_NONE) {
+        p->phase = PARTITION_READING_STATE;
+        p->leader_epoch = replica_leader_epoch(replica);
+        replica_watch(replica, &p->watch);
+        call_coordinator(p, WIRE_READ_SHARE_GROUP_STATE, (struct share_state){0}, on_state_read);
+    }
+    return p->phase == PARTITION_ACTIVE;
+}
+
+static void on_written(struct persister_call *call)
+{
+    struct share_partition *p = call->ctx;
+    int16_t error = p->state.error == KAFKA_NONE ? KAFKA_NONE : report_failure(p, "write");
+    mem_free(p->written);
+    p->written = NULL;
+    complete(&p->sent, error);
+    if (error == KAFKA_NONE) {
+        p->stored_start_offset = p->state.start_offset;
+        p->is_start_volatile = false;
+        p->needs_write &= p->records.start_offset > p->stored_start_offset;
+        in_flight_end_write(&p->records, true);
+    } else if (error == KAFKA_COORDINATOR_NOT_AVAILABLE && !list_empty(&p->users)) {
+        complete(&p->queued, error);
+        p->needs_write = true;
+        in_flight_end_write(&p->records, false);
+    } else {
+        unload(p, error);
+    }
+    advance(p);
+}
+
+/* As in Kafka, the start offset is the one before the written changes take effect. */
+static void write_state(struct share_partition *p, const struct in_flight_summary *summary)
+{
+    struct share_state state = {.state_epoch = p->state_epoch,
+                                .start_offset = p->records.start_offset,
+                                .delivery_complete_count = summary->complete_count};
+    state.batches = p->written = in_flight_begin_write(&p->records, &state.batch_count);
+    list_splice(&p->sent, &p->queued);
+    p->needs_write = false;
+    call_coordinator(p, WIRE_WRITE_SHARE_GROUP_STATE, state, on_written);
+}
+
+/* Nothing tells a leader that an empty group was reset or deleted, and a partition that has no
+ * records to deliver never writes and is never fenced. Each new user therefore causes this check.
+ */
+static void on_state_checked(struct persister_call *call)
+{
+    struct share_partition *p = call->ctx;
+    if (p->state.error == KAFKA_NONE &&
+        (p->state.state_epoch != p->state_epoch ||
+         (p->state.start_offset < 0 && p->stored_start_offset >= 0))) {
+        unload(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    }
+    advance(p);
+}
+
+static void on_lock_expiry(struct env_timer *timer)
+{
+    struct share_partition *p = CONTAINER_OF(timer, struct share_partition, lock_timer);
+    struct in_flight_actor actor = share_group_actor(p->group, 0);
+    p->group->shares->statistics.expired_locks +=
+        in_flight_release(&p->records, &actor, env_now_ms(env_of(p)));
+    advance(p);
+}
+
+/* Returns true if the partition has locks or changes that keep it in memory. */
+static bool advance_active(struct share_partition *p, struct replica *replica)
+{
+    struct in_flight_summary summary = in_flight_summarize(
+        &p->records, share_group_settings(p->group)->partition_max_record_locks);
+    bool has_locks = summary.lock_expiry_ms != INT64_MAX;
+    if (has_locks) {
+        env_timer_set(env_of(p), &p->lock_timer, summary.lock_expiry_ms);
+    } else {
+        env_timer_cancel(env_of(p), &p->lock_timer);
+    }
+    p->needs_write |= p->is_start_volatile && list_empty(&p->users);
+    if (p->call.pending == NULL && (summary.has_queued || p->needs_write)) {
+        write_state(p, &summary);
+    } else if (p->call.pending == NULL && p->needs_state_check) {
+        p->needs_state_check = false;
+        call_coordinator(p, WIRE_READ_SHARE_GROUP_STATE_SUMMARY, (struct share_state){0},
+                         on_state_checked);
+    }
+    if (summary.has_archiving) {
+        dead_letter_start(p);
+    }
+    if (acquire_next_offset(p, replica, &summary) >= 0) {
+        share_partition_wake(p);
+    }
+    return has_locks || summary.has_archiving || p->call.pending != NULL;
+}
+
+static int64_t partition_bytes(size_t range_capacity)
+{
+    return memory_block_bytes(sizeof(struct share_partition)) + MEMORY_HASH_ITEM_BYTES +
+           (int64_t)(range_capacity * sizeof(struct in_flight_range));
+}
+
+static void advance(struct share_partition *p)
+{
+    bool is_busy = false;
+    unload_if_deposed(p);
+    if (p->phase != PARTITION_UNLOADED) {
+        struct replica *replica = share_partition_replica(p);
+        if (list_empty(&p->watch.node)) {
+            replica_watch(replica, &p->watch);
+        }
+        if (p->phase == PARTITION_CHOOSING_START && p->lookup == NULL) {
+            choose_start(p, replica);
+        }
+        is_busy = p->phase == PARTITION_ACTIVE && advance_active(p, replica);
+        if (replica_check(replica, -1, true) != KAFKA_NONE) {
+            share_partition_wake(p); /* The members must look for another leader. */
+        }
+    }
+    if (!is_busy && list_empty(&p->users)) {
+        share_partition_free(p);
+    } else {
+        memory_charge_add(&p->charge,
+                          partition_bytes(p->records.ranges.capacity) - p->charge.bytes);
+    }
+}
+
+static void on_scheduled(struct env_post *post)
+{
+    advance(CONTAINER_OF(post, struct share_partition, advance));
+}
+
+static void on_replica_changed(struct replica_watch *watch)
+{
+    share_partition_schedule(CONTAINER_OF(watch, struct share_partition, watch));
+}
+
+static struct share_partition *find(const struct share_group *group,
+                                    const struct share_partition_key *key)
+{
+    struct share_partition *p = NULL;
+    HASH_FIND(hh, group->partitions, key, sizeof *key, p);
+    return p;
+}
+
+static struct share_partition *partition_new(const struct share_session_part *part)
+{
+    struct share_group *group = part->session->group;
+    struct share_partition *p = mem_alloc(sizeof *p);
+    *p = (struct share_partition){.key = part->key,
+                                  .group = group,
+                                  .watch.fire = on_replica_changed,
+                                  .lock_timer.fire = on_lock_expiry};
+    list_init(&p->users);
+    list_init(&p->sent);
+    list_init(&p->queued);
+    list_init(&p->watch.node);
+    env_post_init(&p->advance, on_scheduled);
+    acquire_init(p);
+    memory_charge_set(&p->charge, part->session->charge.account, MEMORY_SHARE_PARTITIONS,
+                      partition_bytes(0));
+    HASH_ADD(hh, group->partitions, key, sizeof p->key, p);
+    group->shares->statistics.partitions++;
+    return p;
+}
+
+bool share_partition_join(struct share_session_part *part, bool may_create)
+{
+    ASSERT(part->partition == NULL);
+    struct share_partition *p = find(part->session->group, &part->key);
+    if (p != NULL) {
+        p->needs_state_check = p->phase == PARTITION_ACTIVE;
+        share_partition_schedule(p);
+    } else if (may_create && memory_admit(part->session->charge.account, MEMORY_SHARE_PARTITIONS,
+                                          partition_bytes(0))) {
+        p = partition_new(part);
+    } else {
+        return false;
+    }
+    part->partition = p;
+    list_push(&p->users, &part->user_node);
+    return true;
+}
+
+void share_partition_leave(struct share_session_part *part)
+{
+    if (part->partition != NULL) {
+        list_remove(&part->user_node);
+        share_partition_schedule(part->partition);
+        part->partition = NULL;
+    }
+}
+
+void share_partition_release(struct share_partition *p, uint64_t owner)
+{
+    struct in_flight_actor actor = share_group_actor(p->group, owner);
+    (void)in_flight_release(&p->records, &actor, INT64_MIN);
+    share_partition_schedule(p);
+}
+
+bool share_acknowledge(struct share_session *session, const struct share_partition_key *key,
+                       const struct share_fetch_request_acknowledgement_batch *batches,
+                       int32_t batch_count, struct share_acknowledgement *acknowledgement)
+{
+    struct share_partition *p = find(session->group, key);
+    if (p != NULL) {
+        unload_if_deposed(p);
+    }
+    if (p == NULL || p->phase != PARTITION_ACTIVE) {
+        acknowledgement->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        acknowledgement->message = "this broker holds no acquired records of the partition";
+        return true;
+    }
+    struct in_flight_actor actor = share_group_actor(p->group, session->owner);
+    struct in_flight_outcome outcome =
+        in_flight_acknowledge(&p->records, &actor, batches, batch_count);
+    acknowledgement->error = outcome.error;
+    acknowledgement->message = outcome.message;
+    for (int type = 0; type < SHARE_ACK_TYPES; type++) {
+        p->group->shares->statistics.acknowledged[type] += outcome.counts[type];
+    }
+    if (outcome.needs_write) {
+        list_push(&p->queued, &acknowledgement->node);
+    }
+    share_partition_schedule(p);
+    return !outcome.needs_write;
+}

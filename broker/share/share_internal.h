@@ -1,0 +1,154 @@
+/* Private to the share module.
+ *
+ * session.c      groups and share sessions
+ * partition.c    loading and storing a share partition, its locks and its end
+ * acquire.c      reading the log for acquisitions
+ * dead_letter.c  writing dead letters */
+#ifndef BROKER_SHARE_SHARE_INTERNAL_H
+#define BROKER_SHARE_SHARE_INTERNAL_H
+
+#include "broker/env/scheduler.h"
+#include "broker/share/share.h"
+#include "common/base/logger_limit.h"
+#include "common/wire/kafka_error.h"
+
+struct shares {
+    struct env *env;
+    struct shares_config config;
+    struct share_group *groups; /* A hash table keyed by group ID. */
+    uint64_t last_owner;
+    struct list disconnected; /* Sessions that wait for `close_disconnected`. */
+    struct turn close_disconnected;
+    struct list read_aheads; /* Those that hold batches, the least recently used first. */
+    int64_t read_ahead_bytes;
+    struct env_timer read_ahead_expiry;
+    struct list lookups; /* The searches by time that the logs have not finished. */
+    struct share_statistics statistics;
+    struct logger_limit state_warnings;
+    struct logger_limit session_warnings;
+};
+
+/* A group exists here while it has a session or a share partition. */
+struct share_group {
+    UT_hash_handle hh;
+    struct shares *shares;
+    struct share_session *sessions;     /* A hash table keyed by member ID. */
+    struct share_partition *partitions; /* A hash table. */
+    struct share_group_settings settings;
+    bool has_dead_letters;
+    int64_t settings_offset; /* The metadata offset at which the last two fields were set. */
+    struct logger_limit dead_letter_warnings;
+    struct memory_charge charge;
+    char id[];
+};
+
+struct share_session {
+    UT_hash_handle hh;
+    struct share_group *group;
+    uint64_t owner; /* Identifies the session's locks. */
+    int32_t epoch;  /* The epoch of the next request. */
+    struct list connection_node;
+    struct share_session_part *parts; /* A hash table. */
+    struct list due;
+    int64_t checked_offset;        /* The metadata offset at which all partitions were last due. */
+    struct share_request *request; /* NULL unless a request is attached. */
+    struct memory_charge charge;
+    char member_id[];
+};
+
+/* Batches that were read for one fetch and also serve the following ones, of any member. */
+struct read_ahead {
+    struct list node; /* Entry in shares->read_aheads, unless the struct holds no result. */
+    /* The read began at first_offset, and could have gone on to limit_offset. */
+    int64_t first_offset;
+    int64_t end_offset;
+    int64_t limit_offset;
+    struct buf *bytes; /* NULL if there are no batches. */
+    struct in_flight_batch *batches;
+    size_t batch_count;
+    bool is_committed; /* It was read with read_committed, so is_aborted is set. */
+    bool is_new;       /* No fetch has looked at it yet. */
+    int64_t used_ms;
+    uint32_t read_bytes;   /* The size of the next read. */
+    struct log_read *read; /* NULL unless a read is in progress. */
+    enum err error;        /* The failure of the last read, until a fetch has seen it. */
+};
+
+enum share_partition_phase {
+    PARTITION_UNLOADED,
+    PARTITION_READING_STATE,
+    PARTITION_CHOOSING_START,
+    PARTITION_ACTIVE
+};
+
+struct share_partition {
+    UT_hash_handle hh;
+    struct share_partition_key key;
+    struct share_group *group;
+    struct list users; /* The session parts that refer to it. */
+    enum share_partition_phase phase;
+    int16_t load_error; /* Why the last load failed, until a fetch has reported it. */
+    int32_t leader_epoch;
+    int32_t state_epoch;
+    struct in_flight records;
+    int64_t stored_start_offset; /* -1 if none is stored. */
+    /* The start offset depends on when it was chosen, so a later leader could not choose it again.
+     */
+    bool is_start_volatile;
+    bool needs_write; /* The start offset must be stored, even if no range has changed. */
+    bool needs_state_check;
+    /* The only call to the share coordinator, and the acknowledgements that wait for it or for the
+     * next write. */
+    struct persister_call call;
+    struct share_state state;
+    struct share_state_batch *written;
+    struct list sent;
+    struct list queued;
+    struct start_lookup *lookup;
+    struct read_ahead ahead;
+    struct dead_letters *dead_letters; /* NULL unless some are being written. */
+    int64_t creation_failed_ms; /* Since when the dead-letter topic cannot be created, or 0. */
+    struct replica_watch watch;
+    struct env_timer lock_timer;
+    struct env_post advance;
+    struct memory_charge charge;
+};
+
+/* Returns the group's current settings, and updates has_dead_letters. */
+const struct share_group_settings *share_group_settings(struct share_group *group);
+struct in_flight_actor share_group_actor(struct share_group *group, uint64_t owner);
+void share_group_free_if_unused(struct share_group *group);
+/* A config_override_of whose `ctx` points to a pointer to a struct image_configs. */
+const char *share_override_of(void *ctx, const char *name);
+/* Makes the partition due, and wakes its session's request. */
+void share_session_wake(struct share_session_part *part);
+
+/* Links `part` to its share partition, if that exists or `may_create` is set. Returns false if the
+ * part remains without one. */
+bool share_partition_join(struct share_session_part *part, bool may_create);
+void share_partition_leave(struct share_session_part *part);
+/* Returns true if the share partition is active. Otherwise starts loading it, or sets *error. */
+bool share_partition_load(struct share_partition *partition, struct replica *replica,
+                          int16_t *error);
+/* Returns the replica, or NULL if this broker has stopped leading it since the load. */
+struct replica *share_partition_replica(struct share_partition *partition);
+/* Schedules whatever a change of the partition calls for, such as a write. */
+void share_partition_schedule(struct share_partition *partition);
+void share_partition_wake(struct share_partition *partition);
+void share_partition_release(struct share_partition *partition, uint64_t owner);
+void share_partition_free(struct share_partition *partition);
+/* Frees the lookups that the logs have abandoned. */
+void share_partition_free_lookups(struct shares *shares);
+
+/* Returns the offset from which an active partition can deliver records now, or -1. */
+int64_t acquire_next_offset(struct share_partition *partition, const struct replica *replica,
+                            const struct in_flight_summary *summary);
+void acquire_init(struct share_partition *partition);
+/* Cancels the read and frees the batches. */
+void acquire_reset(struct share_partition *partition);
+
+/* Starts writing dead letters, unless that is in progress. */
+void dead_letter_start(struct share_partition *partition);
+void dead_letter_cancel(struct share_partition *partition);
+
+#endif
