@@ -86,22 +86,17 @@ void access_hide_topic_configs(struct request *request, void *message)
     }
 }
 
+/* This serves the Describe API of every group type. */
 void access_group_operations(struct request *request, void *message)
 {
-    struct describe_groups_response *response = message;
-    for (int32_t i = 0; i < response->groups.count; i++) {
-        struct describe_groups_response_group *group = &response->groups.items[i];
-        group->authorized_operations = api_authorized_operations(
-            request, group->authorized_operations != INT32_MIN, ACL_GROUP, group->group_id);
-    }
-}
-
-void access_consumer_group_operations(struct request *request, void *message)
-{
-    struct consumer_group_describe_response *response = message;
-    for (int32_t i = 0; i < response->groups.count; i++) {
-        struct consumer_group_describe_response_group *group = &response->groups.items[i];
-        group->authorized_operations = api_authorized_operations(
-            request, group->authorized_operations != INT32_MIN, ACL_GROUP, group->group_id);
+    const struct wire_message *schema = wire_api_of(request->header.api_key)->response;
+    struct wire_value groups =
+        wire_value_field(wire_value_of(schema, wire_message_max(schema), message), "groups");
+    for (int32_t i = 0; i < wire_value_count(groups); i++) {
+        struct wire_value group = wire_value_item(groups, i);
+        int32_t *operations = wire_value_field(group, "authorized_operations").at;
+        *operations =
+            api_authorized_operations(request, *operations != INT32_MIN, ACL_GROUP,
+                                      wire_value_name(wire_value_field(group, "group_id")));
     }
 }

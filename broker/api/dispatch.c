@@ -82,6 +82,7 @@ static int64_t entry_limit(const struct request *request)
     case WIRE_DESCRIBE_PRODUCERS:
     case WIRE_DESCRIBE_TOPIC_PARTITIONS:
     case WIRE_CONSUMER_GROUP_HEARTBEAT:
+    case WIRE_STREAMS_GROUP_HEARTBEAT:
         break;
     case WIRE_INCREMENTAL_ALTER_CONFIGS:
         limit = limit * OTHER_ENTRIES_FACTOR +

@@ -104,7 +104,6 @@ int16_t access_delete_topic_name(struct request *request, void *element);
 int16_t access_delete_topic(struct request *request, void *element);
 void access_hide_topic_configs(struct request *request, void *message);
 void access_group_operations(struct request *request, void *message);
-void access_consumer_group_operations(struct request *request, void *message);
 
 void api_api_versions(struct request *request);
 void api_metadata(struct request *request);
@@ -120,6 +119,7 @@ struct coordinator_call *api_coordinator_call(struct request *request);
 void api_group_call(struct request *request);
 void api_group_deletion_call(struct request *request);
 void api_group_call_with_topics(struct request *request);
+void api_streams_group_heartbeat(struct request *request);
 void api_list_groups(struct request *request);
 void api_authenticate(struct request *request);
 void api_ping(struct request *request);

@@ -197,7 +197,7 @@ const struct setting_def table_group[] = {
         "The maximum heartbeat interval that may be configured for an individual streams group."),
     NUMBER("group.streams.max.session.timeout.ms", INT, "60000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The maximum session timeout that may be configured for an individual streams group."),
-    NUMBER("group.streams.max.size", INT, "2147483647", 1, INT32_MAX, "", IGNORED, 0,
+    NUMBER("group.streams.max.size", INT, "2147483647", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The maximum number of members that one streams group may have."),
     NUMBER("group.streams.max.standby.replicas", INT, "2", 0, INT32_MAX, "", IMPLEMENTED, 0,
            "The maximum number of standby replicas that may be configured for an individual "
@@ -231,8 +231,10 @@ const struct setting_def table_group[] = {
            "member from a streams group."),
     NUMBER("group.streams.task.offset.interval.ms", INT, "60000", 1, INT32_MAX, "ms", IMPLEMENTED,
            HIDDEN, "Specifies how often streams group members report their changelog offsets."),
-    TEXT("group.streams.topology.description.plugin.class", CLASS, NULL, IGNORED, 0,
-         "The Java class that stores topology descriptions of streams groups."),
+    CHOICE("group.streams.topology.description.plugin.class", CLASS, NULL,
+           "org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin", IMPLEMENTED, 0,
+           "If this is set, the members of a streams group upload the graph of their processors, "
+           "and the group coordinator keeps it in memory for StreamsGroupDescribe."),
     NUMBER("offset.metadata.max.bytes", INT, "4096", 0, INT32_MAX, "bytes", IMPLEMENTED, 0,
            "The maximum size of the metadata string of a committed offset."),
     NUMBER("offsets.commit.timeout.ms", INT, "5000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,

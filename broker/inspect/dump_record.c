@@ -129,6 +129,12 @@ static const struct coordinator_type {
     ROW(DUMP_OFFSETS, 7, consumer_group_target_assignment_member),
     ROW(DUMP_OFFSETS, 8, consumer_group_current_member_assignment),
     ROW(DUMP_OFFSETS, 16, consumer_group_regular_expression),
+    ROW(DUMP_OFFSETS, 17, streams_group_metadata),
+    ROW(DUMP_OFFSETS, 19, streams_group_member_metadata),
+    ROW(DUMP_OFFSETS, 20, streams_group_target_assignment_metadata),
+    ROW(DUMP_OFFSETS, 21, streams_group_target_assignment_member),
+    ROW(DUMP_OFFSETS, 22, streams_group_current_member_assignment),
+    ROW(DUMP_OFFSETS, 23, streams_group_topology),
 #undef ROW
 };
 

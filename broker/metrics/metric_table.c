@@ -343,6 +343,14 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_CONSUMER_GROUPS] =
         {"kafka_server_group_coordinator_metrics_protocol_consumer_group_count", "gauge", "",
          "Groups that use the consumer protocol (KIP-848).", NULL},
+    [METRIC_STREAMS_GROUPS] =
+        {"kafka_server_group_coordinator_metrics_protocol_streams_group_count", "gauge", "",
+         "Streams groups (KIP-1071).", NULL},
+    [METRIC_STREAMS_GROUPS_NOT_READY] =
+        {"kafka_server_group_coordinator_metrics_state_not_ready_streams_group_count", "gauge", "",
+         "Streams groups whose members get no tasks, because topics are missing or have the wrong "
+         "number of partitions.",
+         NULL},
     [METRIC_CLASSIC_GROUPS] = {"kafka_coordinator_group_groupmetadatamanager_numgroups", "gauge",
                                "", "Classic groups.", NULL},
     [METRIC_GROUPS_EMPTY] = {"kafka_coordinator_group_groupmetadatamanager_numgroupsempty", "gauge",

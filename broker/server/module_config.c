@@ -234,21 +234,36 @@ static struct group_timing group_timing_of(void *ctx, enum heartbeat_protocol pr
     return group_timing_resolve(broker->settings, protocol, override_of, &from);
 }
 
+static struct streams_group_settings streams_settings_of(void *ctx, const char *group_id,
+                                                         struct arena *arena)
+{
+    const struct broker *broker = ctx;
+    struct override from = {image_configs(broker->image, IMAGE_RESOURCE_GROUP, group_id)};
+    return streams_group_settings_resolve(broker->settings, override_of, &from, arena);
+}
+
+static bool is_protocol_enabled(const struct settings *values, const char *name)
+{
+    struct setting_list protocols = settings_list(values, "group.coordinator.rebalance.protocols");
+    bool enabled = false;
+    for (size_t i = 0; i < protocols.count; i++) {
+        enabled |= strcmp(protocols.items[i], name) == 0;
+    }
+    return enabled;
+}
+
 static struct consumer_groups_config consumer_groups_config(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     const char *policy = settings_string(values, "group.consumer.migration.policy");
     bool bidirectional = strcasecmp(policy, "bidirectional") == 0;
     struct consumer_groups_config config = {
+        .enabled = is_protocol_enabled(values, "consumer"),
         .allows_upgrade = bidirectional || strcasecmp(policy, "upgrade") == 0,
         .allows_downgrade = bidirectional || strcasecmp(policy, "downgrade") == 0,
         .max_size = settings_int(values, "group.consumer.max.size"),
         .regex_refresh_interval_ms =
             settings_int(values, "group.consumer.regex.refresh.interval.ms")};
-    struct setting_list protocols = settings_list(values, "group.coordinator.rebalance.protocols");
-    for (size_t i = 0; i < protocols.count; i++) {
-        config.enabled |= strcmp(protocols.items[i], "consumer") == 0;
-    }
     struct setting_list assignors = settings_list(values, "group.consumer.assignors");
     for (size_t i = 0; i < assignors.count && i < CONSUMER_ASSIGNORS_MAX; i++) {
         config.assignors[i] = group_assignor_name(HEARTBEAT_PROTOCOL_CONSUMER, assignors.items[i]);
@@ -272,6 +287,12 @@ struct groups_config module_config_groups(struct broker *broker)
     config.load_buffer_bytes = settings_int(values, "offsets.load.buffer.size");
     config.inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost");
     config.consumer = consumer_groups_config(broker);
+    config.streams = (struct streams_groups_config){
+        .enabled = is_protocol_enabled(values, "streams"),
+        .keeps_descriptions =
+            settings_string(values, "group.streams.topology.description.plugin.class") != NULL,
+        .max_size = settings_int(values, "group.streams.max.size"),
+        .settings_of = streams_settings_of};
     config.timing_of = group_timing_of;
     config.ctx = broker;
     return config;

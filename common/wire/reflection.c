@@ -10,6 +10,16 @@ struct wire_value wire_value_of(const struct wire_message *message, int16_t vers
     return (struct wire_value){.at = at, .version = version, .type = &message->body};
 }
 
+struct wire_value wire_value_view(const struct wire_message *message, int16_t version,
+                                  const void *at)
+{
+    union {
+        const void *view;
+        void *at;
+    } pointer = {at};
+    return wire_value_of(message, version, pointer.at);
+}
+
 static int field_count(struct wire_value parent)
 {
     return parent.type != NULL ? parent.type->count : 0;
@@ -101,6 +111,12 @@ void wire_value_extend(struct wire_value array, int32_t extra, struct arena *are
         memcpy(items, elements->items, (size_t)count * size);
     }
     *elements = (struct wire_array){items, count + extra};
+}
+
+void wire_value_set_items(struct wire_value array, void *items, int32_t count)
+{
+    ASSERT(array.at != NULL && array.is_array);
+    *(struct wire_array *)array.at = (struct wire_array){items, count};
 }
 
 void wire_value_move_item(struct wire_value array, int32_t from, int32_t to)
@@ -229,4 +245,80 @@ int16_t wire_count_errors(const struct wire_message *message, int16_t version, c
                           int64_t *counts, int size)
 {
     return count_errors(&message->body, version, response, counts, size);
+}
+
+static void copy_field(const struct wire_field *to_field, void *to,
+                       const struct wire_field *from_field, const void *from, struct arena *arena);
+
+static void copy_struct(const struct wire_struct *to_type, char *to,
+                        const struct wire_struct *from_type, const char *from, struct arena *arena)
+{
+    for (const struct wire_field *t = to_type->fields; t < to_type->fields + to_type->count; t++) {
+        for (int i = 0; i < from_type->count; i++) {
+            const struct wire_field *f = &from_type->fields[i];
+            if (strcmp(t->name, f->name) == 0) {
+                copy_field(t, to + t->offset, f, from + f->offset, arena);
+                break;
+            }
+        }
+    }
+}
+
+static void copy_element(const struct wire_field *to_field, void *to,
+                         const struct wire_field *from_field, const void *from, struct arena *arena)
+{
+    ASSERT(to_field->kind != WIRE_KIND_BYTES && to_field->kind != WIRE_KIND_RECORDS);
+    if (to_field->kind == WIRE_KIND_STRUCT) {
+        copy_struct(to_field->type, to, from_field->type, from, arena);
+    } else if (to_field->kind == WIRE_KIND_STR) {
+        *(struct wire_str *)to = wire_str(wire_str_dup(arena, *(const struct wire_str *)from));
+    } else {
+        memcpy(to, from, wire_element_size(to_field));
+    }
+}
+
+static void copy_field(const struct wire_field *to_field, void *to,
+                       const struct wire_field *from_field, const void *from, struct arena *arena)
+{
+    ASSERT(to_field->kind == from_field->kind);
+    ASSERT(((to_field->flags ^ from_field->flags) & WIRE_ARRAY) == 0);
+    if (to_field->flags & WIRE_ARRAY) {
+        const struct wire_array *source = from;
+        size_t count = source->count > 0 ? (size_t)source->count : 0;
+        char *items = arena_array(arena, count, wire_element_size(to_field));
+        for (size_t i = 0; i < count; i++) {
+            copy_element(to_field, items + i * wire_element_size(to_field), from_field,
+                         (const char *)source->items + i * wire_element_size(from_field), arena);
+        }
+        *(struct wire_array *)to = (struct wire_array){items, source->count};
+        return;
+    }
+    from = from_field->flags & WIRE_POINTER ? *(void *const *)from : from;
+    if (to_field->flags & WIRE_POINTER) {
+        void **pointer = to;
+        to = *pointer = from != NULL ? arena_alloc(arena, to_field->type->size_bytes) : NULL;
+    }
+    ASSERT((to == NULL) == (from == NULL));
+    if (from != NULL) {
+        copy_element(to_field, to, from_field, from, arena);
+    }
+}
+
+/* Describes a whole message or an array element as if it were a field. */
+static struct wire_field field_of(struct wire_value value)
+{
+    struct wire_field field = {.kind = WIRE_KIND_STRUCT, .type = value.type};
+    if (value.field != NULL) {
+        field = *value.field;
+        field.flags &= value.is_array ? UINT8_MAX : (uint8_t)~WIRE_ARRAY;
+    }
+    return field;
+}
+
+void wire_value_copy(struct wire_value to, struct wire_value from, struct arena *arena)
+{
+    struct wire_field to_field = field_of(to);
+    struct wire_field from_field = field_of(from);
+    ASSERT(to.at != NULL && from.at != NULL);
+    copy_field(&to_field, to.at, &from_field, from.at, arena);
 }

@@ -16,6 +16,9 @@ struct wire_value {
 };
 
 struct wire_value wire_value_of(const struct wire_message *message, int16_t version, void *at);
+/* Like wire_value_of, for a message that the caller only reads. */
+struct wire_value wire_value_view(const struct wire_message *message, int16_t version,
+                                  const void *at);
 /* Returns a struct's field. The result has a NULL `at` if there is no such field. */
 struct wire_value wire_value_field(struct wire_value parent, const char *name);
 /* Returns a string, or the first string field of a struct, which by Kafka's convention is its name.
@@ -27,10 +30,18 @@ int32_t wire_value_count(struct wire_value array);
 struct wire_value wire_value_item(struct wire_value array, int32_t index);
 /* Moves an array's elements to `arena`, and appends `extra` zeroed ones. */
 void wire_value_extend(struct wire_value array, int32_t extra, struct arena *arena);
+/* Makes an array refer to `items`, which have its element type. A count of -1 makes it null. */
+void wire_value_set_items(struct wire_value array, void *items, int32_t count);
 /* Overwrites element `to` of an array with element `from`. */
 void wire_value_move_item(struct wire_value array, int32_t from, int32_t to);
 /* Removes each element i for which errors[i] is not 0, in place. */
 void wire_value_remove_failed(struct wire_value array, const int16_t *errors);
+
+/* Overwrites `to` with a deep copy of `from`, allocated from `arena`. They may belong to different
+ * messages, such as a request and the record that stores it. The fields of structs are matched by
+ * name, in any version, and must have the same types. A field that only one side has is skipped. A
+ * null struct can only be copied to a nullable one. Bytes and records are not supported. */
+void wire_value_copy(struct wire_value to, struct wire_value from, struct arena *arena);
 
 /* Overwrites the struct `result` with a rejection of `requested`, which is the corresponding
  * request or request element. The result repeats the names, ids and partition indexes, and has the

@@ -181,3 +181,39 @@ int64_t fetch_offset(struct group_fixture *f, const char *id, int32_t epoch)
                ? -error
                : out->groups.items->topics.items->partitions.items->committed_offset;
 }
+
+int16_t commit_in_transaction(struct group_fixture *f, int16_t version, int32_t epoch,
+                              int32_t partition)
+{
+    struct init_producer_id_request init = {
+        .transactional_id = wire_str(arena_printf(&f->arena, "x%d", f->conn->next_id)),
+        .transaction_timeout_ms = 60000,
+        .producer_id = -1,
+        .producer_epoch = -1};
+    const struct init_producer_id_response *producer = call(f, WIRE_INIT_PRODUCER_ID, 5, &init);
+    struct txn_offset_commit_request_partition offset = {.partition_index = partition};
+    struct txn_offset_commit_request_topic topic = {
+        .name = wire_str("orders"), .topic_id = f->orders, .partitions = {&offset, 1}};
+    struct txn_offset_commit_request r = {.transactional_id = init.transactional_id,
+                                          .group_id = wire_str("g"),
+                                          .producer_id = producer->producer_id,
+                                          .generation_id_or_member_epoch = epoch,
+                                          .member_id = wire_str("a"),
+                                          .group_instance_id = WIRE_STR_NULL,
+                                          .topics = {&topic, 1}};
+    const struct txn_offset_commit_response *out = call(f, WIRE_TXN_OFFSET_COMMIT, version, &r);
+    return out->topics.items->partitions.items->error_code;
+}
+
+void hide(struct group_fixture *f, int8_t type, const char *name)
+{
+    struct create_acls_request_creation acl = {.resource_type = type,
+                                               .resource_name = wire_str(name),
+                                               .resource_pattern_type = 3,
+                                               .principal = wire_str("User:bob"),
+                                               .host = wire_str("*"),
+                                               .operation = 2,
+                                               .permission_type = 3};
+    call(f, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}});
+    wait_ms(f, 1000);
+}

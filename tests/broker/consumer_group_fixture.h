@@ -61,6 +61,11 @@ const char *listed(struct group_fixture *f);
 /* Commits offset 7 of the partitions, and checks that they all get the same error code. */
 int16_t commit(struct group_fixture *f, int16_t version, const char *id, int32_t epoch,
                int partitions);
+/* Commits an offset of "orders" for member "a", in a new transaction. */
+int16_t commit_in_transaction(struct group_fixture *f, int16_t version, int32_t epoch,
+                              int32_t partition);
+/* Allows everything on the resource to another user only. */
+void hide(struct group_fixture *f, int8_t type, const char *name);
 /* Returns the offset of orders-0, or a negated error code. */
 int64_t fetch_offset(struct group_fixture *f, const char *id, int32_t epoch);
 /* Lists the partitions of "orders" in the mask, and returns their number. */

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Checks the output of exactly-once applications on three brokers, while the applications and the brokers are killed.
 
-    exactly_once.py [java] [librdkafka] [streams] [flink]
+    exactly_once.py [java] [librdkafka] [streams] [streams-group] [flink]
 
 The Java loop uses transaction.version 2 and the consumer group protocol, and librdkafka uses the two original protocols.
+`streams` uses a classic group, and `streams-group` the streams protocol.
 Every application reads the numbers in the topic `input`. Its name is also its output topic, its group and the prefix of its
 transactional ids. Before a targeted kill, each application is paused at a moment when the brokers show that it has uncommitted
 output. Further kills at arbitrary moments can also interrupt commits. run.sh or flink/run.sh sets the environment.
@@ -28,8 +29,9 @@ from kafka_client import Conn
 PARTITIONS = 3
 TIMEOUT_S = 240
 SETTINGS = ['offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1', 'min.insync.replicas=2',
-            'group.initial.rebalance.delay.ms=0', 'group.consumer.min.session.timeout.ms=6000', 'group.consumer.session.timeout.ms=6000',
-            'group.consumer.min.heartbeat.interval.ms=500', 'group.consumer.heartbeat.interval.ms=500']
+            'group.initial.rebalance.delay.ms=0', 'group.streams.initial.rebalance.delay.ms=0',
+            *('group.%s.%s%s' % (kind, bound, timing) for kind in ('consumer', 'streams') for bound in ('', 'min.')
+              for timing in ('session.timeout.ms=6000', 'heartbeat.interval.ms=500'))]
 
 
 def check_doubled(records, count):
@@ -48,10 +50,15 @@ def check_running_sums(records, count):
     assert increments == expected, 'missing: %s; unexpected: %s' % (expected - increments, increments - expected)
 
 
+def streams_command(protocol):
+    return lambda *args: [*java_command('error'), '-Djava.io.tmpdir=.', 'ExactlyOnceStreams', *args, protocol]
+
+
 APPLICATIONS = {
     'java': (lambda *args: [*java_command('error'), 'ExactlyOnceLoop', *args], check_doubled),
     'librdkafka': (lambda *args: [sys.executable, HERE + '/python/exactly_once_loop.py', *args], check_doubled),
-    'streams': (lambda *args: [*java_command('error'), '-Djava.io.tmpdir=.', 'ExactlyOnceStreams', *args], check_running_sums),
+    'streams': (streams_command('classic'), check_running_sums),
+    'streams-group': (streams_command('streams'), check_running_sums),
     'flink': (lambda *args: [*JAVA, '-Xmx1g', '-Djava.io.tmpdir=.', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
                              '-cp', os.environ['FLINK_CLASSPATH'], 'ExactlyOnceFlink', *args], check_running_sums)}
 
@@ -234,4 +241,4 @@ def main(names):
 
 if __name__ == '__main__':
     signal.signal(signal.SIGTERM, lambda *_: sys.exit('terminated'))  # The cleanup must also kill paused applications.
-    main(sys.argv[1:] or ['java', 'librdkafka', 'streams'])
+    main(sys.argv[1:] or ['java', 'librdkafka', 'streams', 'streams-group'])

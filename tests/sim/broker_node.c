@@ -235,6 +235,13 @@ void server_configure(struct server *server, const char *voters)
     set_number(server, "group.consumer.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
     set_number(server, "group.consumer.heartbeat.interval.ms", 250);
     set_number(server, "group.consumer.min.heartbeat.interval.ms", 250);
+    set_number(server, "group.streams.session.timeout.ms", CONSUMER_TIMEOUT_MS);
+    set_number(server, "group.streams.min.session.timeout.ms", CONSUMER_TIMEOUT_MS);
+    set_number(server, "group.streams.heartbeat.interval.ms", 250);
+    set_number(server, "group.streams.min.heartbeat.interval.ms", 250);
+    set_number(server, "group.streams.assignment.interval.ms", 300 * (int64_t)(run->seed % 3));
+    set_number(server, "group.streams.initial.rebalance.delay.ms", 400 * (int64_t)(run->seed % 2));
+    set_number(server, "group.streams.num.standby.replicas", 1);
     if (broker_settings_check(server->settings, &why) != ERR_NONE) {
         report_violation(&run->status, "settings: %s", why.text);
     }

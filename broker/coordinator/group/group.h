@@ -4,8 +4,8 @@
  * Event-loop thread only.
  *
  * Source: the classic rebalance protocol (KIP-62, 345, 394, 429, 559, 800, 814), the consumer
- * protocol (KIP-848), offset expiry (KIP-211), RequireStable (KIP-447), listing and deleting groups
- * (KIP-222, 229, 518, 848). */
+ * protocol (KIP-848), streams groups (KIP-1071), offset expiry (KIP-211), RequireStable (KIP-447),
+ * listing and deleting groups (KIP-222, 229, 518, 848). */
 #ifndef BROKER_COORDINATOR_GROUP_GROUP_H
 #define BROKER_COORDINATOR_GROUP_GROUP_H
 
@@ -31,6 +31,16 @@ struct consumer_groups_config {
     const char *assignors[CONSUMER_ASSIGNORS_MAX + 1];
 };
 
+/* The group.streams.* settings (KIP-1071). */
+struct streams_groups_config {
+    bool enabled;            /* group.coordinator.rebalance.protocols includes "streams". */
+    bool keeps_descriptions; /* group.streams.topology.description.plugin.class is set. */
+    int32_t max_size;
+    /* Returns the settings of one group, allocated from `arena`. `ctx` is groups_config.ctx. */
+    struct streams_group_settings (*settings_of)(void *ctx, const char *group_id,
+                                                 struct arena *arena);
+};
+
 struct groups_config {
     int32_t min_session_timeout_ms;     /* group.min.session.timeout.ms */
     int32_t max_session_timeout_ms;     /* group.max.session.timeout.ms */
@@ -43,6 +53,7 @@ struct groups_config {
     int32_t load_buffer_bytes;          /* offsets.load.buffer.size */
     int32_t inline_cost_max; /* group.consumer.assignor.inline.max.cost, for all protocols */
     struct consumer_groups_config consumer;
+    struct streams_groups_config streams;
     /* Returns the settings that can change at run time and for each group. */
     struct group_timing (*timing_of)(void *ctx, enum heartbeat_protocol protocol,
                                      const char *group_id);

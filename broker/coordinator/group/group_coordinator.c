@@ -3,9 +3,11 @@
 #include "broker/coordinator/group/classic_group.h"
 #include "broker/coordinator/group/group_statistics.h"
 #include "broker/coordinator/group/imported_group.h"
+#include "broker/coordinator/group/streams/streams_group.h"
 #include "common/base/assert.h"
 
-const struct group_type *const group_types[] = {&classic_group_type, &consumer_protocol.type, NULL};
+const struct group_type *const group_types[] = {&classic_group_type, &consumer_protocol.type,
+                                                &streams_protocol.type, NULL};
 
 static struct group_timing default_timing(void *ctx, enum heartbeat_protocol protocol,
                                           const char *group_id)
@@ -63,8 +65,6 @@ static bool replay(struct coordinator_shard *base, struct coordinator_record *re
         return offset_record_replay(group_shard_of(base), record);
     case RECORD_SHARE_GROUP:
     case RECORD_SHARE_MEMBER:
-    case RECORD_STREAMS_GROUP:
-    case RECORD_STREAMS_MEMBER:
         return imported_group_replay(group_shard_of(base), record);
     default:
         break;
@@ -191,6 +191,9 @@ void groups_submit(struct groups *groups, struct coordinator_call *call)
         {WIRE_LEAVE_GROUP, group_leave},
         {WIRE_CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat},
         {WIRE_CONSUMER_GROUP_DESCRIBE, consumer_group_describe},
+        {WIRE_STREAMS_GROUP_HEARTBEAT, streams_group_heartbeat},
+        {WIRE_STREAMS_GROUP_DESCRIBE, streams_group_describe},
+        {WIRE_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, streams_group_update_description},
         {WIRE_OFFSET_COMMIT, group_offset_commit},
         {WIRE_TXN_OFFSET_COMMIT, group_txn_offset_commit},
         {WIRE_OFFSET_FETCH, group_offset_fetch},

@@ -11,7 +11,7 @@ import sys
 import types
 
 from .__main__ import add_common_arguments, advertised_versions
-from .authorization_cases import CASES, GROUPS, TOPICS, USER, acl, acl_filter
+from .authorization_cases import CASES, GROUPS, TOPICS, USER, acl, acl_filter, streams_join
 from .broker_fixtures import TIMEOUT_MS, Connection, NodeError, cluster_fixture, start_nodes
 from .compare_responses import compare, outcomes
 from .normalize_ids import Aliases
@@ -94,6 +94,7 @@ def start_consumer_group(node):
     node.await_metadata()
     node.call('ConsumerGroupHeartbeat', 1, GroupId='consumers', MemberId='member', RebalanceTimeoutMs=TIMEOUT_MS,
               SubscribedTopicNames=['consumed'], TopicPartitions=[])
+    node.call('StreamsGroupHeartbeat', 0, **streams_join('streams', SourceTopics=['consumed']))
 
 
 def send(nodes, report, case, rights, listener, version):

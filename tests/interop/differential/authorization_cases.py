@@ -76,6 +76,11 @@ def share_topics(c, batches):
     return with_ids(c, Partitions=[dict(PartitionIndex=5, AcknowledgementBatches=batches)])
 
 
+def streams_join(group, **subtopology):
+    return dict(GroupId=group, MemberId='member', RebalanceTimeoutMs=TIMEOUT_MS, ActiveTasks=[], StandbyTasks=[], WarmupTasks=[],
+                Topology=dict(Subtopologies=[dict(SubtopologyId='0', **subtopology)]))
+
+
 def offset_fetch(c):
     return dict(GroupId='mine', Topics=named(PartitionIndexes=[0, 5]), Groups=named('GroupId', Topics=with_ids(c, PartitionIndexes=[0, 5])))
 
@@ -201,6 +206,13 @@ CASES = [
          dict(GroupId='mine', MemberId='unknown', MemberEpoch=1, SubscribedTopicNames=['mine'])),
     Case('ConsumerGroupDescribe', ['Describe Group consumers', 'Describe Topic consumed'],
          dict(GroupIds=NAMES + ['consumers'], IncludeAuthorizedOperations=True)),
+    # The instance id is invalid, so an allowed request changes nothing.
+    *(Case('StreamsGroupHeartbeat', ['Read Group', 'Describe Topic'], dict(streams_join('mine', **topics), InstanceId=''))
+      for topics in (dict(SourceTopics=['mine']), dict(RepartitionSinkTopics=['mine']), dict(RepartitionSourceTopics=[dict(Name='mine')]),
+                     dict(StateChangelogTopics=[dict(Name='mine')]))),
+    Case('StreamsGroupDescribe', ['Describe Group streams', 'Describe Topic consumed'],
+         dict(GroupIds=NAMES + ['streams'], IncludeAuthorizedOperations=True)),
+    Case('StreamsGroupTopologyDescriptionUpdate', ['Read Group'], dict(GroupId='mine', MemberId='unknown')),
     Case('OffsetCommit', ['Read Group', 'Read Topic'], lambda c: dict(GroupId='mine', Topics=with_ids(c, Partitions=partitions(CommittedOffset=8)))),
     Case('OffsetFetch', ['Describe Group', 'Describe Topic'], offset_fetch),
     Case('OffsetFetch', ['Describe Group', 'Describe Topic'], dict(GroupId='mine', Topics=None, Groups=named('GroupId', Topics=None)), since=2),

@@ -37,7 +37,10 @@ SETTINGS = [
     # timing.
     'log.roll.ms=%d' % 10 ** 15, 'log.retention.check.interval.ms=%d' % NEVER_MS, 'offsets.retention.check.interval.ms=%d' % NEVER_MS,
     'producer.id.expiration.check.interval.ms=%d' % NEVER_MS, 'broker.session.timeout.ms=600000',
-    'group.consumer.assignment.interval.ms=0', 'group.consumer.session.timeout.ms=600000', 'group.consumer.max.session.timeout.ms=600000']
+    'group.consumer.assignment.interval.ms=0', 'group.consumer.session.timeout.ms=600000', 'group.consumer.max.session.timeout.ms=600000',
+    'group.streams.assignment.interval.ms=0', 'group.streams.session.timeout.ms=600000', 'group.streams.max.session.timeout.ms=600000',
+    'group.streams.initial.rebalance.delay.ms=0', 'group.streams.num.standby.replicas=1',
+    'group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin']
 KAFKA_SETTINGS = [
     # With one thread per stage, Kafka handles requests in arrival order across connections. await_groups() relies on that.
     'num.network.threads=1', 'num.io.threads=1', 'group.coordinator.threads=1',

@@ -5,7 +5,7 @@ import itertools
 # The fields that identify an array element. Elements are paired by these, because Kafka fills most arrays in hash order.
 KEY_FIELDS = ('ApiKey', 'Name', 'Topic', 'TopicName', 'TopicId', 'Partition', 'PartitionIndex', 'PartitionId', 'Index', 'GroupId',
               'MemberId', 'ProducerId', 'ResourceType', 'ResourceName', 'Key', 'Feature', 'EntityType', 'TransactionalId',
-              'PatternType', 'Principal', 'Host', 'Operation', 'PermissionType', 'User', 'Mechanism')
+              'PatternType', 'Principal', 'Host', 'Operation', 'PermissionType', 'User', 'Mechanism', 'SubtopologyId', 'StatusCode')
 ORDERED_ARRAYS = ('.Records', '.Records.Entries', '.Synonyms', '.RecordErrors', 'DescribeTopicPartitions.Topics',
                   'DescribeTopicPartitions.Topics.Partitions')
 # A difference in one of these response arrays is reported with the element's name, such as the config name.

@@ -16,7 +16,7 @@ from .protocol_codec import ZERO_UUID
 
 UNKNOWN_UUID = uuid.UUID(int=0xbad << 64 | 0xbad)
 MEMBER_ID = re.compile(r'(.*)-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}', re.DOTALL)
-MESSAGE_FIELDS = {'ErrorMessage', 'BatchIndexErrorMessage', 'Documentation'}
+MESSAGE_FIELDS = {'ErrorMessage', 'BatchIndexErrorMessage', 'Documentation', 'StatusDetail'}
 # These response fields depend on the machine, the compression library or the history of the metadata log, so only
 # the sign of their values is compared.
 MEASURED_FIELDS = {'DescribeLogDirs': {'TotalBytes', 'UsableBytes', 'PartitionSize'}, 'ApiVersions': {'FinalizedFeaturesEpoch'},
@@ -91,6 +91,8 @@ class Aliases:
                 batch['BaseOffset'] <= one['LastOffset'] and one['FirstOffset'] <= batch['BaseOffset'] + batch['LastOffsetDelta']
                 for one in struct['AcquiredRecords'])]
         if api.startswith('ConsumerGroup') and name in ('Partitions', 'SubscribedTopicNames'):
+            value = sorted(value)
+        if api.startswith('StreamsGroup') and name == 'Partitions' and isinstance(value, list):
             value = sorted(value)
         if name == 'TransactionStates':  # Producer ids must get their aliases in the same order on both brokers.
             value = sorted(value, key=lambda state: state['TransactionalId'])

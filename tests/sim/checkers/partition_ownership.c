@@ -1,10 +1,16 @@
-/* Checks that a partition has one owner at a time (KIP-848), as the consumers see it.
+/* Checks that a partition has one owner at a time (KIP-848), as the consumers see it. In a
+ * streams group that holds for an active task, and within one process for a task in any role.
  *
  * A paused consumer may believe that it owns partitions after it has been expired. Its claim counts
  * only during a lease, which is shorter than its timeouts by more than any clock drift. */
 #include "tests/sim/workloads/rebalancer.h"
 
 enum { LEASE_US = CONSUMER_TIMEOUT_MS * 850 };
+
+static uint32_t tasks_in_any_role(uint32_t mask)
+{
+    return (mask | mask >> STANDBY_SHIFT) & ACTIVE_MASK;
+}
 
 void ownership_confirm(struct rebalancer *r, int64_t sent_us)
 {
@@ -17,11 +23,14 @@ void ownership_confirm(struct rebalancer *r, int64_t sent_us)
     }
     for (const struct rebalancer *other = r->next; other != r; other = other->next) {
         const struct rebalancer_process *q = &other->process;
-        if (now_us < p->lease_us && now_us < q->lease_us && (p->owned & q->owned) != 0) {
+        uint32_t shared = r->host == other->host
+                              ? tasks_in_any_role(p->owned) & tasks_in_any_role(q->owned)
+                              : p->owned & q->owned & ACTIVE_MASK;
+        if (now_us < p->lease_us && now_us < q->lease_us && shared != 0) {
             report_violation(
                 &run->status,
                 "consumer group: partitions %#x are owned by both %s (epoch %d) and %s (epoch %d)",
-                p->owned & q->owned, p->id, p->epoch, q->id, q->epoch);
+                shared, p->id, p->epoch, q->id, q->epoch);
         }
     }
 }
@@ -36,6 +45,12 @@ bool ownership_converged(const struct rebalancer *r)
         if (at->confirmed_stage != rebalancer_stage(r->actor.simulation) || !p->in_sync ||
             p->owned != p->assigned || (p->owned & (owned | ~p->subscribed)) != 0) {
             return false;
+        }
+        for (const struct rebalancer *other = at->next; other != at; other = other->next) {
+            if (other->host == at->host &&
+                (tasks_in_any_role(p->owned) & tasks_in_any_role(other->process.owned)) != 0) {
+                return false;
+            }
         }
         subscribed |= p->subscribed;
         owned |= p->owned;

@@ -45,13 +45,17 @@ static void subscribe(struct rebalancer *r)
     struct simulation *run = r->actor.simulation;
     r->process.subscribed = topic_mask(&run->topics[random_below(run, run->topic_count)]);
     for (int t = 0; t < run->topic_count; t++) {
-        r->process.subscribed |= random_chance(run, 75) ? topic_mask(&run->topics[t]) : 0;
+        r->process.subscribed |=
+            r->is_streams || random_chance(run, 75) ? topic_mask(&run->topics[t]) : 0;
+    }
+    if (r->is_streams) {
+        r->process.subscribed |= r->process.subscribed << STANDBY_SHIFT; /* One standby each. */
     }
     r->process.uses_regex = random_chance(run, 25);
     r->process.in_sync = false;
 }
 
-static void restart(struct rebalancer *r)
+void rebalancer_restart(struct rebalancer *r)
 {
     struct simulation *run = r->actor.simulation;
     struct rebalancer_process *p = &r->process;
@@ -112,6 +116,19 @@ bool rebalancer_complete(struct rebalancer *r, int16_t error)
     return false;
 }
 
+void rebalancer_accept(struct rebalancer *r, const struct call *call, int32_t epoch,
+                       bool reported_owned)
+{
+    struct rebalancer_process *p = &r->process;
+    r->actor.simulation->stats->rebalances += epoch != p->epoch;
+    p->epoch = epoch;
+    p->owned |= p->assigned;
+    p->in_sync = true;
+    p->revocation_unreported &= !reported_owned;
+    r->confirmed_stage = r->sent_stage;
+    ownership_confirm(r, call->sent_us);
+}
+
 static uint32_t
 mask_of_assignment(const struct rebalancer *r,
                    const struct consumer_group_heartbeat_response_assignment *assignment)
@@ -139,17 +156,11 @@ static void on_heartbeat(struct call *call, const struct client_result *result)
     const struct consumer_group_heartbeat_response *response = result->response;
     bool succeeded = rebalancer_complete(r, RESPONSE_ERROR(result, response));
     if (request->member_epoch < 0) {
-        restart(r);
+        rebalancer_restart(r);
     } else if (succeeded) {
-        r->actor.simulation->stats->rebalances += response->member_epoch != p->epoch;
-        p->epoch = response->member_epoch;
         p->assigned = response->assignment != NULL ? mask_of_assignment(r, response->assignment)
                                                    : p->assigned;
-        p->owned |= p->assigned;
-        p->in_sync = true;
-        p->revocation_unreported &= request->topic_partitions.count < 0;
-        r->confirmed_stage = r->sent_stage;
-        ownership_confirm(r, call->sent_us);
+        rebalancer_accept(r, call, response->member_epoch, request->topic_partitions.count >= 0);
     }
 }
 
@@ -170,6 +181,10 @@ static void fill_subscription(const struct rebalancer *r, struct call *call)
 
 static void heartbeat(struct rebalancer *r, int32_t epoch)
 {
+    if (r->is_streams) {
+        rebalancer_streams_heartbeat(r, epoch);
+        return;
+    }
     struct simulation *run = r->actor.simulation;
     const struct rebalancer_process *p = &r->process;
     struct call *call =
@@ -241,7 +256,7 @@ static void misbehave(struct rebalancer *r)
         /* After a long pause, the process carries on as a zombie. */
         actor_within(&r->actor, 3 * CONSUMER_TIMEOUT_MS);
     } else if (choice == 1) {
-        restart(r);
+        rebalancer_restart(r);
     } else if (choice == 2 || p->classic) {
         subscribe(r);
     } else {
@@ -283,7 +298,7 @@ static void step(struct actor *actor)
         commit_late(r);
     } else {
         if (p->owned != p->assigned && !p->never_revokes && random_chance(run, 50)) {
-            p->revoked = p->owned & ~p->assigned;
+            p->revoked = p->owned & ~p->assigned & ACTIVE_MASK;
             p->revoked_epoch = p->epoch;
             p->revocation_unreported = true;
             p->owned = p->assigned;
@@ -304,8 +319,10 @@ static void describe(struct actor *actor, char *out, size_t size)
     for (int i = 0; i < REBALANCERS && used < size; i++, r = r->next) {
         const struct rebalancer_process *p = &r->process;
         used += (size_t)snprintf(out + used, size - used, "; %s epoch %d owns %#x of %#x",
-                                 p->classic ? "classic" : "consumer", p->epoch, p->owned,
-                                 p->subscribed);
+                                 p->classic      ? "classic"
+                                 : r->is_streams ? "streams"
+                                                 : "consumer",
+                                 p->epoch, p->owned, p->subscribed);
     }
 }
 
@@ -325,15 +342,18 @@ struct actor *rebalancer_new(struct simulation *run, int index)
     snprintf(name, sizeof name, "rebalancer%d", index);
     actor_init(&r->actor, &ops, run, name);
     r->next = r;
-    r->migrates = random_chance(run, 50);
+    r->is_streams = random_chance(run, 35);
+    r->host = index % (REBALANCERS - 1);
+    r->migrates = !r->is_streams && random_chance(run, 50);
     r->assignor = random_chance(run, 30) ? "range" : "uniform";
     if (index > 0) {
         struct rebalancer *previous =
             CONTAINER_OF(run->actors[run->actor_count - 1], struct rebalancer, actor);
+        r->is_streams = previous->is_streams;
         r->migrates = previous->migrates;
         r->next = previous->next;
         previous->next = r;
     }
-    restart(r);
+    rebalancer_restart(r);
     return &r->actor;
 }

@@ -1,16 +1,20 @@
 /* Workload for the consumer rebalance protocol (KIP-848). Several consumers of one group crash,
  * pause, leave, change their subscriptions and fail to revoke. In some runs a restart also changes
- * the protocol, so that the group migrates in both directions. They read no records.
+ * the protocol, so that the group migrates in both directions. In others they are the threads of a
+ * Kafka Streams application (KIP-1071). They read no records.
  *
- * A set of partitions is a bit mask of the client history's partition indexes. */
+ * A set of partitions is a bit mask of the client history's partition indexes. In a streams group
+ * these bits stand for active tasks, and the same bits shifted by STANDBY_SHIFT for standbys. */
 #ifndef TESTS_SIM_WORKLOADS_REBALANCER_H
 #define TESTS_SIM_WORKLOADS_REBALANCER_H
 
 #include "tests/sim/simulation.h"
 
-#define REBALANCER_GROUP "rebalancers"
+#define REBALANCER_GROUP     "rebalancers"
+#define REBALANCER_CHANGELOG "rebalancers-changelog"
 
 enum { REBALANCER_ID_MAX = 128, REBALANCER_TIMEOUT_MS = 2500 };
+enum { STANDBY_SHIFT = 16, ACTIVE_MASK = (1 << STANDBY_SHIFT) - 1 };
 
 /* The state of one consumer process, which a restart discards. */
 struct rebalancer_process {
@@ -35,6 +39,8 @@ struct rebalancer {
     struct actor actor;
     struct rebalancer *next; /* The group's consumers form a ring. */
     bool migrates;
+    bool is_streams;
+    int host; /* Members of a streams group on the same host have the same process id. */
     const char *assignor;
     int starts;
     struct uuid topic_ids[TOPICS_MAX];
@@ -64,6 +70,11 @@ int32_t rebalancer_list_topics(const struct rebalancer *r, struct arena *arena,
                                struct wire_str **names);
 uint32_t rebalancer_mask_of(const struct topic_plan *topic, const int32_t *partitions,
                             int32_t count);
+/* Replaces the process with a new one, which has another member id. */
+void rebalancer_restart(struct rebalancer *r);
+/* Completes a successful heartbeat, after `assigned` has been updated. */
+void rebalancer_accept(struct rebalancer *r, const struct call *call, int32_t epoch,
+                       bool reported_owned);
 void rebalancer_send(struct rebalancer *r, struct call *call, int64_t timeout_ms);
 /* Ends the request in flight and reacts to its error code. Returns true if it succeeded. */
 bool rebalancer_complete(struct rebalancer *r, int16_t error);
@@ -72,11 +83,14 @@ bool rebalancer_complete(struct rebalancer *r, int16_t error);
 
 /* Sends a classic member's next request (rebalancer_classic.c). */
 void rebalancer_classic_step(struct rebalancer *r);
+/* Sends a streams member's heartbeat (rebalancer_streams.c). */
+void rebalancer_streams_heartbeat(struct rebalancer *r, int32_t epoch);
 
 /* checkers/partition_ownership.c */
 
 /* Records that the coordinator has confirmed the membership in response to a request sent at
- * `sent_us`, and checks that no partition has two owners. */
+ * `sent_us`, and checks that no partition or active task has two owners, and that no task has two
+ * in one process. */
 void ownership_confirm(struct rebalancer *r, int64_t sent_us);
 /* Returns true if exactly one subscriber owns each subscribed partition, and nothing is pending. */
 bool ownership_converged(const struct rebalancer *r);

@@ -57,27 +57,10 @@ static void test_share_group_is_reserved_until_deleted(void **state)
     fixture_free(f);
 }
 
-static void test_streams_group_becomes_classic_with_its_offsets(void **state)
-{
-    struct fixture *f = load_group(RECORD_STREAMS_GROUP, RECORD_STREAMS_MEMBER);
-    int16_t error = KAFKA_NONE;
-    (void)state;
-    assert_int_equal(await_commit(commit(f, "g", "", -1, "t", 5)), KAFKA_NONE);
-    int64_t before = end_offset(f);
-    assert_int_equal(begin_join(f), KAFKA_MEMBER_ID_REQUIRED);
-    assert_int_equal(end_offset(f), before + TOMBSTONES);
-    fixture_run(f, 100);
-    reload_coordinator(f);
-    join_as_only_member(f, (struct member_spec){.group = "g"});
-    assert_int_equal(fetch_offset(f, "g", "t", true, &error), 5);
-    fixture_free(f);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_share_group_is_reserved_until_deleted),
-        cmocka_unit_test(test_streams_group_becomes_classic_with_its_offsets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,28 +21,6 @@ const char *consumer_protocol_disabled_reason(const struct groups *service)
     return NULL;
 }
 
-static int16_t wrong_epoch_error(const struct modern_member *member)
-{
-    return member->profile.is_classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
-}
-
-static int16_t check_commit(struct group *base, const struct committer *committer)
-{
-    const struct modern_group *group = base->membership;
-    const struct modern_member *member = modern_member_find(group, committer->member_id);
-    if (member == NULL) {
-        /* Admin clients and transactional producers older than KIP-447 do not name a member. */
-        bool is_admin = committer->generation < 0 && group->members == NULL;
-        bool is_old_producer = committer->transactional && committer->generation == -1 &&
-                               committer->member_id.size <= 0 && committer->instance_id.size < 0;
-        return is_admin || is_old_producer ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
-    }
-    if (!committer->transactional && committer->api_version < 9 && !member->profile.is_classic) {
-        return KAFKA_UNSUPPORTED_VERSION;
-    }
-    return committer->generation > member->current.epoch ? wrong_epoch_error(member) : KAFKA_NONE;
-}
-
 /* A commit can race with a heartbeat that raises the member epoch. An older epoch is therefore
  * valid for a partition that the member has held ever since (KIP-1251). */
 static int16_t check_commit_partition(struct group *base, const struct committer *committer,
@@ -53,17 +31,9 @@ static int16_t check_commit_partition(struct group *base, const struct committer
         return KAFKA_NONE;
     }
     struct partition_id id = {*topic_id, partition};
-    return modern_member_has_held(member, id, committer->generation) ? KAFKA_NONE
-                                                                     : wrong_epoch_error(member);
-}
-
-static int16_t check_fetch(struct group *base, struct wire_str member_id, int32_t member_epoch)
-{
-    const struct modern_member *member = modern_member_find(base->membership, member_id);
-    if (member == NULL) {
-        return member_id.size < 0 && member_epoch < 0 ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
-    }
-    return member_epoch == member->current.epoch ? KAFKA_NONE : wrong_epoch_error(member);
+    return modern_member_has_held(member, id, committer->generation)
+               ? KAFKA_NONE
+               : modern_wrong_epoch_error(member);
 }
 
 static struct modern_settings settings(const struct modern_group *group)
@@ -112,11 +82,11 @@ const struct modern_protocol consumer_protocol = {
              .states = (const char *const[]){"Empty", "Assigning", "Reconciling", "Stable", NULL},
              .yields_to_classic = true,
              .summarize = modern_group_summarize,
-             .check_commit = check_commit,
+             .check_commit = modern_group_check_commit,
              .add_tombstones = modern_group_add_tombstones,
              .replay = modern_record_replay,
              .check_commit_partition = check_commit_partition,
-             .check_fetch = check_fetch,
+             .check_fetch = modern_group_check_fetch,
              .list_subscriptions = modern_group_list_subscriptions,
              .loaded = modern_group_start_timers,
              .free = modern_group_free},

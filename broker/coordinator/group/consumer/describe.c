@@ -79,8 +79,12 @@ static void end_group(struct coordinator_call *call, int32_t index, int16_t erro
 
 void consumer_group_describe(struct groups *service, struct coordinator_call *call)
 {
-    static const struct modern_describer describer = {
-        &consumer_protocol, consumer_protocol_disabled_reason, begin_group, add_member, end_group};
+    static const struct modern_describer describer = {.protocol = &consumer_protocol,
+                                                      .disabled_reason =
+                                                          consumer_protocol_disabled_reason,
+                                                      .begin_group = begin_group,
+                                                      .add_member = add_member,
+                                                      .end_group = end_group};
     const struct consumer_group_describe_request *request = call->request;
     struct consumer_group_describe_response *response = call->response;
     wire_defaults(&wire_consumer_group_describe_response, response);

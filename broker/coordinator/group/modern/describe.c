@@ -62,6 +62,13 @@ struct description {
     size_t next_member;
 };
 
+static int16_t deny(struct wire_str *message)
+{
+    *message =
+        wire_str("describing this group requires the Describe permission on all of its topics");
+    return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+}
+
 static int16_t describe_members(struct description *d, struct coordinator_call *call,
                                 const struct modern_group *group, struct wire_str *message)
 {
@@ -73,9 +80,7 @@ static int16_t describe_members(struct description *d, struct coordinator_call *
         const struct modern_member *member =
             modern_member_find(group, d->member_ids[d->next_member++]);
         if (member != NULL && !d->describer->add_member(call, d->loop.index, member)) {
-            *message = wire_str("describing this group requires the Describe permission "
-                                "on all of its assigned topics");
-            return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+            return deny(message);
         }
         if (arena->used_bytes - checked_bytes >= BYTES_PER_CHECK) {
             checked_bytes = arena->used_bytes;
@@ -110,6 +115,9 @@ static int16_t describe_group(struct description *d, struct coordinator_call *ca
         if (group_loop_is_repeated(&d->loop, id)) {
             *message = wire_str("the request lists this group more than once");
             return KAFKA_INVALID_REQUEST;
+        }
+        if (d->describer->may_describe != NULL && !d->describer->may_describe(call, group)) {
+            return deny(message);
         }
         d->describer->begin_group(call, d->loop.index, group);
         d->member_ids = arena_array(call->arena, HASH_COUNT(group->members), sizeof *d->member_ids);

@@ -70,6 +70,39 @@ struct group_summary modern_group_summarize(const struct group *base)
                                   .empty = group->members == NULL};
 }
 
+int16_t modern_wrong_epoch_error(const struct modern_member *member)
+{
+    return member->profile.is_classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
+}
+
+int16_t modern_group_check_commit(struct group *base, const struct committer *committer)
+{
+    const struct modern_group *group = base->membership;
+    const struct modern_member *member = modern_member_find(group, committer->member_id);
+    if (member == NULL) {
+        /* Admin clients and transactional producers older than KIP-447 do not name a member. */
+        bool is_admin = committer->generation < 0 && group->members == NULL;
+        bool is_old_producer = committer->transactional && committer->generation == -1 &&
+                               committer->member_id.size <= 0 && committer->instance_id.size < 0;
+        return is_admin || is_old_producer ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    if (!committer->transactional && committer->api_version < 9 && !member->profile.is_classic) {
+        return KAFKA_UNSUPPORTED_VERSION;
+    }
+    return committer->generation > member->current.epoch ? modern_wrong_epoch_error(member)
+                                                         : KAFKA_NONE;
+}
+
+int16_t modern_group_check_fetch(struct group *base, struct wire_str member_id,
+                                 int32_t member_epoch)
+{
+    const struct modern_member *member = modern_member_find(base->membership, member_id);
+    if (member == NULL) {
+        return member_id.size < 0 && member_epoch < 0 ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
+    }
+    return member_epoch == member->current.epoch ? KAFKA_NONE : modern_wrong_epoch_error(member);
+}
+
 bool modern_group_list_subscriptions(const struct group *base, struct string_set *topics)
 {
     const struct modern_group *group = base->membership;

@@ -233,9 +233,14 @@ bool modern_group_is_stable(const struct modern_group *group);
 /* Returns true if the member has held the partition ever since `epoch` (KIP-1251). */
 bool modern_member_has_held(const struct modern_member *member, struct partition_id id,
                             int32_t epoch);
+/* Returns the error for an offset request with an epoch that is not valid for the member. */
+int16_t modern_wrong_epoch_error(const struct modern_member *member);
 /* Functions for struct group_type. The summary's protocol type is the type's name, and its state is
  * Empty, Assigning, Reconciling or Stable. */
 struct group_summary modern_group_summarize(const struct group *base);
+int16_t modern_group_check_commit(struct group *base, const struct committer *committer);
+int16_t modern_group_check_fetch(struct group *base, struct wire_str member_id,
+                                 int32_t member_epoch);
 bool modern_group_list_subscriptions(const struct group *base, struct string_set *topics);
 void modern_group_start_timers(struct group *base);
 /* Returns the result of a protocol's `settings`. */
@@ -429,6 +434,8 @@ struct modern_describer {
     const struct modern_protocol *protocol;
     /* Returns NULL if the protocol is enabled, and otherwise a static message with the remedy. */
     const char *(*disabled_reason)(const struct groups *service);
+    /* Optional. Returns false if the client may not describe a topic of the group as a whole. */
+    bool (*may_describe)(struct coordinator_call *call, const struct modern_group *group);
     /* Fills the entry apart from its members, and makes room for all of them. */
     void (*begin_group)(struct coordinator_call *call, int32_t index,
                         const struct modern_group *group);

@@ -1,5 +1,5 @@
 // A Kafka Streams application for exactly_once.py. It repartitions numbers by their last digit, and emits every running sum.
-// Usage: ExactlyOnceStreams BOOTSTRAP NAME
+// Usage: ExactlyOnceStreams BOOTSTRAP NAME GROUP_PROTOCOL
 import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.*;
@@ -14,8 +14,13 @@ public class ExactlyOnceStreams {
         config.put("statestore.cache.max.bytes", 0);
         config.put("commit.interval.ms", 300);
         config.put("transaction.timeout.ms", 60000);
-        config.put("session.timeout.ms", 6000);
-        config.put("heartbeat.interval.ms", 500);
+        config.put("group.protocol", args[2]);
+        if (args[2].equals("classic")) {
+            config.put("session.timeout.ms", 6000);
+            config.put("heartbeat.interval.ms", 500);
+        } else {
+            config.put("num.stream.threads", 2);
+        }
         config.put("default.key.serde", Serdes.StringSerde.class);
         config.put("default.value.serde", Serdes.StringSerde.class);
         var builder = new StreamsBuilder();

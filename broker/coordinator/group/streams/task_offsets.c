@@ -1,0 +1,71 @@
+/* The changelog offsets that members report for their tasks. The assignor prefers the member that
+ * has restored the most of a task's state, and StreamsGroupDescribe shows the offsets. */
+#include <stdlib.h>
+
+#include "broker/coordinator/group/streams/streams_group.h"
+
+static int compare_tasks(const void *left, const void *right)
+{
+    const struct partition_id *a = &((const struct task_offset *)left)->task;
+    const struct partition_id *b = &((const struct task_offset *)right)->task;
+    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+bool task_offsets_read(const struct streams_group_heartbeat_request_task_offset *items,
+                       int32_t count, struct arena *arena, struct task_offsets *offsets)
+{
+    offsets->count = count > 0 ? (size_t)count : 0;
+    offsets->items = arena_array(arena, offsets->count, sizeof *offsets->items);
+    for (size_t i = 0; i < offsets->count; i++) {
+        struct uuid key = subtopology_key(items[i].subtopology_id);
+        offsets->items[i] =
+            (struct task_offset){task_of(key, items[i].partition, ROLE_ACTIVE), items[i].offset};
+    }
+    qsort(offsets->items, offsets->count, sizeof *offsets->items, compare_tasks);
+    for (size_t i = 1; i < offsets->count; i++) {
+        if (compare_tasks(&offsets->items[i - 1], &offsets->items[i]) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static int64_t offsets_bytes(size_t count)
+{
+    return count > 0 ? memory_block_bytes(count * sizeof(struct task_offset)) : 0;
+}
+
+void task_offsets_store(struct modern_member *member, int kind, struct task_offsets offsets)
+{
+    struct task_offsets *stored = &((struct streams_member *)member)->offsets[kind];
+    int64_t old_bytes = offsets_bytes(stored->count);
+    if (!modern_admit_growth(member->group, offsets_bytes(offsets.count) - old_bytes)) {
+        offsets.count = 0;
+    }
+    mem_free(stored->items);
+    stored->count = offsets.count;
+    stored->items =
+        offsets.count > 0 ? mem_dup(offsets.items, offsets.count * sizeof *offsets.items) : NULL;
+    member->group->stored_bytes += offsets_bytes(stored->count) - old_bytes;
+    modern_group_recharge(member->group);
+}
+
+void task_offsets_free(struct modern_member *member)
+{
+    for (int kind = 0; kind < OFFSET_KIND_COUNT; kind++) {
+        struct task_offsets offsets = streams_member_of(member)->offsets[kind];
+        member->group->stored_bytes -= offsets_bytes(offsets.count);
+        mem_free(offsets.items);
+    }
+}
+
+int64_t task_offsets_find(const struct task_offsets *offsets, struct partition_id task)
+{
+    struct task_offset key = {.task = task_as(task, ROLE_ACTIVE)};
+    const struct task_offset *found =
+        offsets->count > 0
+            ? bsearch(&key, offsets->items, offsets->count, sizeof key, compare_tasks)
+            : NULL;
+    return found != NULL ? found->offset : 0;
+}
