@@ -220,6 +220,7 @@ long_tests() {
     try console-group-types python3 -B $HERE/console_group_types.py barnabas
     try console-kafka-group-types python3 -B $HERE/console_group_types.py kafka
     try migration-check python3 -B $HERE/migration_check.py
+    try share-state-files "$CACHE/python/bin/python" -B -m tests.interop.differential.share_state_files
     console_transaction_tests console-kafka "$JARS"
     TIME_LIMIT=600 try console-realistic env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_realistic_cluster.py
     TIME_LIMIT=900 try console-what-if env APACHE_KAFKA_JARS="$JARS" ALL_VARIANTS=1 python3 -B tests/console/test_what_if.py
