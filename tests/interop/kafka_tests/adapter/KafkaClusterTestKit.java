@@ -44,6 +44,7 @@ public class KafkaClusterTestKit implements AutoCloseable {
             node.settings.putAll(testSettings);
             node.settings.putAll(description.propertyOverrides());
             node.settings.put("node.id", String.valueOf(node.id));
+            node.settings.put("metrics.listener", "127.0.0.1:" + node.metricsPort());
             node.settings.put("log.dirs", String.join(",", description.logDataDirectories()));
             node.settings.put("metadata.log.dir", description.metadataDirectory());
         }

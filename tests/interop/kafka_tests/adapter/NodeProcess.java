@@ -33,6 +33,7 @@ public final class NodeProcess {
     boolean isController() { return cluster.controllerNodes().containsKey(id); }
     public boolean isBrokerRunning() { return brokerRunning; }
     public int brokerPort() { return port(cluster.brokerListenerName().value()); }
+    public int metricsPort() { return port("metrics"); }
     int controllerPort() { return port(cluster.controllerListenerName().value()); }
 
     int port(String listener) {

@@ -1,5 +1,6 @@
 package org.apache.kafka.common.test.junit;
 
+import com.yammer.metrics.core.ScrapedMeter;
 import java.util.*;
 import java.util.stream.*;
 import kafka.server.*;
@@ -35,7 +36,12 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
 
     @Override
     public List<Extension> getAdditionalExtensions() {
-        BeforeEachCallback before = context -> { if (config.isAutoStart()) start(); };
+        BeforeEachCallback before = context -> {
+            if (config.isAutoStart()) start();
+            if (context.getRequiredTestMethod().getName().contains("Renew"))
+                ScrapedMeter.register("name=RecordAcknowledgementsPerSec,ackType=Renew",
+                    "barnabas_share_acknowledged_records_total{type=\"renew\"}", kit.runningBrokers());
+        };
         // Unlike in Kafka, the cluster also stops if a @BeforeEach method has failed.
         AfterEachCallback after = context -> stop();
         return List.of(before, after, new ClusterInstanceParameterResolver(this));
