@@ -75,6 +75,9 @@ static int64_t entry_limit(const struct request *request)
     case WIRE_OFFSET_COMMIT:
     case WIRE_TXN_OFFSET_COMMIT:
     case WIRE_OFFSET_DELETE:
+    case WIRE_SHARE_GROUP_HEARTBEAT:
+    case WIRE_ALTER_SHARE_GROUP_OFFSETS:
+    case WIRE_DELETE_SHARE_GROUP_OFFSETS:
     case WIRE_DELETE_RECORDS:
     case WIRE_OFFSET_FOR_LEADER_EPOCH:
     case WIRE_DESCRIBE_LOG_DIRS:

@@ -21,7 +21,7 @@ const struct setting_def table_group[] = {
            "assignment of a consumer group."),
     NUMBER("group.consumer.assignor.inline.max.cost", INT, "5000", 0, 100000, "", IMPLEMENTED,
            OURS | UNLISTED,
-           "The size up to which a consumer group's assignment is computed within a heartbeat. "
+           "The size up to which a group's assignment is computed within a heartbeat. "
            "Larger groups use a worker thread. Each partition and each subscription of a member "
            "counts as 1, and each member and topic as 10."),
     TEXT("group.consumer.assignor.offload.enable", BOOL, "true", IGNORED, CLUSTER | HIDDEN,
@@ -111,10 +111,10 @@ const struct setting_def table_group[] = {
     NUMBER("group.share.heartbeat.interval.ms", INT, "5000", 1, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The interval at which the members of a share group must send heartbeats to the group "
            "coordinator."),
-    NUMBER("group.share.initialize.retry.interval.ms", INT, "30000", 1, INT32_MAX, "ms", IGNORED,
-           HIDDEN,
-           "Specifies how long the group coordinator waits before it retries initializing the "
-           "state of a share partition."),
+    NUMBER("group.share.initialize.retry.interval.ms", INT, "30000", 1, INT32_MAX, "ms",
+           IMPLEMENTED, HIDDEN,
+           "Specifies how long the group coordinator waits for the share coordinator to initialize "
+           "or delete state. After that, the next heartbeat retries an initialization."),
     NUMBER("group.share.max.assignment.interval.ms", INT, "15000", 0, INT32_MAX, "ms", IMPLEMENTED,
            0,
            "The maximum interval between assignment computations that may be configured for an "
@@ -137,7 +137,7 @@ const struct setting_def table_group[] = {
            "The maximum session timeout that may be configured for an individual share group."),
     NUMBER("group.share.max.share.sessions", INT, "2000", 1, INT32_MAX, "", IMPLEMENTED, 0,
            "The maximum number of share sessions that one broker keeps for share consumers."),
-    NUMBER("group.share.max.size", INT, "200", 1, 1000, "", IGNORED, 0,
+    NUMBER("group.share.max.size", INT, "200", 1, 1000, "", IMPLEMENTED, 0,
            "The maximum number of members that one share group may have."),
     NUMBER("group.share.min.assignment.interval.ms", INT, "0", 0, INT32_MAX, "ms", IMPLEMENTED, 0,
            "The minimum interval between assignment computations that may be configured for an "

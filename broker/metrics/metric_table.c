@@ -363,6 +363,8 @@ const struct metric_def metric_table[METRICS] = {
          "Classic groups that are waiting for an assignment.", NULL},
     [METRIC_GROUPS_STABLE] = {"kafka_coordinator_group_groupmetadatamanager_numgroupsstable",
                               "gauge", "", "Classic groups that are stable.", NULL},
+    [METRIC_SHARE_GROUPS] = {"kafka_server_group_coordinator_metrics_protocol_share_group_count",
+                             "gauge", "", "Share groups (KIP-932).", NULL},
     [METRIC_OFFSETS] = {"kafka_coordinator_group_groupmetadatamanager_numoffsets", "gauge", "",
                         "Committed offsets.", NULL},
 

@@ -287,6 +287,11 @@ struct groups_config module_config_groups(struct broker *broker)
     config.load_buffer_bytes = settings_int(values, "offsets.load.buffer.size");
     config.inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost");
     config.consumer = consumer_groups_config(broker);
+    config.share = (struct share_groups_config){
+        .max_size = settings_int(values, "group.share.max.size"),
+        .change_timeout_ms = settings_int(values, "group.share.initialize.retry.interval.ms"),
+        .persister = broker->persister,
+        .batcher = broker->batcher};
     config.streams = (struct streams_groups_config){
         .enabled = is_protocol_enabled(values, "streams"),
         .keeps_descriptions =

@@ -15,7 +15,6 @@
 
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
-#include "broker/coordinator/group/imported_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
@@ -595,16 +594,14 @@ static int16_t create_group(struct group_shard *shard, const struct coordinator_
 {
     const struct join_group_request *request = call->request;
     struct group *pinned = group_pin(group_find(shard, request->group_id));
-    int16_t error;
-    if (pinned != NULL && pinned->type->replay != NULL) {
+    int16_t error = KAFKA_NONE;
+    if (pinned != NULL && pinned->type != &simple_group_type) {
         bool yields = pinned->type->yields_to_classic && pinned->type->summarize(pinned).empty;
         struct coordinator_batch batch = coordinator_batch_of(&shard->base);
         if (yields) { /* An empty group changes its type under any migration policy. */
             pinned->type->add_tombstones(pinned, &batch);
         }
         error = yields ? coordinator_append(&batch) : KAFKA_INCONSISTENT_GROUP_PROTOCOL;
-    } else {
-        error = imported_group_release(shard, request->group_id);
     }
     if (error == KAFKA_NONE) {
         *group = classic_group_create(shard, request->group_id);

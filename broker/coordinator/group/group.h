@@ -4,8 +4,8 @@
  * Event-loop thread only.
  *
  * Source: the classic rebalance protocol (KIP-62, 345, 394, 429, 559, 800, 814), the consumer
- * protocol (KIP-848), streams groups (KIP-1071), offset expiry (KIP-211), RequireStable (KIP-447),
- * listing and deleting groups (KIP-222, 229, 518, 848). */
+ * protocol (KIP-848), share groups (KIP-932), streams groups (KIP-1071), offset expiry (KIP-211),
+ * RequireStable (KIP-447), listing and deleting groups (KIP-222, 229, 518, 848). */
 #ifndef BROKER_COORDINATOR_GROUP_GROUP_H
 #define BROKER_COORDINATOR_GROUP_GROUP_H
 
@@ -17,6 +17,8 @@
 #include "broker/metadata/image.h"
 
 struct groups;
+struct persister;
+struct rpc_batcher;
 
 enum { CONSUMER_ASSIGNORS_MAX = 2 };
 
@@ -29,6 +31,15 @@ struct consumer_groups_config {
     int32_t regex_refresh_interval_ms;
     /* Static strings "uniform" or "range", followed by NULL. The first is the default. */
     const char *assignors[CONSUMER_ASSIGNORS_MAX + 1];
+};
+
+/* The group.share.* settings that concern the group coordinator (KIP-932). */
+struct share_groups_config {
+    int32_t max_size;
+    int32_t change_timeout_ms; /* group.share.initialize.retry.interval.ms */
+    /* Both must outlive the coordinator. They may be NULL if no share group has a request. */
+    struct persister *persister;
+    struct rpc_batcher *batcher;
 };
 
 /* The group.streams.* settings (KIP-1071). */
@@ -53,6 +64,7 @@ struct groups_config {
     int32_t load_buffer_bytes;          /* offsets.load.buffer.size */
     int32_t inline_cost_max; /* group.consumer.assignor.inline.max.cost, for all protocols */
     struct consumer_groups_config consumer;
+    struct share_groups_config share;
     struct streams_groups_config streams;
     /* Returns the settings that can change at run time and for each group. */
     struct group_timing (*timing_of)(void *ctx, enum heartbeat_protocol protocol,

@@ -233,7 +233,9 @@ struct shard_audit {
 
 struct group_deletion {
     struct group_loop loop;
-    bool in_progress;           /* A part of the current group's offsets has been deleted. */
+    bool in_progress;  /* A part of the current group's offsets has been deleted. */
+    bool is_preparing; /* The current group's type has delayed the request with `wait`. */
+    struct group_wait wait;
     struct held_result *held;   /* The results of the current slice. */
     struct shard_audit *audits; /* The audit lines of the current slice. */
     const char *requester;
@@ -306,7 +308,8 @@ static bool delete_entry(struct coordinator_call *call)
     struct group_deletion *deletion = call->state;
     struct groups *service = deletion->loop.service;
     struct wire_str id = request->groups_names.items[deletion->loop.index];
-    if (!deletion->in_progress && group_loop_is_repeated(&deletion->loop, id)) {
+    if (!deletion->in_progress && !deletion->is_preparing &&
+        group_loop_is_repeated(&deletion->loop, id)) {
         return true;
     }
     __typeof__(response->results.items) out = &response->results.items[response->results.count];
@@ -318,13 +321,25 @@ static bool delete_entry(struct coordinator_call *call)
         group = group_removal_find(service, call, id);
         shard = group != NULL ? group->shard : NULL;
         out->error_code = KAFKA_NOT_COORDINATOR;
+    } else if (deletion->is_preparing && deletion->wait.error != KAFKA_NONE) {
+        shard = NULL;
+        group = NULL;
+        out->error_code = deletion->wait.error;
     } else {
         shard = groups_find_shard(service, id, &out->error_code);
         group = group_find(shard, id);
     }
     bool finished = true;
+    deletion->is_preparing = false;
+    deletion->wait = (struct group_wait){.call = call, .resume = group_loop_run};
     if (group != NULL && !group->type->summarize(group).empty) {
         out->error_code = KAFKA_NON_EMPTY_GROUP;
+    } else if (group != NULL && group->type->prepare_deletion != NULL &&
+               !group->type->prepare_deletion(group, &deletion->wait)) {
+        deletion->is_preparing = deletion->loop.is_suspended = true;
+        return false;
+    } else if (deletion->wait.error != KAFKA_NONE) {
+        out->error_code = deletion->wait.error;
     } else if (group != NULL) {
         out->error_code = remove_and_audit(call, group, id, &finished);
     } else if (shard != NULL) {
@@ -350,6 +365,7 @@ static void end_deletion(struct coordinator_call *call)
             group_removal_detach(group);
         }
     }
+    group_wait_cancel(&deletion->wait);
     string_set_free(&deletion->loop.seen);
 }
 

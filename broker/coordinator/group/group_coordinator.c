@@ -2,12 +2,12 @@
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/classic_group.h"
 #include "broker/coordinator/group/group_statistics.h"
-#include "broker/coordinator/group/imported_group.h"
+#include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "common/base/assert.h"
 
 const struct group_type *const group_types[] = {&classic_group_type, &consumer_protocol.type,
-                                                &streams_protocol.type, NULL};
+                                                &share_protocol.type, &streams_protocol.type, NULL};
 
 static struct group_timing default_timing(void *ctx, enum heartbeat_protocol protocol,
                                           const char *group_id)
@@ -37,6 +37,7 @@ struct groups_config groups_config_default(void)
                                                .max_size = INT32_MAX,
                                                .regex_refresh_interval_ms = 600000,
                                                .assignors = {"uniform", "range"}},
+                                  .share = {.max_size = 200, .change_timeout_ms = 30000},
                                   .timing_of = default_timing};
 }
 
@@ -59,15 +60,8 @@ static struct coordinator_shard *create_shard(void *ctx)
 
 static bool replay(struct coordinator_shard *base, struct coordinator_record *record)
 {
-    switch (record->type) {
-    case RECORD_LEGACY_OFFSET_COMMIT:
-    case RECORD_OFFSET_COMMIT:
+    if (record->type == RECORD_OFFSET_COMMIT || record->type == RECORD_LEGACY_OFFSET_COMMIT) {
         return offset_record_replay(group_shard_of(base), record);
-    case RECORD_SHARE_GROUP:
-    case RECORD_SHARE_MEMBER:
-        return imported_group_replay(group_shard_of(base), record);
-    default:
-        break;
     }
     bool is_valid = true;
     for (const struct group_type *const *type = group_types; *type != NULL; type++) {
@@ -191,6 +185,11 @@ void groups_submit(struct groups *groups, struct coordinator_call *call)
         {WIRE_LEAVE_GROUP, group_leave},
         {WIRE_CONSUMER_GROUP_HEARTBEAT, consumer_group_heartbeat},
         {WIRE_CONSUMER_GROUP_DESCRIBE, consumer_group_describe},
+        {WIRE_SHARE_GROUP_HEARTBEAT, share_group_heartbeat},
+        {WIRE_SHARE_GROUP_DESCRIBE, share_group_describe},
+        {WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, share_group_describe_offsets},
+        {WIRE_ALTER_SHARE_GROUP_OFFSETS, share_group_alter_offsets},
+        {WIRE_DELETE_SHARE_GROUP_OFFSETS, share_group_delete_offsets},
         {WIRE_STREAMS_GROUP_HEARTBEAT, streams_group_heartbeat},
         {WIRE_STREAMS_GROUP_DESCRIBE, streams_group_describe},
         {WIRE_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, streams_group_update_description},

@@ -17,6 +17,9 @@
 /* The error for a new member whose client has no memory left. The Java client (4.3.1) and
  * librdkafka (2.15) retry it after a backoff, whereas GROUP_MAX_SIZE_REACHED is fatal to them. */
 #define GROUP_NO_MEMORY_FOR_MEMBER KAFKA_COORDINATOR_LOAD_IN_PROGRESS
+#define GROUP_NO_MEMORY_MESSAGE                                                                    \
+    "the broker has no memory left for this client's groups; delete unused groups, or raise "      \
+    "client.memory.max.bytes.per.principal or client.memory.max.bytes"
 
 enum group_record_type {
     RECORD_LEGACY_OFFSET_COMMIT = 0, /* Used before Kafka 0.9, with the same key layout. */
@@ -64,6 +67,7 @@ struct groups {
     struct pattern_matcher patterns;
     struct resolution_queue *resolutions; /* Keyed by group ID. */
     struct logger_limit size_warnings;
+    struct logger_limit share_state_warnings;
     uint64_t last_serial; /* See mark_visited. */
     struct group_changes changes;
 };
@@ -136,6 +140,31 @@ struct committer {
     bool transactional;
 };
 
+/* A request that waits for a group's type. The handler sets `call` and `resume`, and zeroes the
+ * rest.
+ */
+struct group_wait {
+    struct coordinator_call *call;
+    void (*resume)(struct coordinator_call *call); /* Runs in a later callback. */
+    int16_t error;
+    const void *result; /* The type's own, or NULL. Valid until `resume` returns. */
+    struct list node;
+};
+
+static inline void group_wait_begin(struct group_wait *wait, struct list *waits)
+{
+    wait->result = NULL;
+    list_push(waits, &wait->node);
+}
+
+/* Does nothing unless the request is waiting. */
+static inline void group_wait_cancel(struct group_wait *wait)
+{
+    if (wait->node.next != NULL) {
+        list_remove(&wait->node);
+    }
+}
+
 /* A membership protocol. The checks return Kafka error codes. */
 struct group_type {
     const char *name;          /* As in ListGroups. */
@@ -162,6 +191,12 @@ struct group_type {
     /* Adds the subscribed topics, whose offsets neither expire nor can be deleted. Returns false if
      * they are unknown; every topic then counts as subscribed. */
     bool (*list_subscriptions)(const struct group *group, struct string_set *topics);
+    /* Deletes what an empty group keeps outside its shard. Returns true if nothing is left, or
+     * after setting the wait's error. Otherwise it resumes the wait, and is called again unless
+     * that has an error. */
+    bool (*prepare_deletion)(struct group *group, struct group_wait *wait);
+    /* Runs after a load, and after topics have been deleted. */
+    void (*drop_deleted_topics)(struct group *group);
     /* Starts the group's timers once its shard is loaded. */
     void (*loaded)(struct group *group);
     /* Frees the membership, and fails the requests that it has delayed with `error`. */
@@ -259,6 +294,7 @@ struct group_loop {
     int32_t count;
     /* Handles the entry. Returns false if the turn has ended first; it is then called again. */
     bool (*handle)(struct coordinator_call *call);
+    bool is_suspended; /* Set by a `handle` that returns false and arranges the next run itself. */
     void (*end_slice)(struct coordinator_call *call); /* May be NULL. */
     struct string_set seen;                           /* See group_loop_is_repeated. */
 };

@@ -21,6 +21,7 @@ void group_loop_run(struct coordinator_call *call)
 {
     struct group_loop *loop = call->state;
     struct env *env = loop->service->env;
+    loop->is_suspended = false;
     while (loop->index < loop->count && loop->handle(call)) {
         if (++loop->index < loop->count && scheduler_turn_is_over(env)) {
             break;
@@ -29,11 +30,11 @@ void group_loop_run(struct coordinator_call *call)
     if (loop->end_slice != NULL) {
         loop->end_slice(call);
     }
-    if (loop->index < loop->count) {
-        coordinator_call_yield(call, env, group_loop_run);
-    } else {
+    if (loop->index >= loop->count) {
         call->cancel(call);
         coordinator_call_done(call);
+    } else if (!loop->is_suspended) {
+        coordinator_call_yield(call, env, group_loop_run);
     }
 }
 

@@ -392,6 +392,9 @@ static void clean_up_group(struct group *group, struct offset_position *position
     if (group->shard->cleanup_follows_load && !position->is_set && group->type->loaded != NULL) {
         group->type->loaded(group);
     }
+    if (!position->is_set && group->type->drop_deleted_topics != NULL) {
+        group->type->drop_deleted_topics(group);
+    }
     struct stale_check check = {.shard = group->shard};
     struct offset_filter filter = {look_up_topic, is_stale, &check, true};
     warn_if_failed(group, delete_offsets(group, filter, position));

@@ -50,6 +50,7 @@ static void add_group(struct scrape *scrape, const struct group_scan *group)
     samples_add(scrape->samples, METRIC_GROUP_MEMBERS, scrape->groups.labels, group->member_count);
     if (strcmp(group->type, "classic") != 0) {
         scrape->totals[METRIC_CONSUMER_GROUPS] += strcmp(group->type, "consumer") == 0;
+        scrape->totals[METRIC_SHARE_GROUPS] += strcmp(group->type, "share") == 0;
         scrape->totals[METRIC_STREAMS_GROUPS] += strcmp(group->type, "streams") == 0;
         scrape->totals[METRIC_STREAMS_GROUPS_NOT_READY] += strcmp(group->state, "NotReady") == 0;
         scrape->samples->work += group->member_count; /* Its state is derived from all members. */

@@ -97,6 +97,14 @@ def start_consumer_group(node):
     node.call('StreamsGroupHeartbeat', 0, **streams_join('streams', SourceTopics=['consumed']))
 
 
+def start_share_groups(node):
+    def is_assigned():
+        response = node.call('ShareGroupHeartbeat', 1, GroupId='sharers', MemberId='member', SubscribedTopicNames=['consumed'])
+        return response['Assignment'] and response['Assignment']['TopicPartitions']
+    node.wait('a share assignment', is_assigned)
+    node.call('AlterShareGroupOffsets', 0, GroupId='idle', Topics=[dict(TopicName='consumed', Partitions=[{}])])
+
+
 def send(nodes, report, case, rights, listener, version):
     """Compares the responses to one request, and returns Kafka's."""
     exchange = Exchange('%s  # %s listener, %s' % (case.api, listener, rights), case.api, version, None, case.label, False)
@@ -153,6 +161,7 @@ def main():
         restore_resources(node)
         begin_transactions(node)
         start_consumer_group(node)
+        start_share_groups(node)
     for number, case in enumerate(CASES, 1):
         targets = [(listener, version) for listener in LISTENERS if case.listener in (None, listener)
                    for version in advertised[listener].get(case.api, ()) if case.since <= version <= case.until]

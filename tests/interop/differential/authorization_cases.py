@@ -206,6 +206,15 @@ CASES = [
          dict(GroupId='mine', MemberId='unknown', MemberEpoch=1, SubscribedTopicNames=['mine'])),
     Case('ConsumerGroupDescribe', ['Describe Group consumers', 'Describe Topic consumed'],
          dict(GroupIds=NAMES + ['consumers'], IncludeAuthorizedOperations=True)),
+    Case('ShareGroupHeartbeat', ['Read Group', 'Describe Topic'],
+         dict(GroupId='mine', MemberId='unknown', MemberEpoch=1, SubscribedTopicNames=['mine'])),
+    Case('ShareGroupDescribe', ['Describe Group sharers', 'Describe Topic consumed'],
+         dict(GroupIds=NAMES + ['sharers'], IncludeAuthorizedOperations=True)),
+    Case('DescribeShareGroupOffsets', ['Describe Group', 'Describe Topic'],
+         dict(Groups=named('GroupId', Topics=named('TopicName', Partitions=[0])))),
+    Case('DescribeShareGroupOffsets', ['Describe Group sharers', 'Describe Topic consumed'], dict(Groups=[dict(GroupId='sharers', Topics=None)])),
+    Case('AlterShareGroupOffsets', ['Read Group idle', 'Read Topic'], dict(GroupId='idle', Topics=named('TopicName', Partitions=partitions()))),
+    Case('DeleteShareGroupOffsets', ['Delete Group idle', 'Read Topic missing'], dict(GroupId='idle', Topics=named('TopicName'))),
     # The instance id is invalid, so an allowed request changes nothing.
     *(Case('StreamsGroupHeartbeat', ['Read Group', 'Describe Topic'], dict(streams_join('mine', **topics), InstanceId=''))
       for topics in (dict(SourceTopics=['mine']), dict(RepartitionSinkTopics=['mine']), dict(RepartitionSourceTopics=[dict(Name='mine')]),

@@ -37,6 +37,7 @@ SETTINGS = [
     # timing.
     'log.roll.ms=%d' % 10 ** 15, 'log.retention.check.interval.ms=%d' % NEVER_MS, 'offsets.retention.check.interval.ms=%d' % NEVER_MS,
     'producer.id.expiration.check.interval.ms=%d' % NEVER_MS, 'broker.session.timeout.ms=600000',
+    'group.share.assignment.interval.ms=0', 'group.share.session.timeout.ms=600000', 'group.share.max.session.timeout.ms=600000',
     'group.consumer.assignment.interval.ms=0', 'group.consumer.session.timeout.ms=600000', 'group.consumer.max.session.timeout.ms=600000',
     'group.streams.assignment.interval.ms=0', 'group.streams.session.timeout.ms=600000', 'group.streams.max.session.timeout.ms=600000',
     'group.streams.initial.rebalance.delay.ms=0', 'group.streams.num.standby.replicas=1',
@@ -45,7 +46,8 @@ KAFKA_SETTINGS = [
     # With one thread per stage, Kafka handles requests in arrival order across connections. await_groups() relies on that.
     'num.network.threads=1', 'num.io.threads=1', 'group.coordinator.threads=1',
     'controller.quorum.append.linger.ms=0', 'group.coordinator.append.linger.ms=0', 'log.initial.task.delay.ms=%d' % NEVER_MS,
-    'share.coordinator.append.linger.ms=0', 'log.cleaner.dedupe.buffer.size=4194304', 'group.consumer.assignor.offload.enable=false']
+    'share.coordinator.append.linger.ms=0', 'log.cleaner.dedupe.buffer.size=4194304', 'group.consumer.assignor.offload.enable=false',
+    'group.share.assignor.offload.enable=false']
 # Kafka is formatted with the same feature levels as a new Barnabas cluster.
 KAFKA_FEATURES = ['metadata.version=33', 'group.version=1', 'transaction.version=2', 'share.version=2', 'streams.version=1']
 

@@ -90,7 +90,7 @@ class Aliases:
             value = [batch for batch in value if any(
                 batch['BaseOffset'] <= one['LastOffset'] and one['FirstOffset'] <= batch['BaseOffset'] + batch['LastOffsetDelta']
                 for one in struct['AcquiredRecords'])]
-        if api.startswith('ConsumerGroup') and name in ('Partitions', 'SubscribedTopicNames'):
+        if api.startswith(('ConsumerGroup', 'ShareGroup')) and name in ('Partitions', 'SubscribedTopicNames'):
             value = sorted(value)
         if api.startswith('StreamsGroup') and name == 'Partitions' and isinstance(value, list):
             value = sorted(value)

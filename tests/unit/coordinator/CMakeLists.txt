@@ -12,4 +12,3 @@ unit_test(test_group_txn_offsets SOURCES test_group_txn_offsets.c ${fixture} USE
 unit_test(test_group_memory SOURCES test_group_memory.c ${fixture} USES ${uses})
 unit_test(test_task_assignor SOURCES test_task_assignor.c USES group_coordinator)
 unit_test(test_assignors SOURCES test_assignors.c USES group_coordinator)
-unit_test(test_imported_groups SOURCES test_imported_groups.c ${fixture} USES ${uses})

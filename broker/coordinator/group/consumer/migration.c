@@ -3,7 +3,6 @@
 #include "broker/coordinator/group/consumer/migration.h"
 
 #include "broker/coordinator/group/classic_group.h"
-#include "broker/coordinator/group/imported_group.h"
 
 struct converted_member {
     const char *id;
@@ -159,17 +158,12 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
 {
     const struct classic_group *classic = classic_group_find(shard, group_id);
     if (classic == NULL) {
-        int16_t error = imported_group_release(shard, group_id);
-        if (error == KAFKA_INCONSISTENT_GROUP_PROTOCOL) {
-            *message = "the group is a share group; delete it, or use another group.id";
-            return KAFKA_GROUP_ID_NOT_FOUND;
-        }
         const struct group *other = group_find(shard, group_id);
-        if (error == KAFKA_NONE && other != NULL && other->type != &simple_group_type) {
+        if (other != NULL && other->type != &simple_group_type) {
             *message = "the group uses another protocol; delete it, or use another group.id";
             return KAFKA_GROUP_ID_NOT_FOUND;
         }
-        return error;
+        return KAFKA_NONE;
     }
     bool was_stable = has_complete_assignment(classic);
     struct modern_batch batch = modern_batch_for(&consumer_protocol, shard, group_id, NULL);

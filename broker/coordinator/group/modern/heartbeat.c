@@ -127,9 +127,7 @@ struct wire_str *modern_heartbeat_names(struct coordinator_call *call, const str
 struct wire_str modern_heartbeat_message(const struct modern_heartbeat *h, int16_t error)
 {
     if (h->message == NULL && h->shard != NULL && error == GROUP_NO_MEMORY_FOR_MEMBER) {
-        return wire_str(
-            "the broker has no memory left for this client's groups; delete unused groups, "
-            "or raise client.memory.max.bytes.per.principal or client.memory.max.bytes");
+        return wire_str(GROUP_NO_MEMORY_MESSAGE);
     }
     return wire_str(h->message);
 }

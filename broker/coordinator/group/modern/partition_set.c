@@ -44,6 +44,29 @@ const struct partition_entry *partition_set_find(const struct partition_set *set
                           : NULL;
 }
 
+/* Returns the number of entries whose topic ID compares below `bound`, which is 0 or 1. */
+static size_t count_below(const struct partition_entry *entries, size_t count,
+                          const struct uuid *topic_id, int bound)
+{
+    size_t low = 0;
+    while (low < count) {
+        size_t middle = low + (count - low) / 2;
+        if (memcmp(&entries[middle].id.topic_id, topic_id, sizeof *topic_id) < bound) {
+            low = middle + 1;
+        } else {
+            count = middle;
+        }
+    }
+    return low;
+}
+
+size_t partition_entries_of_topic(const struct partition_entry *entries, size_t count,
+                                  const struct uuid *topic_id, size_t *first)
+{
+    *first = count_below(entries, count, topic_id, 0);
+    return count_below(entries, count, topic_id, 1) - *first;
+}
+
 size_t partition_set_overlap(const struct partition_set *a, const struct partition_set *b)
 {
     size_t count = 0;
@@ -58,7 +81,7 @@ bool partition_set_equal(const struct partition_set *a, const struct partition_s
     return a->count == b->count && partition_set_overlap(a, b) == a->count;
 }
 
-static bool starts_topic(const struct partition_set *set, size_t i)
+bool partition_set_starts_topic(const struct partition_set *set, size_t i)
 {
     return i == 0 || !uuid_equal(&set->items[i - 1].id.topic_id, &set->items[i].id.topic_id);
 }
@@ -68,14 +91,14 @@ int32_t partition_set_by_topic(const struct partition_set *set, struct arena *ar
 {
     size_t topic_count = 0;
     for (size_t i = 0; i < set->count; i++) {
-        topic_count += starts_topic(set, i);
+        topic_count += partition_set_starts_topic(set, i);
     }
     *slices = arena_array(arena, topic_count, sizeof **slices);
     int32_t *partitions = arena_array(arena, set->count, sizeof *partitions);
     int32_t *epochs = arena_array(arena, set->count, sizeof *epochs);
     int32_t count = 0;
     for (size_t i = 0; i < set->count; i++) {
-        if (starts_topic(set, i)) {
+        if (partition_set_starts_topic(set, i)) {
             (*slices)[count++] =
                 (struct topic_slice){set->items[i].id.topic_id, &partitions[i], &epochs[i], 0};
         }

@@ -29,6 +29,11 @@ void partition_set_free(struct partition_set *set);
 /* Returns NULL if the partition is not in the set. */
 const struct partition_entry *partition_set_find(const struct partition_set *set,
                                                  struct partition_id id);
+/* Returns the number of a topic's entries in a sorted array, and sets *first to their position. */
+size_t partition_entries_of_topic(const struct partition_entry *entries, size_t count,
+                                  const struct uuid *topic_id, size_t *first);
+/* Returns true if entry `i` is the first of its topic. */
+bool partition_set_starts_topic(const struct partition_set *set, size_t i);
 /* Returns the number of partitions that are in both sets. */
 size_t partition_set_overlap(const struct partition_set *a, const struct partition_set *b);
 /* Compares the partitions, and ignores their epochs. */

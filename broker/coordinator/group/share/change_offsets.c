@@ -1,0 +1,267 @@
+/* AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932). Both need an empty group, and
+ * respond once the share coordinator has committed the change (state_change.c). */
+#include "broker/coordinator/group/share/share_group.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
+
+#define UNKNOWN_PARTITION_MESSAGE "the topic or partition does not exist"
+#define FAILURE_MESSAGE           "the share coordinator did not confirm the change; repeat the request"
+
+/* The state of either request. */
+struct offsets_change {
+    struct group_wait wait;
+    struct groups *service;
+    struct wire_str group_id;
+    bool creates_group;
+    /* Fills the response's entries, and adds the valid ones to the change. `group` may be NULL. */
+    void (*plan)(struct offsets_change *c, const struct modern_group *group,
+                 struct share_change_request *change);
+    void (*add_results)(struct coordinator_call *call, const struct share_change *change);
+    /* These point to the fields of the response. */
+    int16_t *error;
+    struct wire_str *message;
+    int32_t *topic_count;
+};
+
+static void respond(struct offsets_change *c, int16_t error)
+{
+    if (error != KAFKA_NONE) {
+        *c->error = error;
+        *c->topic_count = 0;
+    }
+    coordinator_call_done(c->wait.call);
+}
+
+static int16_t check_group(struct offsets_change *c, struct group_shard *shard,
+                           const struct modern_group *group)
+{
+    if (group == NULL && (!c->creates_group || group_find(shard, c->group_id) != NULL)) {
+        *c->message = group_not_found_message(c->wait.call, shard, c->group_id, "share");
+        return KAFKA_GROUP_ID_NOT_FOUND;
+    }
+    if (group != NULL && group->members != NULL) {
+        *c->message = wire_str("the group has members; stop them first");
+        return KAFKA_NON_EMPTY_GROUP;
+    }
+    return KAFKA_NONE;
+}
+
+static bool forgets_offset(const struct share_change_request *change)
+{
+    for (size_t i = 0; change->start_offsets != NULL && i < change->partitions.count; i++) {
+        if (change->start_offsets[i] == -1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void run(struct coordinator_call *call)
+{
+    struct offsets_change *c = call->state;
+    if (c->wait.result != NULL) {
+        c->add_results(call, c->wait.result);
+        respond(c, KAFKA_NONE);
+        return;
+    }
+    int16_t error = c->wait.error;
+    struct group_shard *shard =
+        error == KAFKA_NONE ? share_find_shard(c->service, c->group_id, &error, c->message) : NULL;
+    const struct modern_group *group = modern_group_find(&share_protocol, shard, c->group_id);
+    error = shard != NULL ? check_group(c, shard, group) : error;
+    if (error != KAFKA_NONE) {
+        respond(c, error);
+        return;
+    }
+    if (group != NULL && share_change_defers(group, &c->wait)) {
+        return;
+    }
+    struct share_change_request change = {.wait = &c->wait};
+    c->plan(c, group, &change);
+    if (change.partitions.count == 0) {
+        /* "No offsets" may be due to a deletion that is not committed yet. */
+        coordinator_call_await(call, &shard->base, c->error);
+        respond(c, KAFKA_NONE);
+        return;
+    }
+    struct modern_batch batch =
+        modern_batch_for(&share_protocol, shard, c->group_id, call->account);
+    if (group != NULL && forgets_offset(&change)) {
+        /* At the same epoch, the share coordinator would take this for a repeated initialization.
+         */
+        modern_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
+    }
+    error = share_change_start(&batch, &change);
+    if (error != KAFKA_NONE) {
+        *c->message =
+            wire_str(error == GROUP_NO_MEMORY_FOR_MEMBER ? GROUP_NO_MEMORY_MESSAGE : NULL);
+        respond(c, error);
+    }
+}
+
+static void cancel(struct coordinator_call *call)
+{
+    group_wait_cancel(&((struct offsets_change *)call->state)->wait);
+}
+
+static void start(struct coordinator_call *call, struct offsets_change c)
+{
+    c.wait = (struct group_wait){.call = call, .resume = run};
+    call->state = arena_dup(call->arena, &c, sizeof c);
+    call->cancel = cancel;
+    run(call);
+}
+
+/* If the request repeats a partition, its last offset applies. */
+static const int64_t *collect_offsets(struct coordinator_call *call,
+                                      const struct partition_set *partitions)
+{
+    const struct alter_share_group_offsets_request *request = call->request;
+    const struct alter_share_group_offsets_response *response = call->response;
+    int64_t *offsets = arena_array(call->arena, partitions->count, sizeof *offsets);
+    for (int32_t t = 0; t < request->topics.count; t++) {
+        const struct alter_share_group_offsets_request_topic *in = &request->topics.items[t];
+        for (int32_t p = 0; p < in->partitions.count; p++) {
+            struct partition_id id = {response->responses.items[t].topic_id,
+                                      in->partitions.items[p].partition_index};
+            const struct partition_entry *entry = partition_set_find(partitions, id);
+            if (entry != NULL) {
+                offsets[entry - partitions->items] = in->partitions.items[p].start_offset;
+            }
+        }
+    }
+    return offsets;
+}
+
+static void plan_reset(struct offsets_change *c, const struct modern_group *group,
+                       struct share_change_request *change)
+{
+    struct coordinator_call *call = c->wait.call;
+    const struct alter_share_group_offsets_request *request = call->request;
+    struct alter_share_group_offsets_response *response = call->response;
+    const char *subject =
+        arena_printf(call->arena, "%s requested for share group %.*s a reset of",
+                     coordinator_requester(call), c->group_id.size, c->group_id.data);
+    (void)group;
+    ALLOC_ITEMS(call->arena, response->responses, request->topics.count);
+    for (int32_t t = 0; t < request->topics.count; t++) {
+        const struct alter_share_group_offsets_request_topic *in = &request->topics.items[t];
+        struct alter_share_group_offsets_response_topic *out = &response->responses.items[t];
+        const struct image_topic *topic = groups_find_topic(c->service, in->topic_name);
+        out->topic_name = in->topic_name;
+        out->topic_id = topic != NULL ? topic->id : (struct uuid){0};
+        ALLOC_ITEMS(call->arena, out->partitions, in->partitions.count);
+        for (int32_t p = 0; p < in->partitions.count; p++) {
+            int32_t index = in->partitions.items[p].partition_index;
+            bool exists = topic != NULL && index >= 0 && index < topic->partition_count;
+            out->partitions.items[p] = (struct alter_share_group_offsets_response_partition){
+                index, exists ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                wire_str(exists ? NULL : UNKNOWN_PARTITION_MESSAGE)};
+            if (exists) {
+                partition_set_add(&change->partitions, (struct partition_id){topic->id, index}, 0);
+                audit_add(&change->audit, subject, "%s-%d to %lld", topic->name, index,
+                          (long long)in->partitions.items[p].start_offset);
+            }
+        }
+    }
+    partition_set_sort(&change->partitions);
+    change->api_key = WIRE_INITIALIZE_SHARE_GROUP_STATE;
+    change->start_offsets = collect_offsets(call, &change->partitions);
+}
+
+static void add_reset_results(struct coordinator_call *call, const struct share_change *change)
+{
+    struct alter_share_group_offsets_response *response = call->response;
+    for (int32_t t = 0; t < response->responses.count; t++) {
+        struct alter_share_group_offsets_response_topic *topic = &response->responses.items[t];
+        for (int32_t p = 0; p < topic->partitions.count; p++) {
+            struct alter_share_group_offsets_response_partition *out = &topic->partitions.items[p];
+            if (out->error_code == KAFKA_NONE) {
+                out->error_code = share_change_error(
+                    change, (struct partition_id){topic->topic_id, out->partition_index});
+                out->error_message =
+                    wire_str(out->error_code != KAFKA_NONE ? FAILURE_MESSAGE : NULL);
+            }
+        }
+    }
+}
+
+void share_group_alter_offsets(struct groups *service, struct coordinator_call *call)
+{
+    const struct alter_share_group_offsets_request *request = call->request;
+    struct alter_share_group_offsets_response *response = call->response;
+    wire_defaults(&wire_alter_share_group_offsets_response, response);
+    start(call, (struct offsets_change){.service = service,
+                                        .group_id = request->group_id,
+                                        .creates_group = true,
+                                        .plan = plan_reset,
+                                        .add_results = add_reset_results,
+                                        .error = &response->error_code,
+                                        .message = &response->error_message,
+                                        .topic_count = &response->responses.count});
+}
+
+static void plan_deletion(struct offsets_change *c, const struct modern_group *group,
+                          struct share_change_request *change)
+{
+    struct coordinator_call *call = c->wait.call;
+    const struct delete_share_group_offsets_request *request = call->request;
+    struct delete_share_group_offsets_response *response = call->response;
+    const char *subject =
+        arena_printf(call->arena, "%s requested for share group %s the deletion of the offsets of",
+                     coordinator_requester(call), group->base->id);
+    struct string_set seen = {0};
+    ALLOC_ITEMS(call->arena, response->responses, request->topics.count);
+    response->responses.count = 0;
+    for (int32_t t = 0; t < request->topics.count; t++) {
+        struct wire_str name = request->topics.items[t].topic_name;
+        if (!string_set_add(&seen, name)) {
+            continue;
+        }
+        struct delete_share_group_offsets_response_topic *out =
+            &response->responses.items[response->responses.count++];
+        const struct image_topic *topic = groups_find_topic(c->service, name);
+        out->topic_name = name;
+        if (topic == NULL || !share_group_has_topic(group, &topic->id)) {
+            out->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            /* Kafka's tools show the second text. */
+            out->error_message =
+                wire_str(topic == NULL ? UNKNOWN_PARTITION_MESSAGE
+                                       : "There is no offset information to delete.");
+            continue;
+        }
+        out->topic_id = topic->id;
+        audit_add(&change->audit, subject, "%s", topic->name);
+        for (int32_t p = 0; p < topic->partition_count; p++) {
+            partition_set_add(&change->partitions, (struct partition_id){topic->id, p}, 0);
+        }
+    }
+    string_set_free(&seen);
+    partition_set_sort(&change->partitions);
+    change->api_key = WIRE_DELETE_SHARE_GROUP_STATE;
+}
+
+static void add_deletion_results(struct coordinator_call *call, const struct share_change *change)
+{
+    struct delete_share_group_offsets_response *response = call->response;
+    for (int32_t t = 0; t < response->responses.count; t++) {
+        struct delete_share_group_offsets_response_topic *out = &response->responses.items[t];
+        if (out->error_code == KAFKA_NONE) {
+            out->error_code = share_change_error(change, (struct partition_id){out->topic_id, -1});
+            out->error_message = wire_str(out->error_code != KAFKA_NONE ? FAILURE_MESSAGE : NULL);
+        }
+    }
+}
+
+void share_group_delete_offsets(struct groups *service, struct coordinator_call *call)
+{
+    const struct delete_share_group_offsets_request *request = call->request;
+    struct delete_share_group_offsets_response *response = call->response;
+    wire_defaults(&wire_delete_share_group_offsets_response, response);
+    start(call, (struct offsets_change){.service = service,
+                                        .group_id = request->group_id,
+                                        .plan = plan_deletion,
+                                        .add_results = add_deletion_results,
+                                        .error = &response->error_code,
+                                        .message = &response->error_message,
+                                        .topic_count = &response->responses.count});
+}

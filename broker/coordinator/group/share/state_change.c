@@ -1,0 +1,361 @@
+/* Initializes and deletes a share group's state in the share coordinator.
+ *
+ * Happy path: the group records the partitions as initializing or their topics as deleting, and
+ * waits for the commit. It then calls the share coordinator, and records the result. The group's
+ * record therefore covers all state that can exist, and lists as initialized only state that does.
+ * A group makes one change at a time, so that an initialization cannot overtake a deletion.
+ *
+ * Failure modes: after an error or a failover, the first record stays. The next heartbeat repeats
+ * an initialization, and the administrator repeats a deletion.
+ *
+ * Source: KIP-932; Kafka's ShareGroupStatePartitionMetadata. */
+#include "broker/coordinator/group/share/share_group.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
+#include "broker/coordinator/share/persister.h"
+#include "common/base/assert.h"
+
+enum { PARTITIONS_PER_INITIALIZATION = 10000, WARNING_INTERVAL_MS = 10000 };
+
+struct share_change {
+    struct share_group *group;
+    struct partition_set partitions; /* In the order of call.partitions. */
+    struct persister_call call;
+    struct coordinator_wait commit;
+    bool is_requested; /* An administrator has asked for the change. */
+    struct list owner; /* The group_wait of that request, unless it was cancelled. */
+    struct list deferred;
+};
+
+static bool is_deletion(int16_t api_key)
+{
+    return api_key == WIRE_DELETE_SHARE_GROUP_STATE;
+}
+
+static bool has_topic(const struct partition_set *set, const struct uuid *topic_id)
+{
+    size_t first;
+    return partition_entries_of_topic(set->items, set->count, topic_id, &first) > 0;
+}
+
+bool share_group_has_topic(const struct modern_group *group, const struct uuid *topic_id)
+{
+    return has_topic(&share_group_of(group)->partitions, topic_id);
+}
+
+int16_t share_change_error(const struct share_change *change, struct partition_id id)
+{
+    const struct partition_set *set = &change->partitions;
+    if (id.partition >= 0) {
+        return change->call.partitions[partition_set_find(set, id) - set->items].error;
+    }
+    size_t first;
+    size_t count = partition_entries_of_topic(set->items, set->count, &id.topic_id, &first);
+    int16_t error = KAFKA_NONE;
+    for (size_t i = first; error == KAFKA_NONE && i < first + count; i++) {
+        error = change->call.partitions[i].error;
+    }
+    return error;
+}
+
+/* Returns the group's partitions as they must be stored before the share coordinator is called. */
+static struct partition_set plan_change(const struct partition_set *stored,
+                                        const struct share_change_request *request)
+{
+    struct partition_set next = {0};
+    bool deletes = is_deletion(request->api_key);
+    for (size_t i = 0; i < stored->count; i++) {
+        struct partition_entry entry = stored->items[i];
+        if (!has_topic(&request->partitions, &entry.id.topic_id) ||
+            (!deletes && entry.epoch != SHARE_DELETING)) {
+            partition_set_add(&next, entry.id, entry.epoch);
+        }
+    }
+    for (size_t i = 0; i < request->partitions.count; i++) {
+        struct partition_id id = request->partitions.items[i].id;
+        if (deletes && id.partition == 0) {
+            partition_set_add(&next, (struct partition_id){id.topic_id, -1}, SHARE_DELETING);
+        } else if (!deletes && partition_set_find(stored, id) == NULL) {
+            partition_set_add(&next, id, SHARE_INITIALIZING);
+        }
+    }
+    partition_set_sort(&next);
+    return next;
+}
+
+static int16_t store_result(const struct share_change *change)
+{
+    const struct partition_set *stored = &change->group->partitions;
+    bool deletes = is_deletion(change->call.api_key);
+    struct partition_set next = {0};
+    bool has_changed = false;
+    for (size_t i = 0; i < stored->count; i++) {
+        struct partition_entry entry = stored->items[i];
+        bool is_in_change = deletes ? entry.epoch == SHARE_DELETING &&
+                                          has_topic(&change->partitions, &entry.id.topic_id)
+                                    : entry.epoch == SHARE_INITIALIZING &&
+                                          partition_set_find(&change->partitions, entry.id) != NULL;
+        bool is_done = is_in_change && share_change_error(change, entry.id) == KAFKA_NONE;
+        has_changed |= is_done;
+        if (!is_done || !deletes) {
+            partition_set_add(&next, entry.id, is_done ? SHARE_INITIALIZED : entry.epoch);
+        }
+    }
+    struct modern_batch batch = modern_batch_of(&change->group->base);
+    if (has_changed) {
+        share_write_partitions(&batch, &next);
+    }
+    partition_set_free(&next);
+    return modern_append(&batch);
+}
+
+static void resume_later(struct list *waits, struct env *env, int16_t error)
+{
+    while (!list_empty(waits)) {
+        struct group_wait *wait = CONTAINER_OF(waits->next, struct group_wait, node);
+        group_wait_cancel(wait);
+        wait->error = error;
+        coordinator_call_yield(wait->call, env, wait->resume);
+    }
+}
+
+/* Without an error, the owner continues at once, before a member can join. It may free the group.
+ */
+static void end_change(struct share_change *change, int16_t error)
+{
+    struct env *env = change->group->base.service->env;
+    change->group->change = NULL;
+    coordinator_wait_cancel(&change->commit);
+    resume_later(&change->deferred, env, KAFKA_NONE);
+    if (error != KAFKA_NONE) {
+        resume_later(&change->owner, env, error);
+    } else if (!list_empty(&change->owner)) {
+        struct group_wait *wait = CONTAINER_OF(change->owner.next, struct group_wait, node);
+        group_wait_cancel(wait);
+        wait->result = change;
+        for (int32_t i = 0; wait->error == KAFKA_NONE && i < change->call.partition_count; i++) {
+            wait->error = change->call.partitions[i].error;
+        }
+        wait->resume(wait->call);
+    }
+    partition_set_free(&change->partitions);
+    mem_free(change->call.partitions);
+    mem_free(change);
+}
+
+void share_change_cancel(struct share_group *group, int16_t error)
+{
+    if (group->change != NULL) {
+        persister_cancel(&group->change->call);
+        end_change(group->change, error != KAFKA_NONE ? error : KAFKA_NOT_COORDINATOR);
+    }
+}
+
+static void on_result_committed(struct coordinator_wait *wait, int16_t error)
+{
+    end_change(CONTAINER_OF(wait, struct share_change, commit), error);
+}
+
+/* The state of a topic that has been deleted meanwhile counts as deleted. */
+static void check_results(struct share_change *change)
+{
+    struct groups *service = change->group->base.service;
+    for (int32_t i = 0; i < change->call.partition_count; i++) {
+        struct share_state *state = &change->call.partitions[i];
+        const struct image_topic *topic =
+            state->error != KAFKA_NONE ? image_topic_by_id(service->image, &state->topic_id) : NULL;
+        if (topic == NULL && is_deletion(change->call.api_key)) {
+            state->error = KAFKA_NONE;
+        } else if (topic != NULL &&
+                   logger_limit_is_first(&service->share_state_warnings, env_now_ms(service->env),
+                                         WARNING_INTERVAL_MS)) {
+            logger_warn(
+                env_logger(service->env),
+                "group %s: cannot %s the share state of %s-%d: %s (%s); check __share_group_state",
+                change->call.group_id, is_deletion(change->call.api_key) ? "delete" : "initialize",
+                topic->name, state->partition, kafka_error_name(state->error),
+                state->error_message);
+        }
+    }
+}
+
+static void on_persisted(struct persister_call *call)
+{
+    struct share_change *change = call->ctx;
+    check_results(change);
+    int16_t error = store_result(change);
+    if (error != KAFKA_NONE) {
+        end_change(change, error);
+        return;
+    }
+    change->commit.done = on_result_committed;
+    coordinator_await(&change->group->base.base->shard->base, &change->commit);
+}
+
+static void on_plan_committed(struct coordinator_wait *wait, int16_t error)
+{
+    struct share_change *change = CONTAINER_OF(wait, struct share_change, commit);
+    if (error != KAFKA_NONE) {
+        end_change(change, error);
+    } else {
+        persister_submit(change->group->base.service->config.share.persister, &change->call);
+    }
+}
+
+static int16_t store_plan(struct modern_batch *batch, const struct share_change_request *request)
+{
+    struct group_shard *shard = group_shard_of(batch->records.shard);
+    const struct modern_group *group = modern_group_find(&share_protocol, shard, batch->group_id);
+    const struct partition_set none = {0};
+    const struct partition_set *stored = group != NULL ? &share_group_of(group)->partitions : &none;
+    struct partition_set next = plan_change(stored, request);
+    int64_t bytes = share_partitions_bytes(batch->group_id, next.count) -
+                    share_partitions_bytes(batch->group_id, stored->count) +
+                    (group == NULL ? memory_block_bytes(sizeof(struct share_group)) : 0);
+    bool is_admitted = group_admit(shard, batch->group_id, batch->records.account, MEMORY_MEMBERS,
+                                   bytes, request->wait != NULL ? ADMIT_NEW : ADMIT_GROWTH);
+    /* A repeated initialization needs no record. A request does, for its audit lines. */
+    if (is_admitted && (request->wait != NULL || !partition_set_equal(&next, stored))) {
+        share_write_partitions(batch, &next);
+    }
+    partition_set_free(&next);
+    if (!is_admitted) {
+        coordinator_batch_discard(&batch->records);
+        return GROUP_NO_MEMORY_FOR_MEMBER;
+    }
+    return modern_append(batch);
+}
+
+int16_t share_change_start(struct modern_batch *batch, struct share_change_request *request)
+{
+    struct coordinator_shard *shard = batch->records.shard;
+    int64_t start_offset = coordinator_end_offset(shard);
+    int16_t error = store_plan(batch, request);
+    coordinator_audit(shard, &request->audit, start_offset, error);
+    if (error != KAFKA_NONE) {
+        partition_set_free(&request->partitions);
+        return error;
+    }
+    struct share_group *group =
+        share_group_of(modern_group_find(&share_protocol, group_shard_of(shard), batch->group_id));
+    size_t count = request->partitions.count;
+    ASSERT(group->change == NULL && count > 0);
+    struct share_change *change = mem_alloc(sizeof *change);
+    *change = (struct share_change){
+        .group = group,
+        .partitions = request->partitions,
+        .call = {.api_key = request->api_key,
+                 .group_id = group->base.base->id,
+                 .partitions = mem_array(count, sizeof(struct share_state)),
+                 .partition_count = (int32_t)count,
+                 .timeout_ms = group->base.service->config.share.change_timeout_ms,
+                 .done = on_persisted,
+                 .ctx = change},
+        .commit.done = on_plan_committed,
+        .is_requested = request->wait != NULL};
+    for (size_t i = 0; i < count; i++) {
+        struct partition_id id = change->partitions.items[i].id;
+        change->call.partitions[i] = (struct share_state){
+            .topic_id = id.topic_id,
+            .partition = id.partition,
+            .state_epoch = group->base.epoch,
+            .start_offset = request->start_offsets != NULL ? request->start_offsets[i] : -1};
+    }
+    list_init(&change->owner);
+    list_init(&change->deferred);
+    if (request->wait != NULL) {
+        group_wait_begin(request->wait, &change->owner);
+    }
+    group->change = change;
+    coordinator_await(shard, &change->commit);
+    return KAFKA_NONE;
+}
+
+bool share_change_defers(const struct modern_group *group, struct group_wait *wait)
+{
+    struct share_change *change = share_group_of(group)->change;
+    if (change != NULL) {
+        group_wait_begin(wait, &change->deferred);
+    }
+    return change != NULL;
+}
+
+bool share_change_excludes_members(const struct modern_group *group)
+{
+    const struct share_change *change = share_group_of(group)->change;
+    return change != NULL && change->is_requested;
+}
+
+int16_t share_group_initialize_partitions(struct modern_group *group,
+                                          struct memory_account *account)
+{
+    struct share_group *share = share_group_of(group);
+    uint64_t version = group->service->topics_version;
+    if (share->change != NULL ||
+        (share->initialized_version == version && share->initialized_epoch == group->epoch)) {
+        return KAFKA_NONE;
+    }
+    struct share_change_request request = {.api_key = WIRE_INITIALIZE_SHARE_GROUP_STATE};
+    struct partition_set *missing = &request.partitions;
+    for (const struct multiset *name = group->topics; name != NULL; name = name->hh.next) {
+        const struct image_topic *topic = groups_find_topic(group->service, wire_str(name->key));
+        for (int32_t i = 0; topic != NULL && i < topic->partition_count &&
+                            missing->count < PARTITIONS_PER_INITIALIZATION;
+             i++) {
+            struct partition_id id = {topic->id, i};
+            const struct partition_entry *entry = partition_set_find(&share->partitions, id);
+            if (entry == NULL || entry->epoch != SHARE_INITIALIZED) {
+                partition_set_add(missing, id, 0);
+            }
+        }
+    }
+    if (missing->count == 0) {
+        share->initialized_version = version;
+        share->initialized_epoch = group->epoch;
+        return KAFKA_NONE;
+    }
+    partition_set_sort(missing);
+    struct modern_batch batch =
+        modern_batch_for(&share_protocol, group->base->shard, wire_str(group->base->id), account);
+    return share_change_start(&batch, &request);
+}
+
+bool share_group_prepare_deletion(struct group *base, struct group_wait *wait)
+{
+    const struct modern_group *group = base->membership;
+    const struct partition_set *stored = &share_group_of(group)->partitions;
+    if (share_change_defers(group, wait)) {
+        return false;
+    }
+    struct share_change_request request = {.api_key = WIRE_DELETE_SHARE_GROUP_STATE, .wait = wait};
+    for (size_t i = 0; i < stored->count; i++) {
+        const struct image_topic *topic =
+            partition_set_starts_topic(stored, i)
+                ? image_topic_by_id(group->service->image, &stored->items[i].id.topic_id)
+                : NULL;
+        for (int32_t p = 0; topic != NULL && p < topic->partition_count; p++) {
+            partition_set_add(&request.partitions, (struct partition_id){topic->id, p}, 0);
+        }
+    }
+    if (request.partitions.count == 0) {
+        return true;
+    }
+    struct modern_batch batch = modern_batch_of(group);
+    wait->error = share_change_start(&batch, &request);
+    return wait->error != KAFKA_NONE;
+}
+
+/* The share coordinator deletes the state of deleted topics by itself. */
+void share_group_drop_deleted_topics(struct group *base)
+{
+    const struct modern_group *group = base->membership;
+    const struct partition_set *stored = &share_group_of(group)->partitions;
+    for (size_t i = 0; i < stored->count; i++) {
+        if (partition_set_starts_topic(stored, i) &&
+            image_topic_by_id(group->service->image, &stored->items[i].id.topic_id) == NULL) {
+            struct modern_batch batch = modern_batch_of(group);
+            share_write_partitions(&batch, stored);
+            (void)modern_append(&batch); /* The group's next record leaves the topic out too. */
+            return;
+        }
+    }
+}
