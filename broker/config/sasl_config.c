@@ -40,8 +40,7 @@ static enum err read_static_jaas(const struct broker_settings *bs, const char *l
 static enum err check_static_jaas(const struct broker_settings *bs, const char *listener,
                                   struct err_text *text)
 {
-    for (enum jaas_module module = 0; bs->jaas_file != NULL && module <= JAAS_OAUTHBEARER;
-         module++) {
+    for (enum jaas_module module = 0; bs->jaas_file != NULL && module < JAAS_MODULES; module++) {
         struct jaas jaas;
         if (read_static_jaas(bs, listener, module, &jaas, text) != ERR_NONE) {
             err_wrap(text, "%s", settings_string(bs->values, JAAS_FILE_SETTING));
@@ -62,7 +61,7 @@ struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *lis
     if (!is_blank(config)) {
         (void)jaas_read(config, &jaas, NULL); /* sasl_check_value() has reported any error. */
     } else if (bs->jaas_file != NULL) {
-        (void)read_static_jaas(bs, listener, sasl_mechanism_module(mechanism), &jaas, NULL);
+        (void)read_static_jaas(bs, listener, sasl_mechanisms[mechanism].module, &jaas, NULL);
     }
     return jaas;
 }
@@ -76,18 +75,16 @@ static enum err report_missing_jaas(const char *listener, enum sasl_mechanism me
         *c = (char)tolower((unsigned char)*c);
     }
     err_set(text,
-            "listener %s lacks %s credentials: set listener.name.%s.%s = "
-            "org.apache.kafka.common.security.%sLoginModule required %s; or name a JAAS file "
-            "in " JAAS_FILE_SETTING,
+            "listener %s lacks %s credentials: set listener.name.%s.%s = %s required %s; or name a "
+            "JAAS file in " JAAS_FILE_SETTING,
             listener, sasl_mechanism_name(mechanism), prefix, jaas_setting,
-            mechanism == SASL_PLAIN ? "plain.Plain" : "scram.Scram", options);
+            sasl_mechanisms[mechanism].module_class, options);
     return ERR_INVALID;
 }
 
 static enum err check_node_mechanism(const char *name, struct err_text *text)
 {
-    enum sasl_mechanism mechanism = sasl_mechanism_of(name);
-    if (mechanism == SASL_UNSUPPORTED || mechanism == SASL_OAUTHBEARER) {
+    if (sasl_mechanisms[sasl_mechanism_of(name)].node_options == NULL) {
         err_set(
             text,
             "%.40s is not supported between nodes: set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
@@ -122,7 +119,7 @@ enum err sasl_channel_login(const struct channel_config *channel, enum sasl_mech
     if (is_blank(jaas_option(jaas, "username")) || is_blank(jaas_option(jaas, "password"))) {
         jaas_free(jaas);
         return report_missing_jaas(channel->listener, *mechanism,
-                                   "username=\"NAME\" password=\"PASSWORD\"", text);
+                                   sasl_mechanisms[*mechanism].node_options, text);
     }
     return ERR_NONE;
 }
@@ -215,7 +212,7 @@ static enum err check_jaas(const char *name, const char *config, struct err_text
     enum sasl_mechanism mechanism = mechanism_in_name(name);
     if (mechanism == SASL_UNSUPPORTED) {
         problem = "name the setting listener.name.LISTENER.MECHANISM.sasl.jaas.config";
-    } else if (jaas.module != sasl_mechanism_module(mechanism)) {
+    } else if (jaas.module != sasl_mechanisms[mechanism].module) {
         problem = "the login module does not belong to the mechanism in the setting's name";
     }
     for (size_t i = 0; i < jaas.count; i++) {
@@ -270,6 +267,25 @@ bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
     return false;
 }
 
+static enum err check_plain(const struct broker_settings *bs, const char *listener, bool enabled,
+                            struct err_text *text)
+{
+    struct jaas jaas = sasl_listener_jaas(bs, listener, SASL_PLAIN);
+    bool has_jaas = jaas.strings != NULL;
+    jaas_free(&jaas);
+    return enabled && !has_jaas
+               ? report_missing_jaas(listener, SASL_PLAIN, "user_NAME=\"PASSWORD\"", text)
+               : ERR_NONE;
+}
+
+/* What each mechanism needs in order to authenticate a listener's clients. */
+static enum err (*const listener_checks[SASL_MECHANISMS])(const struct broker_settings *bs,
+                                                          const char *listener, bool enabled,
+                                                          struct err_text *text) = {
+    [SASL_PLAIN] = check_plain,
+    [SASL_OAUTHBEARER] = check_oauth,
+};
+
 static enum err check_listener(const struct broker_settings *bs, const char *listener,
                                struct err_text *text)
 {
@@ -280,13 +296,15 @@ static enum err check_listener(const struct broker_settings *bs, const char *lis
     if (check_static_jaas(bs, listener, text) != ERR_NONE) {
         return ERR_INVALID;
     }
-    struct jaas jaas = sasl_listener_jaas(bs, listener, SASL_PLAIN);
-    bool has_jaas = jaas.strings != NULL;
-    jaas_free(&jaas);
-    if (sasl_is_enabled(bs, listener, SASL_PLAIN) && !has_jaas) {
-        return report_missing_jaas(listener, SASL_PLAIN, "user_NAME=\"PASSWORD\"", text);
+    enum err error = ERR_NONE;
+    for (enum sasl_mechanism mechanism = 1; error == ERR_NONE && mechanism < SASL_MECHANISMS;
+         mechanism++) {
+        if (listener_checks[mechanism] != NULL) {
+            error = listener_checks[mechanism](bs, listener,
+                                               sasl_is_enabled(bs, listener, mechanism), text);
+        }
     }
-    return check_oauth(bs, listener, sasl_is_enabled(bs, listener, SASL_OAUTHBEARER), text);
+    return error;
 }
 
 static enum err check_channel(const struct channel_config *channel, struct err_text *text)

@@ -246,21 +246,54 @@ static enum sasl_outcome run_mechanism(struct authentication *auth)
     const struct socket_server *server = auth->conn->server;
     const struct node_listener *listener = auth->conn->listener;
     const struct sasl_authenticate_request *body = auth->request->body;
-    struct sasl_context context = {.wall_ms = env_wall_ms(server->env)};
-    if (auth->exchange.mechanism == SASL_PLAIN) {
-        context.plain_users = sasl_listener_jaas(server->settings, listener->name, SASL_PLAIN);
-    } else if (auth->exchange.mechanism != SASL_OAUTHBEARER) {
-        bool starting = server->startup_credentials != NULL && listener->kind == API_CONTROLLER;
-        context.image = starting ? server->startup_credentials : server->api->image;
-        env_random_bytes(server->env, context.nonce, sizeof context.nonce);
-    } else if (listener->sasl.keys != NULL) {
-        context.oauth = sasl_oauth_config(server->settings, listener->name);
-        context.keys = jwks_cache_keys(listener->sasl.keys);
-    }
+    bool starting = server->startup_credentials != NULL && listener->kind == API_CONTROLLER;
+    struct sasl_context context = {
+        .settings = server->settings,
+        .listener = listener->name,
+        .image = starting ? server->startup_credentials : server->api->image,
+        .keys = listener->sasl.keys != NULL ? jwks_cache_keys(listener->sasl.keys) : NULL,
+        .wall_ms = env_wall_ms(server->env)};
+    env_random_bytes(server->env, context.nonce, sizeof context.nonce);
     struct slice message = {.data = body->auth_bytes.data, .size = (size_t)body->auth_bytes.size};
-    enum sasl_outcome outcome = sasl_exchange_step(&auth->exchange, &context, message);
-    jaas_free(&context.plain_users);
-    return outcome;
+    return sasl_exchange_step(&auth->exchange, &context, message);
+}
+
+/* The job owns the exchange, because the connection may close while a worker uses it. */
+struct exchange_job {
+    struct client_job base;
+    struct authentication *auth;
+    struct sasl_exchange exchange;
+};
+
+static void handle_message(struct authentication *auth, bool keys_refreshed);
+
+static void run_exchange_job(void *self)
+{
+    sasl_exchange_work(&((struct exchange_job *)self)->exchange);
+}
+
+static void finish_exchange_job(void *self)
+{
+    struct exchange_job *job = self;
+    job->auth->exchange = job->exchange;
+    job->exchange = (struct sasl_exchange){0};
+    handle_message(job->auth, false);
+}
+
+static void release_exchange_job(void *self)
+{
+    sasl_exchange_clear(&((struct exchange_job *)self)->exchange);
+}
+
+static void continue_on_worker(struct authentication *auth)
+{
+    static const struct client_job_ops ops = {"SaslAuthenticate", run_exchange_job,
+                                              finish_exchange_job, release_exchange_job};
+    struct exchange_job *job = client_job_new(sizeof *job, &ops);
+    job->auth = auth;
+    job->exchange = auth->exchange;
+    auth->exchange = (struct sasl_exchange){.mechanism = job->exchange.mechanism};
+    request_submit_job(auth->request, &job->base);
 }
 
 static void handle_message(struct authentication *auth, bool keys_refreshed)
@@ -271,6 +304,8 @@ static void handle_message(struct authentication *auth, bool keys_refreshed)
         respond(auth);
     } else if (outcome == SASL_SUCCESS) {
         begin_session(auth);
+    } else if (outcome == SASL_NEEDS_WORKER) {
+        continue_on_worker(auth);
     } else if (outcome == SASL_UNKNOWN_KEY && !keys_refreshed) {
         jwks_cache_refresh(keys, &auth->keys_loaded);
     } else if (outcome == SASL_UNKNOWN_KEY && jwks_cache_is_stale(keys)) {

@@ -175,14 +175,14 @@ static void warn_of_login_failure(struct node_client *client, const char *why)
     }
 }
 
-static struct client_sasl *start_sasl(void *ctx)
+static struct client_sasl *start_sasl(void *ctx, const char *host)
 {
     struct node_client *client = ctx;
     struct err_text text;
     if (update_credentials(client, &text) != ERR_NONE) {
         warn_of_login_failure(client, text.text);
     }
-    return client_sasl_start(client->credentials);
+    return client_sasl_start(client->credentials, host);
 }
 
 static void on_connected(void *ctx, env_conn conn)
@@ -191,7 +191,7 @@ static void on_connected(void *ctx, env_conn conn)
     ASSERT(env_conn_equal(conn, client->conn) && client->protocol == NULL);
     client->protocol = client_conn_new(client->name, "barnabasd", &client_events, client);
     if (client->credentials != NULL) {
-        client_conn_set_sasl(client->protocol, start_sasl, client);
+        client_conn_set_sasl(client->protocol, client->host, start_sasl, client);
     }
     client_conn_start(client->protocol, env_now_ms(client->env), HANDSHAKE_TIMEOUT_MS);
     arm_timer(client);

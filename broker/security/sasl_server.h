@@ -1,5 +1,5 @@
-/* The server side of PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC 7628). The mechanisms
- * perform no I/O; broker/connections/client_authentication.c carries their messages. */
+/* The server side of the SASL mechanisms. Each is a row of the table in sasl_server.c, and no other
+ * file tests which one is in use. The caller carries their messages and runs their slow work. */
 #ifndef BROKER_SECURITY_SASL_SERVER_H
 #define BROKER_SECURITY_SASL_SERVER_H
 
@@ -11,16 +11,16 @@ enum { SASL_NONCE_BYTES = 24 };
 /* What a client's message is checked against. It is borrowed for one step, so a credential that is
  * deleted during an exchange is no longer accepted. */
 struct sasl_context {
-    struct jaas plain_users;         /* options of the form user_NAME="PASSWORD" */
+    const struct broker_settings *settings;
+    const char *listener;
     const struct image *image;       /* holds the SCRAM credentials */
+    const struct jwks *keys;         /* the listener's OAuth signing keys, or NULL */
     uint8_t nonce[SASL_NONCE_BYTES]; /* fresh output of a cryptographic random generator */
-    struct oauth_config oauth;
-    const struct jwks *keys; /* may be NULL */
     int64_t wall_ms;
 };
 
 /* One authentication. Zero-initialise it and set `mechanism`. The other public fields are results.
- */
+ * It may be moved between two calls. */
 struct sasl_exchange {
     enum sasl_mechanism mechanism;
     struct bytes reply;  /* the message for the client, which may be empty */
@@ -28,11 +28,7 @@ struct sasl_exchange {
     int64_t lifetime_ms; /* the time until the credential expires, or 0 if it does not */
     struct err_text why; /* the cause of a failure, for the log; it contains no secret */
     bool may_disclose;   /* `why` reveals nothing about the users, so the client may see it. */
-    /* The remaining fields are private to SCRAM. */
-    struct bytes auth_message;
-    struct bytes channel_binding;
-    struct bytes nonce;
-    size_t client_nonce_size;
+    void *state;         /* private to the mechanism */
 };
 
 enum sasl_outcome {
@@ -41,12 +37,18 @@ enum sasl_outcome {
     /* If `reply` is not empty, the client must acknowledge it before it is told of the failure. */
     SASL_FAILURE,
     /* This is a failure, unless the caller repeats the step with a newer key set. */
-    SASL_UNKNOWN_KEY
+    SASL_UNKNOWN_KEY,
+    /* The caller runs sasl_exchange_work(), and then repeats the step with the same message. */
+    SASL_NEEDS_WORKER
 };
 
-/* Processes a client's message. After SASL_SUCCESS or SASL_FAILURE the exchange is over. */
+/* Processes a client's message, without blocking. After SASL_SUCCESS or SASL_FAILURE the exchange
+ * is over. */
 enum sasl_outcome sasl_exchange_step(struct sasl_exchange *exchange,
                                      const struct sasl_context *context, struct slice message);
+/* Does the part of a step that takes milliseconds or reads files. It uses only the exchange, so it
+ * may run on any thread. */
+void sasl_exchange_work(struct sasl_exchange *exchange);
 /* Frees the exchange's memory and zeroes it. */
 void sasl_exchange_clear(struct sasl_exchange *exchange);
 

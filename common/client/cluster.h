@@ -55,7 +55,7 @@ struct cluster_options {
     int64_t backoff_ms;    /* initial reconnect backoff, doubled after each failure */
     int64_t backoff_limit_ms;
     /* Creates the SASL session for each new connection. NULL disables authentication. */
-    struct client_sasl *(*create_sasl)(void *ctx);
+    client_sasl_create *create_sasl;
     void *sasl_ctx;
     /* Advice for the user that is appended to the error message when a broker's advertised address
      * is unreachable. A static string, or NULL. */

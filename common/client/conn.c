@@ -53,15 +53,17 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
     list_init(&c->held_calls);
     c->last_receive_ms = INT64_MIN;
     c->session_end_ms = INT64_MAX;
+    c->sasl_poll_ms = INT64_MAX;
     return c;
 }
 
-void client_conn_set_sasl(struct client_conn *c, struct client_sasl *(*create)(void *ctx),
+void client_conn_set_sasl(struct client_conn *c, const char *host, client_sasl_create *create,
                           void *ctx)
 {
     ASSERT(c->state == CLIENT_NEW);
     c->create_sasl = create;
     c->sasl_ctx = ctx;
+    c->sasl_host = mem_strdup(host);
     c->auth_satisfied = true;
 }
 
@@ -95,6 +97,7 @@ void client_conn_free(struct client_conn *c)
     }
     arena_free(&c->versions_arena);
     buf_unref(c->versions_frame);
+    mem_free(c->sasl_host);
     mem_free(c->peer);
     mem_free(c->client_id);
     mem_free(c);
@@ -472,7 +475,9 @@ enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text
                 CLIENT_SILENCE_TIMEOUT_MS);
         return client_conn_fail(c, ERR_TIMEOUT, why.text, text);
     }
-    return ERR_NONE;
+    return now_ms >= c->sasl_poll_ms
+               ? client_handshake_continue_sasl(c, (struct slice){.data = NULL}, now_ms, text)
+               : ERR_NONE;
 }
 
 int64_t client_conn_next_deadline(const struct client_conn *c)
@@ -481,8 +486,9 @@ int64_t client_conn_next_deadline(const struct client_conn *c)
         return INT64_MIN;
     }
     const struct heap_node *first = heap_first(&c->due);
-    int64_t mute_ms = silence_deadline(c);
-    return first != NULL && first->key < mute_ms ? first->key : mute_ms;
+    int64_t due_ms = silence_deadline(c);
+    due_ms = c->sasl_poll_ms < due_ms ? c->sasl_poll_ms : due_ms;
+    return first != NULL && first->key < due_ms ? first->key : due_ms;
 }
 
 bool client_conn_range(const struct client_conn *c, int16_t api_key, int16_t *min, int16_t *max)

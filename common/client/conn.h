@@ -20,11 +20,11 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
+#include "common/client/sasl.h"
 #include "common/wire/wire.h"
 
 struct api_versions_response;
 struct client_conn;
-struct client_sasl;
 
 enum { CLIENT_SILENCE_TIMEOUT_MS = 3000 };
 
@@ -80,11 +80,11 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
 void client_conn_free(struct client_conn *c);
 
 /* Enables SASL authentication. Call before client_conn_start. `create` returns a new exchange,
- * which the connection frees before it calls `create` again.
+ * which the connection frees before it calls `create` again. `host` is copied.
  *
  * If the broker limits the session's lifetime, the first request near or after its end makes the
  * connection re-authenticate (KIP-368). Requests are held back meanwhile, and keep their order. */
-void client_conn_set_sasl(struct client_conn *c, struct client_sasl *(*create)(void *ctx),
+void client_conn_set_sasl(struct client_conn *c, const char *host, client_sasl_create *create,
                           void *ctx);
 /* Starts the handshake by sending ApiVersions. Call once, when the transport has connected. */
 void client_conn_start(struct client_conn *c, int64_t now_ms, int64_t timeout_ms);

@@ -38,8 +38,10 @@ struct client_conn {
     int64_t last_receive_ms;
     int64_t handshake_deadline_ms;
     int64_t handshake_timeout_ms;
-    struct client_sasl *(*create_sasl)(void *ctx); /* NULL without SASL */
+    client_sasl_create *create_sasl; /* NULL without SASL */
     void *sasl_ctx;
+    char *sasl_host;
+    int64_t sasl_poll_ms;     /* when to ask a busy mechanism again; INT64_MAX if none is busy */
     struct client_sasl *sasl; /* the SASL exchange in progress, or NULL */
     /* True if SASL is configured, or if the broker has served a request without authentication. */
     bool auth_satisfied;
@@ -63,6 +65,9 @@ void client_conn_send_held(struct client_conn *c);
 /* Starts a SASL exchange by sending SaslHandshake. */
 void client_handshake_authenticate(struct client_conn *c, int64_t now_ms);
 void client_handshake_start(struct client_conn *c, int64_t now_ms);
+/* Passes `challenge` to the SASL mechanism, then sends its reply or finishes the handshake. */
+enum err client_handshake_continue_sasl(struct client_conn *c, struct slice challenge,
+                                        int64_t now_ms, struct err_text *text);
 /* Handles the response to an ApiVersions, SaslHandshake or SaslAuthenticate request. */
 enum err client_handshake_on_response(struct client_conn *c, const struct call *call,
                                       struct buf *frame, struct wire_in in, int64_t now_ms,

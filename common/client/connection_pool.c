@@ -77,7 +77,7 @@ static void link_connect(struct cluster_link *link, int64_t now_ms)
     link->deadline_ms = now_ms + c->options.connect_ms;
     link->conn = client_conn_new(link->name, c->client_id, &conn_events, link);
     if (c->options.create_sasl != NULL) {
-        client_conn_set_sasl(link->conn, c->options.create_sasl, c->options.sasl_ctx);
+        client_conn_set_sasl(link->conn, link->host, c->options.create_sasl, c->options.sasl_ctx);
     }
     link->handle = c->transport->connect(c->transport_ctx, link->host, link->port, link);
     ASSERT(link->handle != NULL);

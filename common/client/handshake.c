@@ -14,6 +14,9 @@
 #include "common/wire/kafka_error.h"
 
 enum { VERSIONS_MAX_BYTES = 1 << 20 }; /* The decoded list is kept for each connection. */
+/* A busy mechanism is polled, so that the connection's owner needs no way to be woken by a thread.
+ */
+enum { SASL_POLL_MS = 2 };
 
 static void send_request(struct client_conn *c, int16_t api_key, int16_t version, const void *body,
                          int64_t now_ms)
@@ -105,7 +108,7 @@ static enum err handle_api_versions(struct client_conn *c, struct buf *frame, st
 
 void client_handshake_authenticate(struct client_conn *c, int64_t now_ms)
 {
-    c->sasl = c->create_sasl(c->sasl_ctx);
+    c->sasl = c->create_sasl(c->sasl_ctx, c->sasl_host);
     c->session_end_ms = INT64_MAX;
     struct sasl_handshake_request body = {.mechanism = wire_str(c->sasl->mechanism)};
     send_request(c, WIRE_SASL_HANDSHAKE, 1, &body, now_ms);
@@ -124,16 +127,20 @@ static enum err send_sasl_handshake(struct client_conn *c, int64_t now_ms, struc
     return ERR_NONE;
 }
 
-/* Passes `challenge` to the SASL mechanism, then sends its reply or finishes the handshake. */
-static enum err continue_sasl(struct client_conn *c, struct slice challenge, int64_t now_ms,
-                              struct err_text *text)
+enum err client_handshake_continue_sasl(struct client_conn *c, struct slice challenge,
+                                        int64_t now_ms, struct err_text *text)
 {
     struct bytes reply = {0};
     struct err_text why;
     int16_t version = 0;
     enum client_sasl_step step = c->sasl->step(c->sasl, challenge, &reply, &why);
     enum err e = ERR_NONE;
-    if (step == CLIENT_SASL_FAILED) {
+    c->sasl_poll_ms = INT64_MAX;
+    if (step == CLIENT_SASL_BUSY && now_ms < c->handshake_deadline_ms) {
+        c->sasl_poll_ms = now_ms + SASL_POLL_MS;
+    } else if (step == CLIENT_SASL_BUSY) {
+        e = client_conn_fail(c, ERR_TIMEOUT, why.text, text);
+    } else if (step == CLIENT_SASL_FAILED) {
         e = client_conn_fail(c, ERR_ACCESS, why.text, text);
     } else if (step == CLIENT_SASL_DONE) {
         c->sasl->free(c->sasl);
@@ -159,7 +166,7 @@ static enum err handle_sasl_handshake(struct client_conn *c,
                                       struct err_text *text)
 {
     if (r->error_code == KAFKA_NONE) {
-        return continue_sasl(c, (struct slice){.data = NULL}, now_ms, text);
+        return client_handshake_continue_sasl(c, (struct slice){.data = NULL}, now_ms, text);
     }
     if (r->error_code == KAFKA_ILLEGAL_SASL_STATE) {
         return client_conn_fail(c, ERR_UNSUPPORTED, sasl_not_enabled, text);
@@ -195,7 +202,7 @@ static enum err handle_sasl_authenticate(struct client_conn *c,
     }
     struct slice challenge = {.data = r->auth_bytes.data,
                               .size = r->auth_bytes.size > 0 ? (size_t)r->auth_bytes.size : 0};
-    return continue_sasl(c, challenge, now_ms, text);
+    return client_handshake_continue_sasl(c, challenge, now_ms, text);
 }
 
 static enum err handle_sasl_response(struct client_conn *c, const struct call *call,

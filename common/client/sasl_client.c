@@ -51,6 +51,29 @@ static void simple_free(struct client_sasl *s)
     mem_free(CONTAINER_OF(s, struct simple_exchange, sasl));
 }
 
+static struct client_sasl *start_simple(struct client_credentials *l, const char *host);
+
+static const struct {
+    struct client_sasl *(*start)(struct client_credentials *l, const char *host);
+    enum client_sasl_step (*simple_step)(struct client_sasl *s, struct slice challenge,
+                                         struct bytes *reply, struct err_text *why);
+} mechanisms[SASL_MECHANISMS] = {
+    [SASL_SCRAM_SHA_256] = {client_scram_start, NULL},
+    [SASL_SCRAM_SHA_512] = {client_scram_start, NULL},
+    [SASL_PLAIN] = {start_simple, plain_step},
+    [SASL_OAUTHBEARER] = {start_simple, oauthbearer_step},
+};
+
+static struct client_sasl *start_simple(struct client_credentials *l, const char *host)
+{
+    struct simple_exchange *p = mem_zalloc(sizeof *p);
+    (void)host;
+    p->sasl = (struct client_sasl){sasl_mechanism_name(l->mechanism), l->user,
+                                   mechanisms[l->mechanism].simple_step, simple_free};
+    p->login = l;
+    return &p->sasl;
+}
+
 enum err client_credentials_new(const struct client_credentials_options *o,
                                 struct client_credentials **out, struct err_text *text)
 {
@@ -102,15 +125,7 @@ void client_credentials_free(struct client_credentials *l)
     }
 }
 
-struct client_sasl *client_sasl_start(struct client_credentials *l)
+struct client_sasl *client_sasl_start(struct client_credentials *l, const char *host)
 {
-    if (scram_key_size(l->mechanism) > 0) {
-        return client_scram_start(l);
-    }
-    struct simple_exchange *p = mem_zalloc(sizeof *p);
-    p->sasl = (struct client_sasl){sasl_mechanism_name(l->mechanism), l->user,
-                                   l->mechanism == SASL_PLAIN ? plain_step : oauthbearer_step,
-                                   simple_free};
-    p->login = l;
-    return &p->sasl;
+    return mechanisms[l->mechanism].start(l, host);
 }

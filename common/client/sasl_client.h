@@ -38,7 +38,7 @@ bool client_credentials_match(const struct client_credentials *l,
                               const struct client_credentials_options *options);
 /* Frees the credentials, after all sessions that use them have been freed. `l` may be NULL. */
 void client_credentials_free(struct client_credentials *l);
-/* Creates the SASL session for one connection. The caller owns the session. */
-struct client_sasl *client_sasl_start(struct client_credentials *l);
+/* Creates the SASL session for one connection to `host`. The caller owns the session. */
+struct client_sasl *client_sasl_start(struct client_credentials *l, const char *host);
 
 #endif

@@ -18,6 +18,6 @@ struct client_credentials {
     uint8_t salted_password[SCRAM_KEY_BYTES];
 };
 
-struct client_sasl *client_scram_start(struct client_credentials *l);
+struct client_sasl *client_scram_start(struct client_credentials *l, const char *host);
 
 #endif

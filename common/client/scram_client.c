@@ -174,9 +174,10 @@ static void scram_free(struct client_sasl *sasl)
     mem_free(s);
 }
 
-struct client_sasl *client_scram_start(struct client_credentials *l)
+struct client_sasl *client_scram_start(struct client_credentials *l, const char *host)
 {
     struct scram *s = mem_zalloc(sizeof *s);
+    (void)host;
     s->sasl =
         (struct client_sasl){sasl_mechanism_name(l->mechanism), l->user, scram_step, scram_free};
     s->login = l;

@@ -3,10 +3,18 @@
 #ifndef COMMON_SASL_JAAS_H
 #define COMMON_SASL_JAAS_H
 
+#include <stdbool.h>
+
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER };
+enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER, JAAS_MODULES };
+
+/* Returns true if a client's entry consists of the options "username" and "password". */
+static inline bool jaas_module_has_password(enum jaas_module module)
+{
+    return module == JAAS_PLAIN || module == JAAS_SCRAM;
+}
 
 struct jaas_option {
     const char *name;

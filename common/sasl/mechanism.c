@@ -2,18 +2,24 @@
 
 #include <string.h>
 
-static const char *const names[SASL_MECHANISMS] = {
-    [SASL_UNSUPPORTED] = "none",
-    [SASL_SCRAM_SHA_256] = "SCRAM-SHA-256",
-    [SASL_SCRAM_SHA_512] = "SCRAM-SHA-512",
-    [SASL_PLAIN] = "PLAIN",
-    [SASL_OAUTHBEARER] = "OAUTHBEARER",
+#define KAFKA_SECURITY "org.apache.kafka.common.security."
+#define PASSWORD_LOGIN "username=\"NAME\" password=\"PASSWORD\""
+
+const struct sasl_mechanism_info sasl_mechanisms[SASL_MECHANISMS] = {
+    [SASL_UNSUPPORTED] = {.name = "none", .module = JAAS_SCRAM},
+    [SASL_SCRAM_SHA_256] = {"SCRAM-SHA-256", JAAS_SCRAM, KAFKA_SECURITY "scram.ScramLoginModule",
+                            PASSWORD_LOGIN},
+    [SASL_SCRAM_SHA_512] = {"SCRAM-SHA-512", JAAS_SCRAM, KAFKA_SECURITY "scram.ScramLoginModule",
+                            PASSWORD_LOGIN},
+    [SASL_PLAIN] = {"PLAIN", JAAS_PLAIN, KAFKA_SECURITY "plain.PlainLoginModule", PASSWORD_LOGIN},
+    [SASL_OAUTHBEARER] = {"OAUTHBEARER", JAAS_OAUTHBEARER,
+                          KAFKA_SECURITY "oauthbearer.OAuthBearerLoginModule", NULL},
 };
 
 enum sasl_mechanism sasl_mechanism_of(const char *name)
 {
     for (enum sasl_mechanism mechanism = 0; mechanism < SASL_MECHANISMS; mechanism++) {
-        if (strcmp(name, names[mechanism]) == 0) {
+        if (strcmp(name, sasl_mechanisms[mechanism].name) == 0) {
             return mechanism;
         }
     }
@@ -22,12 +28,5 @@ enum sasl_mechanism sasl_mechanism_of(const char *name)
 
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism)
 {
-    return names[mechanism];
-}
-
-enum jaas_module sasl_mechanism_module(enum sasl_mechanism mechanism)
-{
-    return mechanism == SASL_PLAIN         ? JAAS_PLAIN
-           : mechanism == SASL_OAUTHBEARER ? JAAS_OAUTHBEARER
-                                           : JAAS_SCRAM;
+    return sasl_mechanisms[mechanism].name;
 }

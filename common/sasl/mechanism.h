@@ -16,9 +16,18 @@ enum sasl_mechanism {
 
 #define SASL_MECHANISM_NAMES "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
 
+struct sasl_mechanism_info {
+    const char *name;
+    enum jaas_module module;
+    const char *module_class; /* the login module's full name, for messages */
+    /* An example of the JAAS options with which a node logs in, or NULL if nodes cannot. */
+    const char *node_options;
+};
+
+extern const struct sasl_mechanism_info sasl_mechanisms[SASL_MECHANISMS];
+
 /* Looks up a mechanism by its case-sensitive name, such as "SCRAM-SHA-256". */
 enum sasl_mechanism sasl_mechanism_of(const char *name);
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism);
-enum jaas_module sasl_mechanism_module(enum sasl_mechanism mechanism);
 
 #endif

@@ -32,12 +32,14 @@ static void fill_with_zeros(void *ctx, uint8_t *to, size_t size)
 
 static void run_scram_exchange(const uint8_t *data, size_t size)
 {
-    struct client_credentials_options o = {"SCRAM-SHA-256", "user", "pencil", fill_with_zeros,
-                                           NULL};
+    struct client_credentials_options o = {.mechanism = "SCRAM-SHA-256",
+                                           .user = "user",
+                                           .password = "pencil",
+                                           .random = fill_with_zeros};
     struct client_credentials *l = NULL;
     enum err e = client_credentials_new(&o, &l, NULL);
     ASSERT(e == ERR_NONE);
-    struct client_sasl *s = client_sasl_start(l);
+    struct client_sasl *s = client_sasl_start(l, "b");
     struct err_text error_text = {""};
     enum client_sasl_step step = CLIENT_SASL_SEND;
     for (int i = 0; i < 3 && step == CLIENT_SASL_SEND; i++) {

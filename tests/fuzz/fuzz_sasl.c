@@ -18,7 +18,7 @@ static uint64_t constant_random(struct env *unused)
 
 static const struct env_ops ops = {.random = constant_random};
 static struct env env = {.ops = &ops};
-static struct sasl_context context = {.oauth.jwks_url = "file:/keys"};
+static struct sasl_context context = {.listener = "A"};
 
 static void add_user(struct image *image, const char *argument)
 {
@@ -31,6 +31,12 @@ static void add_user(struct image *image, const char *argument)
     record_list_free(&records);
 }
 
+static void set(struct broker_settings *settings, const char *assignment)
+{
+    enum err error = broker_settings_set(settings, assignment, NULL);
+    ASSERT(error == ERR_NONE);
+}
+
 static void run_exchange(enum sasl_mechanism mechanism, const uint8_t *data, size_t size)
 {
     struct sasl_exchange exchange = {.mechanism = mechanism};
@@ -39,6 +45,10 @@ static void run_exchange(enum sasl_mechanism mechanism, const uint8_t *data, siz
         const uint8_t *end = memchr(data, '\n', size);
         size_t part = end != NULL ? (size_t)(end - data) : size;
         outcome = sasl_exchange_step(&exchange, &context, (struct slice){NULL, data, part});
+        if (outcome == SASL_NEEDS_WORKER) {
+            sasl_exchange_work(&exchange);
+            outcome = sasl_exchange_step(&exchange, &context, (struct slice){NULL, data, part});
+        }
         data += part + (end != NULL);
         size -= part + (end != NULL);
     }
@@ -53,8 +63,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         add_user(users, "SCRAM-SHA-256=[name=user,password=unknown]");
         add_user(users, "SCRAM-SHA-512=[name=user,password=unknown]");
         context.image = users;
-        jaas_read("x.PlainLoginModule required user_user='a\nb' user_empty='';",
-                  &context.plain_users, NULL);
+        struct broker_settings *settings = broker_settings_new();
+        set(settings, "listener.name.a.plain.sasl.jaas.config="
+                      "x.PlainLoginModule required user_user='a\\nb' user_empty='';");
+        set(settings, "sasl.oauthbearer.jwks.endpoint.url=file:/keys");
+        context.settings = settings;
     }
     if (size == 0) {
         return 0;

@@ -98,7 +98,7 @@ static enum err read_jaas_file(const char *path, enum jaas_module module, struct
     }
     char *expanded = jaas_expand_properties(data, getenv("KAFKA_OPTS"));
     e = jaas_read_section(expanded, "KafkaClient", module, out, text);
-    if (e == ERR_NONE && out->strings == NULL && module != JAAS_OAUTHBEARER) {
+    if (e == ERR_NONE && out->strings == NULL && jaas_module_has_password(module)) {
         /* Both modules only supply a name and a password, so either serves both mechanisms. */
         e = jaas_read_section(expanded, "KafkaClient",
                               module == JAAS_PLAIN ? JAAS_SCRAM : JAAS_PLAIN, out, text);
@@ -132,11 +132,7 @@ static enum err read_login(const struct settings *s, enum sasl_mechanism mechani
     } else if (path != NULL) {
         path += *path == '='; /* "==PATH" tells Java to read no other file. */
         path += strncmp(path, "file:", strlen("file:")) == 0 ? strlen("file:") : 0;
-        e = read_jaas_file(path,
-                           mechanism == SASL_OAUTHBEARER ? JAAS_OAUTHBEARER
-                           : mechanism == SASL_PLAIN     ? JAAS_PLAIN
-                                                         : JAAS_SCRAM,
-                           out, text);
+        e = read_jaas_file(path, sasl_mechanisms[mechanism].module, out, text);
         if (e != ERR_NONE) {
             err_wrap(text, JAAS_FILE_PROPERTY " in KAFKA_OPTS");
         }
@@ -178,17 +174,28 @@ static enum err read_password_login(struct connection_options *c, const struct s
     return e;
 }
 
+static enum err read_oauth_login(struct connection_options *c, const struct settings *s,
+                                 const struct jaas *jaas, struct err_text *text)
+{
+    c->oauth = oauth_login_new(s, jaas, text);
+    return c->oauth != NULL ? ERR_NONE : ERR_INVALID;
+}
+
 static enum err read_sasl(struct connection_options *c, const struct settings *s,
                           struct err_text *text)
 {
+    static enum err (*const readers[JAAS_MODULES])(struct connection_options *,
+                                                   const struct settings *, const struct jaas *,
+                                                   struct err_text *) = {
+        [JAAS_PLAIN] = read_password_login,
+        [JAAS_SCRAM] = read_password_login,
+        [JAAS_OAUTHBEARER] = read_oauth_login,
+    };
     enum sasl_mechanism mechanism = sasl_mechanism_of(settings_string(s, "sasl.mechanism"));
     struct jaas jaas;
     enum err e = read_login(s, mechanism, &jaas, text);
-    if (e == ERR_NONE && mechanism == SASL_OAUTHBEARER) {
-        c->oauth = oauth_login_new(s, &jaas, text);
-        e = c->oauth != NULL ? ERR_NONE : ERR_INVALID;
-    } else if (e == ERR_NONE) {
-        e = read_password_login(c, s, &jaas, text);
+    if (e == ERR_NONE) {
+        e = readers[sasl_mechanisms[mechanism].module](c, s, &jaas, text);
     }
     jaas_free(&jaas);
     return e;
@@ -262,7 +269,8 @@ bool connection_options_need_prompt(const struct settings *s)
     enum sasl_mechanism mechanism = sasl_mechanism_of(settings_string(s, "sasl.mechanism"));
     struct jaas jaas = {0};
     struct err_text text;
-    bool lacks_password = client_config_uses(s, "SASL") && mechanism != SASL_OAUTHBEARER &&
+    bool lacks_password = client_config_uses(s, "SASL") &&
+                          jaas_module_has_password(sasl_mechanisms[mechanism].module) &&
                           read_login(s, mechanism, &jaas, &text) == ERR_NONE &&
                           jaas_option(&jaas, "username") != NULL &&
                           jaas_option(&jaas, "password") == NULL;
@@ -271,10 +279,10 @@ bool connection_options_need_prompt(const struct settings *s)
            getenv("BARNABAS_PASSWORD") == NULL;
 }
 
-static struct client_sasl *start_sasl(void *ctx)
+static struct client_sasl *start_sasl(void *ctx, const char *host)
 {
     struct connection_options *c = ctx;
-    return c->oauth != NULL ? oauth_login_start(c->oauth) : client_sasl_start(c->login);
+    return c->oauth != NULL ? oauth_login_start(c->oauth, host) : client_sasl_start(c->login, host);
 }
 
 void connection_options_apply(struct connection_options *c, struct cluster_options *options)

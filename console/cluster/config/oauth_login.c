@@ -397,7 +397,7 @@ static void free_failed_session(struct client_sasl *s)
     mem_free(CONTAINER_OF(s, struct failed_session, sasl));
 }
 
-struct client_sasl *oauth_login_start(struct oauth_login *l)
+struct client_sasl *oauth_login_start(struct oauth_login *l, const char *host)
 {
     struct failed_session *failed = NULL;
     if (l->request == NULL) {
@@ -415,7 +415,7 @@ struct client_sasl *oauth_login_start(struct oauth_login *l)
         password_free((char *)message.data);
     }
     pthread_mutex_unlock(&l->lock);
-    return failed != NULL ? &failed->sasl : client_sasl_start(l->credentials);
+    return failed != NULL ? &failed->sasl : client_sasl_start(l->credentials, host);
 }
 
 const char *oauth_login_subject(const struct oauth_login *l)

@@ -19,7 +19,7 @@ struct oauth_login *oauth_login_new(const struct settings *s, const struct jaas 
 void oauth_login_free(struct oauth_login *l);
 /* Creates a connection's SASL session with the newest token, without waiting for the network. If
  * there is no valid token, the session fails with the cause. */
-struct client_sasl *oauth_login_start(struct oauth_login *l);
+struct client_sasl *oauth_login_start(struct oauth_login *l, const char *host);
 /* Returns the "sub" claim of the first token, or NULL if it has none. */
 const char *oauth_login_subject(const struct oauth_login *l);
 

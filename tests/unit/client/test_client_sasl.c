@@ -41,10 +41,10 @@ static void fake_mechanism_free(struct client_sasl *s)
     mem_free(CONTAINER_OF(s, struct fake_mechanism, sasl));
 }
 
-static struct client_sasl *fake_mechanism_new(void *ctx)
+static struct client_sasl *fake_mechanism_new(void *ctx, const char *host)
 {
     struct fake_mechanism *t = mem_zalloc(sizeof *t);
-    (void)ctx;
+    (void)ctx, (void)host;
     live_sessions++;
     t->sasl = (struct client_sasl){"TWO", "alice", fake_mechanism_step, fake_mechanism_free};
     return &t->sasl;
@@ -54,7 +54,7 @@ static int setup(void **state)
 {
     conn_setup(state);
     live_sessions = 0;
-    client_conn_set_sasl(((struct conn_fixture *)*state)->conn, fake_mechanism_new, NULL);
+    client_conn_set_sasl(((struct conn_fixture *)*state)->conn, "b", fake_mechanism_new, NULL);
     return 0;
 }
 

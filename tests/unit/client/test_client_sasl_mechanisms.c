@@ -22,7 +22,8 @@ static void fixed_nonce(void *ctx, uint8_t *to, size_t size)
 static struct client_credentials *create_credentials(const char *mechanism, const char *user,
                                                      const char *password)
 {
-    struct client_credentials_options o = {mechanism, user, password, fixed_nonce, NULL};
+    struct client_credentials_options o = {
+        .mechanism = mechanism, .user = user, .password = password, .random = fixed_nonce};
     struct client_credentials *l = NULL;
     struct err_text text = {""};
     assert_int_equal(client_credentials_new(&o, &l, &text), ERR_NONE);
@@ -78,7 +79,7 @@ static void scram_matches_test_vectors(void **state)
         struct client_credentials *l =
             create_credentials(all[i]->mechanism, all[i]->user, all[i]->password);
         for (int again = 0; again < 2; again++) { /* the second pass uses the cached key */
-            struct client_sasl *s = client_sasl_start(l);
+            struct client_sasl *s = client_sasl_start(l, "b");
             struct err_text why = {""};
             char reply[1000];
             assert_int_equal(step(s, "", reply, &why), CLIENT_SASL_SEND);
@@ -96,7 +97,7 @@ static void scram_matches_test_vectors(void **state)
 static void assert_rejected(const char *challenge, const char *signature, const char *message)
 {
     struct client_credentials *l = create_credentials("SCRAM-SHA-256", "user", "pencil");
-    struct client_sasl *s = client_sasl_start(l);
+    struct client_sasl *s = client_sasl_start(l, "b");
     struct err_text why = {""};
     char reply[1000];
     step(s, "", reply, &why);
@@ -165,7 +166,7 @@ static void invalid_server_messages_are_rejected(void **state)
 static void plain_sends_one_message(void **state)
 {
     struct client_credentials *l = create_credentials("PLAIN", "alice", "open sesame");
-    struct client_sasl *s = client_sasl_start(l);
+    struct client_sasl *s = client_sasl_start(l, "b");
     struct bytes out = {0};
     (void)state;
     assert_int_equal(s->step(s, (struct slice){.data = NULL}, &out, NULL), CLIENT_SASL_SEND);
@@ -181,12 +182,14 @@ static void invalid_options_are_rejected(void **state)
 {
     struct client_credentials *l = NULL;
     struct err_text text;
-    struct client_credentials_options o = {"GSSAPI", "a", "b", fixed_nonce, NULL};
+    struct client_credentials_options o = {
+        .mechanism = "GSSAPI", .user = "a", .password = "b", .random = fixed_nonce};
     (void)state;
     assert_int_equal(client_credentials_new(&o, &l, &text), ERR_INVALID);
     assert_string_equal(text.text, "sasl.mechanism GSSAPI is not supported: use PLAIN, "
                                    "SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER");
-    o = (struct client_credentials_options){"PLAIN", "a", "", fixed_nonce, NULL};
+    o = (struct client_credentials_options){
+        .mechanism = "PLAIN", .user = "a", .password = "", .random = fixed_nonce};
     assert_int_equal(client_credentials_new(&o, &l, &text), ERR_INVALID);
     assert_non_null(strstr(text.text, "a non-empty user name and password"));
     assert_null(l);
@@ -202,7 +205,7 @@ static void oauthbearer_sends_the_current_token(void **state)
     assert_int_equal(client_credentials_new(&o, &l, NULL), ERR_NONE);
     client_credentials_set_password(l, "new");
     for (size_t error_size = 0; error_size <= 2; error_size += 2) {
-        struct client_sasl *s = client_sasl_start(l);
+        struct client_sasl *s = client_sasl_start(l, "b");
         struct bytes reply = {0};
         assert_int_equal(s->step(s, (struct slice){0}, &reply, NULL), CLIENT_SASL_SEND);
         assert_string_equal((char *)reply.data, "n,,\1auth=Bearer new\1\1");

@@ -1,0 +1,54 @@
+/* The server side of PLAIN (RFC 4616). The users are the options user_NAME="PASSWORD" of the
+ * listener's JAAS entry. */
+#include <string.h>
+
+#include <openssl/crypto.h>
+
+#include "broker/security/sasl_server_internal.h"
+#include "common/base/mem.h"
+#include "common/sasl/scram.h"
+
+/* Comparing digests hides the length of the correct password as well as its content. */
+static bool passwords_equal(const char *a, const char *b)
+{
+    uint8_t digests[2][SCRAM_KEY_BYTES];
+    scram_hash(SASL_SCRAM_SHA_512, a, strlen(a), digests[0]);
+    scram_hash(SASL_SCRAM_SHA_512, b, strlen(b), digests[1]);
+    bool equal = CRYPTO_memcmp(digests[0], digests[1], SCRAM_KEY_BYTES) == 0;
+    explicit_bzero(digests, sizeof digests);
+    return equal;
+}
+
+/* The message is [AUTHORIZATION_ID] NUL USER NUL PASSWORD. */
+static enum sasl_outcome plain_step(struct sasl_exchange *exchange,
+                                    const struct sasl_context *context, char *message, size_t size)
+{
+    if (size == 0) {
+        return sasl_reject_message(exchange, "the message is empty");
+    }
+    const char *end = message + size;
+    const char *user = message + strlen(message) + 1;
+    const char *password = user < end ? user + strlen(user) + 1 : end;
+    if (password >= end || password + strlen(password) != end || user[0] == '\0') {
+        return sasl_reject_message(exchange, "the message must contain a user name and a password");
+    }
+    exchange->user = mem_strdup(user);
+    if (message[0] != '\0' && strcmp(message, user) != 0) {
+        return sasl_reject_message(exchange, SASL_OTHER_IDENTITY);
+    }
+    struct bytes option = {0};
+    bytes_printf(&option, "user_%s", user);
+    struct jaas users = sasl_listener_jaas(context->settings, context->listener, SASL_PLAIN);
+    const char *expected = jaas_option(&users, (const char *)option.data);
+    bytes_free(&option);
+    bool matches = passwords_equal(password, expected != NULL ? expected : "");
+    bool is_known = expected != NULL;
+    jaas_free(&users);
+    if (!is_known) {
+        return sasl_reject_credentials(exchange,
+                                       "the listener's sasl.jaas.config has no such user");
+    }
+    return matches ? SASL_SUCCESS : sasl_reject_credentials(exchange, "wrong password");
+}
+
+const struct sasl_server_ops sasl_plain_ops = {.is_binary = true, .step = plain_step};
