@@ -154,14 +154,14 @@ static const char *denial_message(struct request *request, const struct access_c
                         check->resource_type == ACL_CLUSTER ? "cluster" : "resource");
 }
 
-/* Returns a response that rejects the whole request. */
-static void *reject_whole(struct request *request, int16_t error, const char *message)
+void *api_rejection(struct request *request, int16_t error, const char *message)
 {
     struct api_call call = {.api_key = request->header.api_key,
                             .version = request->header.api_version,
                             .request = request->body,
                             .response = api_response(request),
-                            .arena = &request->arena};
+                            .arena = &request->arena,
+                            .client_principal = request->context.principal->text};
     if (controller_handles(call.api_key)) {
         controller_reject(&call, error, message);
     } else {
@@ -179,7 +179,7 @@ static void *check_whole(struct request *request, const struct access_check *che
         error = api_authorize(request, check->operation, check->resource_type,
                               resource_name(request, check, i));
     }
-    return error != KAFKA_NONE ? reject_whole(request, error, denial_message(request, check))
+    return error != KAFKA_NONE ? api_rejection(request, error, denial_message(request, check))
                                : NULL;
 }
 
@@ -275,7 +275,7 @@ void *request_authorize(struct request *request)
     }
     if (checks[0].audit && api_admit_change(request) != KAFKA_NONE) {
         request_reset_authorization(request);
-        return reject_whole(request, KAFKA_POLICY_VIOLATION, API_AUDIT_BACKLOG_MESSAGE);
+        return api_rejection(request, KAFKA_POLICY_VIOLATION, API_AUDIT_BACKLOG_MESSAGE);
     }
     return NULL;
 }

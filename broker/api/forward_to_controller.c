@@ -67,6 +67,7 @@ void api_controller_call_then(struct request *request,
     struct api_call *call = prepare_call(request, cancel_controller_call);
     ((struct forwarded_request *)request->state)->then = then;
     call->client = request;
+    call->client_principal = request->context.principal->text;
     call->scheduler_client = request->client;
     call->admit_mutation = throttling_admit_mutation;
     call->principal = api_requester(request);

@@ -22,6 +22,8 @@
 
 /* Allocates a response from the request's arena and sets the schema's default values. */
 void *api_response(struct request *request);
+/* Returns a response that rejects the whole request. */
+void *api_rejection(struct request *request, int16_t error, const char *message);
 
 /* Returns the local replica of a partition. `topic` is NULL for an unknown topic. On failure,
  * returns NULL and sets *error to UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID (if `by_id`) or
@@ -124,6 +126,8 @@ void api_list_groups(struct request *request);
 void api_authenticate(struct request *request);
 void api_ping(struct request *request);
 void api_describe_user_scram_credentials(struct request *request);
+void api_change_delegation_token(struct request *request);
+void api_describe_delegation_token(struct request *request);
 void api_describe_acls(struct request *request);
 void api_find_coordinator(struct request *request);
 void api_produce(struct request *request);

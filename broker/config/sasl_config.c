@@ -124,6 +124,12 @@ enum err sasl_channel_login(const struct channel_config *channel, enum sasl_mech
     return ERR_NONE;
 }
 
+const char *sasl_token_secret_key(const struct broker_settings *bs)
+{
+    const char *key = settings_string(bs->values, "delegation.token.secret.key");
+    return is_blank(key) ? NULL : key;
+}
+
 #define OAUTH(getter, name)                                                                        \
     getter(bs->values, listener_setting_key(bs, listener, "OAUTHBEARER", name))
 

@@ -17,6 +17,9 @@ struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *lis
 enum err sasl_channel_login(const struct channel_config *channel, enum sasl_mechanism *mechanism,
                             struct jaas *jaas, struct err_text *text);
 
+/* Returns delegation.token.secret.key, which is static, or NULL if tokens are disabled. */
+const char *sasl_token_secret_key(const struct broker_settings *bs);
+
 /* A listener's sasl.oauthbearer.* settings (KIP-768). They are static, so the strings stay valid.
  */
 struct oauth_config {

@@ -15,16 +15,17 @@ const struct setting_def table_security[] = {
            "The maximum lifetime of a SASL session before the client must re-authenticate. A value "
            "of 0 disables re-authentication."),
     NUMBER("delegation.token.expiry.check.interval.ms", LONG, "3600000", 1, INT64_MAX, "ms",
-           IGNORED, 0, "Specifies how often expired delegation tokens are removed."),
-    NUMBER("delegation.token.expiry.time.ms", LONG, "86400000", 1, INT64_MAX, "ms",
-           UNSUPPORTED(NO_DELEGATION_TOKENS), 0,
+           IMPLEMENTED, 0, "Specifies how often expired delegation tokens are removed."),
+    NUMBER("delegation.token.expiry.time.ms", LONG, "86400000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
            "The lifetime of a delegation token that is not renewed."),
-    NUMBER("delegation.token.max.lifetime.ms", LONG, "604800000", 1, INT64_MAX, "ms",
-           UNSUPPORTED(NO_DELEGATION_TOKENS), 0,
-           "The maximum lifetime of a delegation token, including renewals."),
-    TEXT("delegation.token.secret.key", PASSWORD, NULL, UNSUPPORTED(NO_DELEGATION_TOKENS), 0,
+    NUMBER("delegation.token.max.lifetime.ms", LONG, "604800000", 1, INT64_MAX, "ms", IMPLEMENTED,
+           0, "The maximum lifetime of a delegation token, including renewals."),
+    NUMBER("delegation.token.max.per.principal", INT, "10000", 1, INT32_MAX, "", IMPLEMENTED, OURS,
+           "The maximum number of existing delegation tokens that one principal has created. A "
+           "token counts once more for every 512 bytes of its owner and renewers."),
+    TEXT("delegation.token.secret.key", PASSWORD, NULL, IMPLEMENTED, 0,
          "The secret key that is used to sign and verify delegation tokens. It must be the same on "
-         "every node."),
+         "every node. If it is not set, tokens are disabled."),
     TEXT("java.security.auth.login.config", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
          "The path of a JAAS file, which Apache Kafka takes as a JVM option. Its KafkaServer "
          "section applies to the listeners that have no sasl.jaas.config."),

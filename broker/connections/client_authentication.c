@@ -218,6 +218,7 @@ static void begin_session(struct authentication *auth)
         fail_after_delay(auth);
         return;
     }
+    principal->is_from_token = exchange->is_from_token;
     conn_set_principal(conn, principal);
     if (auth->session_mechanism == SASL_UNSUPPORTED && !connection_limits_admit_principal(conn)) {
         conn_close(conn, LOGGER_DEBUG, "its principal has no memory for more connections", false);

@@ -135,6 +135,7 @@ void controller_free(struct controller *controller)
     sessions_end(controller);
     placement_reset(controller);
     leader_rebalance_stop(controller);
+    delegation_tokens_stop(controller);
     drop_uncommitted(controller);
     image_free(controller->image);
     image_free(controller->committed);
@@ -203,6 +204,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
     if (ok && failover_elect_leaderless(controller)) {
         sessions_begin(controller);
         leader_rebalance_start(controller);
+        delegation_tokens_start(controller);
     }
 }
 
@@ -220,6 +222,7 @@ void controller_deactivate(struct controller *controller)
     sessions_end(controller);
     placement_reset(controller);
     leader_rebalance_stop(controller);
+    delegation_tokens_stop(controller);
     drop_uncommitted(controller);
     image_free(controller->image);
     controller->image = NULL;

@@ -97,6 +97,15 @@ struct controller_config_hooks {
     void *ctx;
 };
 
+/* The delegation.token.* settings (KIP-48). */
+struct controller_token_config {
+    const char *secret_key; /* NULL disables tokens. It must outlive the controller. */
+    int64_t expiry_time_ms;
+    int64_t max_lifetime_ms;
+    int64_t expiry_check_interval_ms; /* 0 keeps expired tokens */
+    int32_t max_per_principal;
+};
+
 struct controller_config {
     int32_t node_id;
     struct uuid incarnation_id; /* identifies this process; a co-located broker uses the same id */
@@ -123,6 +132,7 @@ struct controller_config {
      * controller. */
     const struct image *bootstrap;
     struct controller_config_hooks config_hooks;
+    struct controller_token_config tokens;
 };
 
 struct controller_config controller_config_default(void); /* Returns Kafka 4.3.1's defaults. */

@@ -137,6 +137,9 @@ struct controller {
     struct broker_load *loads;
     struct env_timer session_timer;
     struct env_timer balance_timer;
+    struct token_index *token_index; /* NULL until a request needs it */
+    struct env_timer token_timer;
+    char *token_sweep_after; /* the id at which the removal of expired tokens continues, or NULL */
 };
 
 /* The handlers of one API. `handle` fills in the response and adds records. It is called again in
@@ -354,6 +357,10 @@ bool reachability_is_disputed(struct controller *controller,
  * the leader and enough can reach another member. */
 bool reachability_choose_leader(struct partition_change *change);
 
+/* These start and stop the periodic removal of expired delegation tokens. */
+void delegation_tokens_start(struct controller *controller);
+void delegation_tokens_stop(struct controller *controller);
+
 /* These start and stop the periodic preferred leader election. */
 void leader_rebalance_start(struct controller *controller);
 void leader_rebalance_stop(struct controller *controller);
@@ -485,6 +492,9 @@ HANDLERS(broker_registration);
 HANDLERS(broker_heartbeat);
 HANDLERS(allocate_producer_ids);
 HANDLERS(alter_user_scram_credentials);
+HANDLERS(create_delegation_token);
+HANDLERS(renew_delegation_token);
+HANDLERS(expire_delegation_token);
 HANDLERS(incremental_alter_configs);
 HANDLERS(alter_configs);
 HANDLERS(controller_registration);

@@ -233,10 +233,7 @@ static void redact_config(struct dump *dump, struct config_record *config, struc
 static const struct wire_message *metadata_schema(uint64_t key)
 {
     const struct record_type *type = record_type_of(key);
-    return type != NULL                                 ? type->message
-           : key == WIRE_RECORD_DELEGATION_TOKEN        ? &wire_delegation_token_record
-           : key == WIRE_RECORD_REMOVE_DELEGATION_TOKEN ? &wire_remove_delegation_token_record
-                                                        : NULL;
+    return type != NULL ? type->message : NULL;
 }
 
 static void append_metadata_record(struct dump *dump, const struct record *record,

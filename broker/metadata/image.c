@@ -82,6 +82,7 @@ bool image_free_slice(struct image *image, int64_t *items_left)
                             &image->broker_index,
                             &image->entries[IMAGE_ACL],
                             &image->entries[IMAGE_SCRAM],
+                            &image->entries[IMAGE_TOKEN],
                             &image->entries[IMAGE_QUOTA]};
     for (size_t i = 0; i < sizeof large / sizeof(struct pmap *); i++) {
         if (!pmap_clear_slice(large[i], items_left)) {

@@ -174,5 +174,7 @@ enum err apply_client_quota(struct apply_ctx *ctx, const void *msg);
 enum err apply_acl(struct apply_ctx *ctx, const void *msg);
 enum err apply_remove_acl(struct apply_ctx *ctx, const void *msg);
 enum err apply_remove_scram(struct apply_ctx *ctx, const void *msg);
+enum err apply_token(struct apply_ctx *ctx, const void *msg);
+enum err apply_remove_token(struct apply_ctx *ctx, const void *msg);
 
 #endif

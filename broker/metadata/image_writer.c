@@ -260,6 +260,7 @@ enum err image_write(const struct image *image, image_put_fn *each, void *ctx)
     }
     image_each_entry(image, IMAGE_ACL, write_entry, &w);
     image_each_entry(image, IMAGE_SCRAM, write_entry, &w);
+    image_each_entry(image, IMAGE_TOKEN, write_entry, &w);
     record_list_free(&w.records);
     arena_free(&w.arena);
     return w.error;

@@ -18,6 +18,7 @@ static const struct record_type types[RECORD_KEYS] = {
     ROW(RECORD_FENCE_BROKER, "FenceBrokerRecord", fence_broker_record),
     ROW(RECORD_UNFENCE_BROKER, "UnfenceBrokerRecord", unfence_broker_record),
     ROW(RECORD_REMOVE_TOPIC, "RemoveTopicRecord", remove_topic_record),
+    ROW(RECORD_DELEGATION_TOKEN, "DelegationTokenRecord", delegation_token_record),
     ROW(RECORD_USER_SCRAM_CREDENTIAL, "UserScramCredentialRecord", user_scram_credential_record),
     ROW(RECORD_FEATURE_LEVEL, "FeatureLevelRecord", feature_level_record),
     ROW(RECORD_CLIENT_QUOTA, "ClientQuotaRecord", client_quota_record),
@@ -34,21 +35,12 @@ static const struct record_type types[RECORD_KEYS] = {
     ROW(RECORD_BEGIN_TRANSACTION, "BeginTransactionRecord", begin_transaction_record),
     ROW(RECORD_END_TRANSACTION, "EndTransactionRecord", end_transaction_record),
     ROW(RECORD_ABORT_TRANSACTION, "AbortTransactionRecord", abort_transaction_record),
+    ROW(RECORD_REMOVE_DELEGATION_TOKEN, "RemoveDelegationTokenRecord",
+        remove_delegation_token_record),
     ROW(RECORD_REGISTER_CONTROLLER, "RegisterControllerRecord", register_controller_record),
     ROW(RECORD_CLEAR_ELR, "ClearElrRecord", clear_elr_record),
     ROW(RECORD_UNREGISTER_CONTROLLER, "UnregisterControllerRecord", unregister_controller_record),
 };
-
-/* Returns the name of a Kafka 4.4.0 metadata record type that Barnabas does not implement, for
- * error messages. */
-static const char *unsupported_type_name(uint64_t key)
-{
-    static const char *const names[] = {
-        [10] = "DelegationTokenRecord",
-        [26] = "RemoveDelegationTokenRecord",
-    };
-    return key < sizeof names / sizeof names[0] && names[key] != NULL ? names[key] : "unknown";
-}
 
 const struct record_type *record_type_of(uint64_t key)
 {
@@ -118,8 +110,7 @@ enum err record_get_frame(struct wire_in *in, const struct record_type **type, i
     }
     *type = record_type_of(key);
     if (*type == NULL) {
-        err_set(text, "record type %" PRIu64 " (%s) is not implemented", key,
-                unsupported_type_name(key));
+        err_set(text, "record type %" PRIu64 " is unknown to this version", key);
         return ERR_UNSUPPORTED;
     }
     int16_t min = wire_message_min((*type)->message);

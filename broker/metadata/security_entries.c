@@ -1,5 +1,5 @@
-/* Stores ACLs, SCRAM credentials and client quotas. Each entry keeps the record that created it, so
- * writing a snapshot and comparing two images need no code for the individual kinds. */
+/* Each entry keeps the record that created it, so writing a snapshot and comparing two images need
+ * no code for the individual kinds. */
 #include "broker/metadata/security_entries.h"
 
 #include <string.h>
@@ -111,6 +111,9 @@ static struct pmap_key key_of(const struct image_entry *entry, struct bytes *key
     if (entry->kind == IMAGE_ACL) {
         return KEY_UUID(&entry->acl.id);
     }
+    if (entry->kind == IMAGE_TOKEN) {
+        return KEY_TEXT(entry->token.id, strlen(entry->token.id));
+    }
     if (entry->kind == IMAGE_SCRAM) {
         bytes_append(key, entry->scram.user, strlen(entry->scram.user) + 1);
         bytes_append(key, &entry->scram.mechanism, 1);
@@ -204,6 +207,51 @@ enum err apply_remove_scram(struct apply_ctx *ctx, const void *msg)
     return ERR_NONE;
 }
 
+/* Copies the renewers into one allocation: the pointers, and then the strings. */
+static const char *const *copy_renewers(struct entry_node *node,
+                                        const struct delegation_token_record *record)
+{
+    size_t count = (size_t)record->renewers.count;
+    size_t size = count * sizeof(char *) + 1;
+    for (size_t i = 0; i < count; i++) {
+        size += (size_t)record->renewers.items[i].size + 1;
+    }
+    const char **renewers = mem_zalloc(size);
+    char *next = (char *)(renewers + count);
+    for (size_t i = 0; i < count; i++) {
+        struct wire_str renewer = record->renewers.items[i];
+        renewers[i] = memcpy(next, renewer.data, (size_t)renewer.size);
+        next += renewer.size + 1;
+    }
+    ASSERT(node->owned_count < OWNED_MAX);
+    node->owned[node->owned_count++] = (void *)renewers;
+    return renewers;
+}
+
+enum err apply_token(struct apply_ctx *ctx, const void *msg)
+{
+    const struct delegation_token_record *record = msg;
+    struct entry_node *node = node_new(ctx, IMAGE_TOKEN);
+    node->pub.token = (struct image_token){.id = copy_text(node, record->token_id),
+                                           .owner = copy_text(node, record->owner),
+                                           .requester = copy_text(node, record->requester),
+                                           .renewers = copy_renewers(node, record),
+                                           .renewer_count = record->renewers.count,
+                                           .issue_ms = record->issue_timestamp,
+                                           .expiry_ms = record->expiration_timestamp,
+                                           .max_ms = record->max_timestamp};
+    entry_put(ctx, node);
+    return ERR_NONE;
+}
+
+enum err apply_remove_token(struct apply_ctx *ctx, const void *msg)
+{
+    const struct remove_delegation_token_record *record = msg;
+    const char *id = wire_str_dup(ctx->arena, record->token_id);
+    entry_remove(ctx, &(struct image_entry){.kind = IMAGE_TOKEN, .token.id = id});
+    return ERR_NONE;
+}
+
 enum err apply_client_quota(struct apply_ctx *ctx, const void *msg)
 {
     const struct client_quota_record *record = msg;
@@ -245,6 +293,36 @@ const struct image_scram *image_scram(const struct image *image, const char *use
                                .scram = {.user = user, .mechanism = mechanism}};
     const struct image_entry *entry = entry_find(image, &like);
     return entry == NULL ? NULL : &entry->scram;
+}
+
+const struct image_token *image_token(const struct image *image, const char *id)
+{
+    const struct image_entry *entry =
+        entry_find(image, &(struct image_entry){.kind = IMAGE_TOKEN, .token.id = id});
+    return entry == NULL ? NULL : &entry->token;
+}
+
+struct token_search {
+    const char *after;
+    const struct image_token *found;
+};
+
+static bool find_next_token(void *ctx, struct pmap_value *value)
+{
+    struct token_search *search = ctx;
+    const struct image_token *token = &NODE_OF(value, entry_node)->pub.token;
+    if (search->after == NULL || strcmp(token->id, search->after) != 0) {
+        search->found = token;
+    }
+    return search->found == NULL;
+}
+
+const struct image_token *image_token_after(const struct image *image, const char *id)
+{
+    struct token_search search = {id, NULL};
+    const char *from = id != NULL ? id : "";
+    pmap_each(&image->entries[IMAGE_TOKEN], KEY_TEXT(from, strlen(from)), find_next_token, &search);
+    return search.found;
 }
 
 const struct image_quota *image_quota(const struct image *image,

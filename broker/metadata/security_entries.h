@@ -1,5 +1,5 @@
-/* The ACLs, SCRAM credentials and client quotas in a metadata image (Kafka's AclsImage, ScramImage
- * and ClientQuotasImage).
+/* The ACLs, SCRAM credentials, delegation tokens and client quotas in a metadata image (Kafka's
+ * AclsImage, ScramImage, DelegationTokenImage and ClientQuotasImage).
  *
  * Each entry is defined by exactly one metadata record and is immutable. It keeps its address until
  * a record replaces or removes it, or until a snapshot replaces the whole image. The rules of
@@ -20,6 +20,25 @@ struct image_scram {
     struct wire_bytes stored_key;
     struct wire_bytes server_key;
 };
+
+/* A DelegationTokenRecord (KIP-48). It contains no secret. Principals have the form "User:alice",
+ * and times are Unix milliseconds. */
+struct image_token {
+    const char *id;
+    const char *owner;
+    const char *requester; /* the principal that created the token (KIP-373) */
+    const char *const *renewers;
+    int32_t renewer_count;
+    int64_t issue_ms;
+    int64_t expiry_ms;
+    int64_t max_ms; /* No renewal extends the token beyond this time. */
+};
+
+/* An expired token stays in the image until the controller removes it. */
+static inline bool image_token_is_expired(const struct image_token *token, int64_t wall_ms)
+{
+    return token->expiry_ms < wall_ms || token->max_ms < wall_ms;
+}
 
 enum image_quota_type {
     IMAGE_QUOTA_USER,
@@ -61,7 +80,7 @@ struct image_quota {
 };
 
 /* The kinds are listed in the order in which Kafka writes them to a snapshot. */
-enum image_entry_kind { IMAGE_QUOTA, IMAGE_ACL, IMAGE_SCRAM, IMAGE_ENTRY_KINDS };
+enum image_entry_kind { IMAGE_QUOTA, IMAGE_ACL, IMAGE_SCRAM, IMAGE_TOKEN, IMAGE_ENTRY_KINDS };
 
 struct image_entry {
     enum image_entry_kind kind;
@@ -69,6 +88,7 @@ struct image_entry {
         struct image_quota quota;
         struct acl acl;
         struct image_scram scram;
+        struct image_token token;
     };
     struct wire_bytes record; /* the framed record that creates this entry */
 };
@@ -83,12 +103,16 @@ struct image_entry_change {
 const struct acl *image_acl(const struct image *image, const struct uuid *id);
 const struct image_scram *image_scram(const struct image *image, const char *user,
                                       int8_t mechanism);
+const struct image_token *image_token(const struct image *image, const char *id);
+/* Returns the token whose id follows `id` in byte order, or the first token if `id` is NULL. */
+const struct image_token *image_token_after(const struct image *image, const char *id);
 /* Looks up exactly this entity, without falling back to defaults. */
 const struct image_quota *image_quota(const struct image *image,
                                       const struct image_quota_entity *entity, const char *key);
 
 size_t image_entry_count(const struct image *image, enum image_entry_kind kind);
-/* Visits ACLs by id, credentials by user and then mechanism, or quotas by entity and then key. */
+/* Visits ACLs and tokens by id, credentials by user and then mechanism, or quotas by entity and
+ * then key. */
 void image_each_entry(const struct image *image, enum image_entry_kind kind,
                       bool (*each)(void *ctx, const struct image_entry *entry), void *ctx);
 /* Visits the ACLs whose id is `from` or follows it in byte order. */

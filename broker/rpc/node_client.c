@@ -152,9 +152,13 @@ static enum err update_credentials(struct node_client *client, struct err_text *
     if (sasl_channel_login(&client->channel, &mechanism, &jaas, text) != ERR_NONE) {
         return ERR_ACCESS;
     }
-    struct client_credentials_options options = {
-        sasl_mechanism_name(mechanism), jaas_option(&jaas, "username"),
-        jaas_option(&jaas, "password"), fill_random, client->env};
+    struct client_credentials_options options = {.mechanism = sasl_mechanism_name(mechanism),
+                                                 .user = jaas_option(&jaas, "username"),
+                                                 .password = jaas_option(&jaas, "password"),
+                                                 .random = fill_random,
+                                                 .random_ctx = client->env,
+                                                 .is_token =
+                                                     jaas_option_is_true(&jaas, "tokenauth")};
     if (!client_credentials_match(client->credentials, &options)) {
         client_credentials_free(client->credentials);
         enum err error = client_credentials_new(&options, &client->credentials, text);

@@ -48,7 +48,8 @@ struct wire_bytes principal_serialize(const struct principal *principal, struct 
 {
     struct default_principal_data data = {
         .type = {principal->text, (int32_t)(principal->name - principal->text - 1)},
-        .name = wire_str(principal->name)};
+        .name = wire_str(principal->name),
+        .token_authenticated = principal->is_from_token};
     struct wire_out out = {0};
     wire_put_i16(&out, 0);
     enum err error = wire_encode(&wire_default_principal_data, 0, &data, &out);
@@ -68,6 +69,7 @@ struct principal *principal_deserialize(struct wire_bytes bytes)
     if (wire_get_i16(&in) == 0 &&
         wire_decode(&wire_default_principal_data, 0, &in, &data, &arena) == ERR_NONE) {
         principal = principal_new(data.type, data.name);
+        principal->is_from_token = data.token_authenticated;
     }
     arena_free(&arena);
     return principal;

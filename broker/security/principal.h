@@ -9,8 +9,9 @@
 
 struct principal {
     int refs;
-    const char *name; /* The part of `text` after the type and the colon: "alice". */
-    char text[];      /* The form that ACLs, super.users and log messages use: "User:alice". */
+    bool is_from_token; /* The client logged in with a delegation token. Set it before sharing. */
+    const char *name;   /* The part of `text` after the type and the colon: "alice". */
+    char text[];        /* The form that ACLs, super.users and log messages use: "User:alice". */
 };
 
 /* Returns User:`name` with one reference. Returns NULL if the name is not valid UTF-8 or exceeds

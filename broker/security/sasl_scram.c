@@ -1,4 +1,8 @@
-/* The server side of SCRAM (RFC 5802). Proofs are compared in constant time. */
+/* The server side of SCRAM (RFC 5802). Proofs are compared in constant time.
+ *
+ * With the extension tokenauth=true, the name is the id of a delegation token, the password is its
+ * HMAC in base64, and the client becomes the token's owner (KIP-48). Its keys are not stored, but
+ * derived on a worker for each login. The id serves as the salt. */
 #include <string.h>
 #include <strings.h>
 
@@ -7,6 +11,7 @@
 #include "broker/metadata/security_entries.h"
 #include "broker/security/sasl_server_internal.h"
 #include "common/base/mem.h"
+#include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 
 struct scram_state {
@@ -14,6 +19,11 @@ struct scram_state {
     struct bytes channel_binding;
     struct bytes nonce; /* empty until the first message has been accepted */
     size_t client_nonce_size;
+    /* The remaining fields are used only with a delegation token. */
+    char *token_id;
+    uint8_t token_hmac[DELEGATION_TOKEN_HMAC_BYTES];
+    bool has_token_keys;
+    struct scram_keys token_keys;
 };
 
 /* Cuts the next comma-separated field from *rest. Returns what follows `prefix` in it, or NULL. */
@@ -24,19 +34,78 @@ static char *take_field(char **rest, const char *prefix)
                                                                         : NULL;
 }
 
-static const struct image_scram *find_credential(struct sasl_exchange *exchange,
-                                                 const struct image *image)
+static bool find_user(struct sasl_exchange *exchange, const struct sasl_context *context,
+                      struct image_scram *credential)
 {
     const struct image_scram *found =
-        image_scram(image, exchange->user, (int8_t)exchange->mechanism);
+        image_scram(context->image, exchange->user, (int8_t)exchange->mechanism);
     int32_t size = (int32_t)scram_key_size(exchange->mechanism);
     if (found == NULL || found->stored_key.size != size || found->server_key.size != size) {
         err_set(&exchange->why,
                 "the user has no credential for this mechanism; create one with `barnabas user "
                 "create`, or for a new cluster with `barnabasd format --add-scram`");
-        return NULL;
+        return false;
     }
-    return found;
+    *credential = *found;
+    return true;
+}
+
+/* Also sets the exchange's user and lifetime. The keys are valid only after derive_token_keys(). */
+static bool find_token(struct sasl_exchange *exchange, const struct sasl_context *context,
+                       struct image_scram *credential)
+{
+    struct scram_state *scram = exchange->state;
+    const char *secret_key = sasl_token_secret_key(context->settings);
+    const struct image_token *token = image_token(context->image, scram->token_id);
+    const char *problem = NULL;
+    if (secret_key == NULL) {
+        problem = "delegation tokens are disabled; set delegation.token.secret.key on every node";
+    } else if (token == NULL) {
+        problem = "no delegation token has this id; it was removed, or has only just been created";
+    } else if (image_token_is_expired(token, context->wall_ms)) {
+        problem = "the delegation token has expired; create another";
+    } else if (strncmp(token->owner, "User:", strlen("User:")) != 0) {
+        problem = "the owner of the delegation token is not of type User";
+    }
+    if (problem != NULL) {
+        exchange->may_disclose = secret_key == NULL;
+        err_set(&exchange->why, "%s", problem);
+        return false;
+    }
+    mem_free(exchange->user);
+    exchange->user = mem_strdup(token->owner + strlen("User:"));
+    exchange->lifetime_ms =
+        token->expiry_ms > context->wall_ms ? token->expiry_ms - context->wall_ms : 1;
+    delegation_token_hmac(secret_key, token->id, scram->token_hmac);
+    *credential = (struct image_scram){
+        .iterations = SCRAM_MIN_ITERATIONS,
+        .salt = {(const uint8_t *)scram->token_id, (int32_t)strlen(scram->token_id)},
+        .stored_key.data = scram->token_keys.stored,
+        .server_key.data = scram->token_keys.server};
+    return true;
+}
+
+static void derive_token_keys(struct sasl_exchange *exchange)
+{
+    struct scram_state *scram = exchange->state;
+    struct bytes password = {0};
+    uint8_t salted_password[SCRAM_KEY_BYTES];
+    scram_append_base64(&password, scram->token_hmac, sizeof scram->token_hmac);
+    scram_salt_password(
+        exchange->mechanism, (const char *)password.data,
+        (struct slice){NULL, (const uint8_t *)scram->token_id, strlen(scram->token_id)},
+        SCRAM_MIN_ITERATIONS, salted_password);
+    scram_derive_keys(exchange->mechanism, salted_password, &scram->token_keys);
+    scram->has_token_keys = true;
+    explicit_bzero(salted_password, sizeof salted_password);
+    explicit_bzero(password.data, password.size);
+    bytes_free(&password);
+}
+
+static bool find_credential(struct sasl_exchange *exchange, const struct sasl_context *context,
+                            struct image_scram *credential)
+{
+    return (exchange->is_from_token ? find_token : find_user)(exchange, context, credential);
 }
 
 /* The message is GS2_HEADER n=USER,r=NONCE[,EXTENSIONS]. */
@@ -66,24 +135,23 @@ static enum sasl_outcome scram_first_step(struct sasl_exchange *exchange,
     exchange->user = mem_strdup(user);
     while (rest != NULL) {
         if (strcasecmp(strsep(&rest, ","), "tokenauth=true") == 0) {
-            return sasl_reject_message(
-                exchange,
-                "delegation tokens are not supported; use the credentials of a SCRAM user");
+            exchange->is_from_token = true;
         }
     }
+    scram->token_id = exchange->is_from_token ? mem_strdup(user) : NULL;
     if (authorization_id[0] != '\0' && strcmp(authorization_id, user) != 0) {
         return sasl_reject_message(exchange, SASL_OTHER_IDENTITY);
     }
-    const struct image_scram *credential = find_credential(exchange, context->image);
-    if (credential == NULL) {
+    struct image_scram credential;
+    if (!find_credential(exchange, context, &credential)) {
         return SASL_FAILURE;
     }
     scram->client_nonce_size = strlen(nonce);
     bytes_printf(&scram->nonce, "%s", nonce);
     scram_append_base64(&scram->nonce, context->nonce, sizeof context->nonce);
     bytes_printf(&exchange->reply, "r=%s,s=", (const char *)scram->nonce.data);
-    scram_append_base64(&exchange->reply, credential->salt.data, (size_t)credential->salt.size);
-    bytes_printf(&exchange->reply, ",i=%d", credential->iterations);
+    scram_append_base64(&exchange->reply, credential.salt.data, (size_t)credential.salt.size);
+    bytes_printf(&exchange->reply, ",i=%d", credential.iterations);
     bytes_printf(&scram->auth_message, "%s,", (const char *)exchange->reply.data);
     return SASL_CONTINUE;
 }
@@ -126,18 +194,22 @@ static enum sasl_outcome scram_final_step(struct sasl_exchange *exchange,
     if (nonce == NULL || !nonce_matches(scram, nonce)) {
         return sasl_reject_message(exchange, "the client-final message has the wrong nonce");
     }
-    const struct image_scram *credential = find_credential(exchange, context->image);
-    if (credential == NULL) {
+    struct image_scram credential;
+    if (!find_credential(exchange, context, &credential)) {
         return SASL_FAILURE;
     }
     uint8_t digest[SCRAM_KEY_BYTES];
-    scram_mask(mechanism, credential->stored_key.data, &scram->auth_message, key);
+    scram_mask(mechanism, credential.stored_key.data, &scram->auth_message, key);
     scram_hash(mechanism, key, size, digest);
     explicit_bzero(key, sizeof key);
-    if (CRYPTO_memcmp(digest, credential->stored_key.data, size) != 0) {
-        return sasl_reject_credentials(exchange, "wrong password");
+    if (CRYPTO_memcmp(digest, credential.stored_key.data, size) != 0) {
+        return sasl_reject_credentials(exchange,
+                                       exchange->is_from_token
+                                           ? "wrong HMAC for the delegation token; if other nodes "
+                                             "accept it, their delegation.token.secret.key differs"
+                                           : "wrong password");
     }
-    scram_hmac(mechanism, credential->server_key.data, scram->auth_message.data,
+    scram_hmac(mechanism, credential.server_key.data, scram->auth_message.data,
                scram->auth_message.size, digest);
     bytes_printf(&exchange->reply, "v=");
     scram_append_base64(&exchange->reply, digest, size);
@@ -151,6 +223,9 @@ static enum sasl_outcome scram_step(struct sasl_exchange *exchange,
     if (size > SCRAM_MESSAGE_BYTES) {
         return sasl_reject_message(exchange, "the message is too long");
     }
+    if (exchange->is_from_token && !scram->has_token_keys) {
+        return SASL_NEEDS_WORKER;
+    }
     return scram->nonce.size == 0 ? scram_first_step(exchange, context, message)
                                   : scram_final_step(exchange, context, message);
 }
@@ -161,7 +236,10 @@ static void release_state(void *state)
     bytes_free(&scram->auth_message);
     bytes_free(&scram->channel_binding);
     bytes_free(&scram->nonce);
+    mem_free(scram->token_id);
 }
 
-const struct sasl_server_ops sasl_scram_ops = {
-    .step = scram_step, .state_bytes = sizeof(struct scram_state), .release = release_state};
+const struct sasl_server_ops sasl_scram_ops = {.step = scram_step,
+                                               .work = derive_token_keys,
+                                               .state_bytes = sizeof(struct scram_state),
+                                               .release = release_state};

@@ -13,7 +13,7 @@ enum { SASL_NONCE_BYTES = 24 };
 struct sasl_context {
     const struct broker_settings *settings;
     const char *listener;
-    const struct image *image;       /* holds the SCRAM credentials */
+    const struct image *image;       /* holds the SCRAM credentials and the tokens */
     const struct jwks *keys;         /* the listener's OAuth signing keys, or NULL */
     uint8_t nonce[SASL_NONCE_BYTES]; /* fresh output of a cryptographic random generator */
     int64_t wall_ms;
@@ -26,6 +26,7 @@ struct sasl_exchange {
     struct bytes reply;  /* the message for the client, which may be empty */
     char *user;          /* the user name, or NULL; it is proven only by SASL_SUCCESS */
     int64_t lifetime_ms; /* the time until the credential expires, or 0 if it does not */
+    bool is_from_token;  /* The credential was a delegation token of `user`. */
     struct err_text why; /* the cause of a failure, for the log; it contains no secret */
     bool may_disclose;   /* `why` reveals nothing about the users, so the client may see it. */
     void *state;         /* private to the mechanism */

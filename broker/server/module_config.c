@@ -1,5 +1,6 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
 
+#include "broker/config/sasl_config.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/group_config.h"
 #include "broker/config/resource_config.h"
@@ -392,6 +393,13 @@ struct controller_config module_config_controller(struct broker *broker)
     config.leader_rebalance_interval_ms = !balances                      ? 0
                                           : balance_s < INT64_MAX / 1000 ? 1000 * balance_s
                                                                          : INT64_MAX / 2;
+    config.tokens = (struct controller_token_config){
+        .secret_key = sasl_token_secret_key(broker->settings),
+        .expiry_time_ms = settings_long(values, "delegation.token.expiry.time.ms"),
+        .max_lifetime_ms = settings_long(values, "delegation.token.max.lifetime.ms"),
+        .expiry_check_interval_ms =
+            settings_long(values, "delegation.token.expiry.check.interval.ms"),
+        .max_per_principal = settings_int(values, "delegation.token.max.per.principal")};
     config.config_hooks = (struct controller_config_hooks){.check = check_config,
                                                            .check_combination = check_combination,
                                                            .is_list = is_list,

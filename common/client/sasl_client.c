@@ -91,6 +91,7 @@ enum err client_credentials_new(const struct client_credentials_options *o,
     l->mechanism = mechanism;
     l->user = mem_strdup(o->user);
     l->password = mem_strdup(o->password);
+    l->is_token = o->is_token;
     l->random = o->random;
     l->random_ctx = o->random_ctx;
     *out = l;
@@ -111,7 +112,8 @@ bool client_credentials_match(const struct client_credentials *l,
                               const struct client_credentials_options *o)
 {
     return l != NULL && l->mechanism == sasl_mechanism_of(o->mechanism) &&
-           strcmp(l->user, o->user) == 0 && strcmp(l->password, o->password) == 0;
+           strcmp(l->user, o->user) == 0 && strcmp(l->password, o->password) == 0 &&
+           l->is_token == o->is_token;
 }
 
 void client_credentials_free(struct client_credentials *l)

@@ -24,6 +24,8 @@ struct client_credentials_options {
     const char *password; /* With OAUTHBEARER, this is the bearer token. */
     void (*random)(void *ctx, uint8_t *to, size_t size); /* secure random source for SCRAM nonces */
     void *random_ctx;
+    bool
+        is_token; /* With SCRAM, `user` and `password` are the id and HMAC of a delegation token. */
 };
 
 /* Copies the credentials. Returns ERR_INVALID for an unsupported mechanism or an empty user name or

@@ -9,6 +9,7 @@ struct client_credentials {
     enum sasl_mechanism mechanism;
     char *user;
     char *password;
+    bool is_token;
     void (*random)(void *ctx, uint8_t *to, size_t size);
     void *random_ctx;
     /* The cached SCRAM SaltedPassword, which is slow to compute and the same for every broker. */

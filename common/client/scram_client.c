@@ -91,7 +91,8 @@ static enum client_sasl_step write_client_first(struct scram *s, struct bytes *r
             bytes_append(&s->auth_message, c, 1);
         }
     }
-    bytes_printf(&s->auth_message, ",r=%s", s->nonce);
+    bytes_printf(&s->auth_message, ",r=%s%s", s->nonce,
+                 s->login->is_token ? ",tokenauth=true" : "");
     bytes_printf(reply, "n,,%.*s", (int)s->auth_message.size, (char *)s->auth_message.data);
     return CLIENT_SASL_SEND;
 }

@@ -35,6 +35,12 @@ const char *jaas_option(const struct jaas *jaas, const char *name)
     return NULL;
 }
 
+bool jaas_option_is_true(const struct jaas *jaas, const char *name)
+{
+    const char *value = jaas_option(jaas, name);
+    return value != NULL && strcasecmp(value, "true") == 0;
+}
+
 /* Skips white space and comments, and returns the next character. */
 static char peek(struct parser *p)
 {
@@ -146,10 +152,6 @@ static const char *read_options(struct parser *p, struct jaas *out)
         const char *value = read_token(p);
         if (value == NULL) {
             return "a value is missing or malformed, or its quote is not closed";
-        }
-        if (strcmp(name, "tokenauth") == 0 && strcasecmp(value, "true") == 0) {
-            return "delegation tokens (tokenauth) are not supported, so use a user's SCRAM "
-                   "password";
         }
         if (secret_text_is_placeholder(value)) {
             return "a value is a ${...} placeholder that was not replaced";

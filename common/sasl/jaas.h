@@ -29,7 +29,7 @@ struct jaas {
 };
 
 /* Parses `config`. Free the result with jaas_free(). Returns ERR_INVALID, and leaves `out` empty,
- * for bad syntax, Kerberos, delegation tokens or a custom login module. `text` never quotes the
+ * for bad syntax, Kerberos or a custom login module. `text` never quotes the
  * config. */
 enum err jaas_read(const char *config, struct jaas *out, struct err_text *text);
 /* Parses the entry for `module` in one section of a JAAS file, `NAME { ENTRY; ... }; ...`. `out` is
@@ -39,6 +39,8 @@ enum err jaas_read_section(const char *file, const char *section, enum jaas_modu
                            struct jaas *out, struct err_text *text);
 /* Returns the last value of an option, or NULL. */
 const char *jaas_option(const struct jaas *jaas, const char *name);
+/* Returns true if an option is "true", in any case. */
+bool jaas_option_is_true(const struct jaas *jaas, const char *name);
 /* Erases the passwords from memory and frees them. */
 void jaas_free(struct jaas *jaas);
 

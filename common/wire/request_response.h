@@ -23,7 +23,8 @@ struct api_call {
     void *response;        /* The API's response struct, which is filled in before `done` runs. */
     struct arena *arena;   /* Holds the memory that the response points to. */
     const char *principal; /* Identifies the client in log messages. May be NULL. */
-    const char *listener;  /* The listener that received the request. May be NULL. */
+    const char *client_principal; /* The principal of `client`, such as "User:alice", or NULL. */
+    const char *listener;         /* The listener that received the request. May be NULL. */
     /* The client request to forward in an Envelope, or NULL if the broker created the request. */
     struct request *client;
     struct scheduler_client *scheduler_client; /* Pays for the request's turns. May be NULL. */

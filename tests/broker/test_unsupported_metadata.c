@@ -23,7 +23,7 @@ static const struct wire_bytes share_on = RECORD("\1\14\0\16share.version\0\3\0"
 static const struct wire_bytes share_off = RECORD("\1\14\0\16share.version\0\0\0");
 static const struct wire_bytes level_25 = RECORD("\1\14\0\21metadata.version\0\31\0");
 static const struct wire_bytes level_34 = RECORD("\1\14\0\21metadata.version\0\42\0");
-static const struct wire_bytes delegation_token = RECORD("\1\12\0");
+static const struct wire_bytes unknown_type = RECORD("\1\77\0");
 static const struct wire_bytes topic_v9 = RECORD("\1\2\11");
 static const struct wire_bytes no_op = RECORD("\1\24\0\0");
 static const struct wire_bytes begin_transaction = RECORD("\1\27\0\0");
@@ -43,7 +43,7 @@ static const struct {
 } cases[] = {
     {&share_on, "share.version=3 (supported: 0 to 2)"},
     {&level_34, "metadata.version=34 (supported: 17 to 33)"},
-    {&delegation_token, "record type 10 (DelegationTokenRecord)"},
+    {&unknown_type, "record type 63 is unknown"},
     {&topic_v9, "TopicRecord version 9"},
     {&tiered_on, "has the tiered topic t (remote.storage.enable=true)"},
     {&tiered_padded, "remote.log.delete.on.disable=true"},
@@ -204,7 +204,7 @@ static void a_snapshot_supersedes_earlier_records(void **state)
     (void)state;
     struct three_brokers *t = killed_node();
     struct one_broker *b = brokers_get(t, 1);
-    append_to_log(b, delegation_token);
+    append_to_log(b, unknown_type);
     write_snapshot(b, LOG_DIR "/00000000000000000100-0000000001.checkpoint", no_op);
     brokers_start(t, 1);
     assert_true(b->ready);

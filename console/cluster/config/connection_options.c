@@ -147,7 +147,8 @@ static enum err read_password_login(struct connection_options *c, const struct s
     struct client_credentials_options o = {.mechanism = settings_string(s, "sasl.mechanism"),
                                            .user = jaas_option(jaas, "username"),
                                            .password = jaas_option(jaas, "password"),
-                                           .random = random_bytes};
+                                           .random = random_bytes,
+                                           .is_token = jaas_option_is_true(jaas, "tokenauth")};
     if (jaas->strings == NULL) {
         err_set(text, "security.protocol %s needs sasl.jaas.config with a username",
                 settings_string(s, "security.protocol"));
@@ -167,7 +168,7 @@ static enum err read_password_login(struct connection_options *c, const struct s
         o.password = entered;
     }
     if (e == ERR_NONE) {
-        c->user = arena_strdup(&c->arena, o.user);
+        c->user = o.is_token ? NULL : arena_strdup(&c->arena, o.user);
         e = client_credentials_new(&o, &c->login, text);
     }
     password_free(entered);
@@ -361,7 +362,7 @@ const char *connection_options_user(const struct connection_options *c)
     if (c != NULL && c->oauth != NULL) {
         return oauth_login_subject(c->oauth);
     }
-    return c == NULL || c->user == NULL ? "ANONYMOUS" : c->user;
+    return c == NULL || (c->user == NULL && c->login == NULL) ? "ANONYMOUS" : c->user;
 }
 
 const struct net_tls_expiry *connection_options_certificate(const struct connection_options *c,

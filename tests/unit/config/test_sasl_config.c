@@ -49,7 +49,6 @@ static void invalid_jaas_is_explained(void **state)
         {PLAIN "password hush;", "must have the form NAME="},
         {PLAIN "/* user_a=hush;", "must have the form NAME="},
         {PLAIN "user_a=a;hush", "follows the final"},
-        {PLAIN "password=hush tokenauth=true;", "delegation tokens"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct jaas jaas;
