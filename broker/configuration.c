@@ -8,6 +8,7 @@
 #include "broker/config/config_loader.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/os/log_output.h"
+#include "broker/security/sasl_server.h"
 #include "common/secrets/secrets.h"
 
 static enum err read_file(void *ctx, const char *path, struct bytes *out, struct err_text *text)
@@ -151,6 +152,10 @@ struct broker_settings *configuration_load_initial(struct os *os, const struct o
     }
     if (options->check_config && report.has_topology &&
         listener_tls_check_all(os_env(os), settings, &text) != ERR_NONE) {
+        config_report_add(&report, CONFIG_ERROR, "%s", text.text);
+    }
+    if (options->check_config && report.has_topology &&
+        sasl_check_keytabs(settings, &text) != ERR_NONE) {
         config_report_add(&report, CONFIG_ERROR, "%s", text.text);
     }
     if (report.totals[CONFIG_ERROR] == 0) {

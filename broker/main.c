@@ -19,6 +19,7 @@
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/version.h"
+#include "common/kerberos/kerberos.h"
 #include "common/secrets/secrets.h"
 
 struct program {
@@ -266,6 +267,7 @@ int main(int argc, char **argv)
         options_help();
         return BROKER_EXIT_OK;
     }
+    kerberos_apply_java_options();
     os_block_sighup(true);
     struct logger logger = os_logger(options.verbose ? LOGGER_DEBUG : LOGGER_INFO);
     struct os *os = os_open(&logger, &text);

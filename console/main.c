@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/version.h"
+#include "common/kerberos/kerberos.h"
 #include "common/secrets/secrets.h"
 #include "console/app/command_table.h"
 #include "console/app/interactive_main_loop.h"
@@ -100,6 +101,7 @@ int main(int argc, char **argv)
         fprintf(stderr, "barnabas: cannot keep secrets out of core dumps: %s\n", strerror(errno));
     }
     configure_allocator();
+    kerberos_apply_java_options();
     setlocale(LC_ALL, "");
     setlocale(LC_NUMERIC, "C"); /* Number formats must not depend on the locale. */
     text_init();

@@ -1,1 +1,1 @@
-module(config USES providers sasl base)
+module(config USES providers regex sasl base)

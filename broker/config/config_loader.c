@@ -6,6 +6,7 @@
 
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
+#include "broker/config/sasl_config.h"
 #include "common/base/ini.h"
 #include "common/base/mem.h"
 #include "common/base/properties.h"
@@ -363,6 +364,13 @@ static bool read_jaas_file(struct config_loader *loader)
     return true;
 }
 
+static enum err note_keytab(void *loader, const struct kerberos_login *login, struct err_text *text)
+{
+    (void)text;
+    loader_found_secret(loader, login->keytab, "Kerberos keys");
+    return ERR_NONE;
+}
+
 bool broker_settings_load(struct broker_settings *bs, const struct config_sources *sources,
                           struct config_report *report)
 {
@@ -374,7 +382,9 @@ bool broker_settings_load(struct broker_settings *bs, const struct config_source
     if (is_complete) {
         choose_defaults(&loader);
         has_topology = read_jaas_file(&loader) && has_topology;
-        (void)broker_settings_check_all(bs, has_topology, report);
+        if (broker_settings_check_all(bs, has_topology, report) == ERR_NONE && has_topology) {
+            (void)sasl_each_keytab(bs, note_keytab, &loader, NULL);
+        }
     }
     mem_free(loader.entries);
     arena_free(&loader.arena);

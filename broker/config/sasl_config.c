@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "broker/config/config_internal.h"
+#include "broker/config/kerberos_rules.h"
 
 static const char jaas_setting[] = "sasl.jaas.config";
 static const char mechanisms_setting[] = "sasl.enabled.mechanisms";
@@ -85,18 +86,84 @@ static enum err report_missing_jaas(const char *listener, enum sasl_mechanism me
 static enum err check_node_mechanism(const char *name, struct err_text *text)
 {
     if (sasl_mechanisms[sasl_mechanism_of(name)].node_options == NULL) {
-        err_set(
-            text,
-            "%.40s is not supported between nodes: set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512",
-            name);
+        err_set(text,
+                "%.40s is not supported between nodes: set it to PLAIN, SCRAM-SHA-256, "
+                "SCRAM-SHA-512 or GSSAPI",
+                name);
         return ERR_INVALID;
     }
     return ERR_NONE;
 }
 
-enum err sasl_channel_login(const struct channel_config *channel, enum sasl_mechanism *mechanism,
-                            struct jaas *jaas, struct err_text *text)
+static enum err read_password(const struct broker_settings *bs, const char *listener,
+                              struct sasl_login *login, struct err_text *text)
 {
+    (void)bs;
+    if (is_blank(jaas_option(&login->jaas, "username")) ||
+        is_blank(jaas_option(&login->jaas, "password"))) {
+        return report_missing_jaas(listener, login->mechanism,
+                                   sasl_mechanisms[login->mechanism].node_options, text);
+    }
+    return ERR_NONE;
+}
+
+static enum err read_kerberos(const struct broker_settings *bs, const char *listener,
+                              bool is_client, struct sasl_login *login, struct err_text *text)
+{
+    if (login->jaas.strings == NULL) {
+        return report_missing_jaas(listener, SASL_GSSAPI, KERBEROS_KEYTAB_OPTIONS, text);
+    }
+    const char *key = listener_setting_key(bs, listener, "GSSAPI", "sasl.kerberos.service.name");
+    enum err error = kerberos_login_read(&login->jaas, settings_string(bs->values, key), is_client,
+                                         &login->kerberos, text);
+    if (error == ERR_NONE && !is_client && !login->kerberos.uses_keytab) {
+        err_set(text, "a ticket cache cannot authenticate clients: use " KERBEROS_KEYTAB_OPTIONS);
+        error = ERR_INVALID;
+    }
+    if (error != ERR_NONE) {
+        err_wrap(text, "listener %s", listener);
+    }
+    return error;
+}
+
+static enum err read_kerberos_client(const struct broker_settings *bs, const char *listener,
+                                     struct sasl_login *login, struct err_text *text)
+{
+    return read_kerberos(bs, listener, true, login, text);
+}
+
+/* An operator who has not chosen a mechanism gets Kerberos, and may well not want it. */
+static void explain_default(const struct broker_settings *bs, const char *key,
+                            struct err_text *text)
+{
+    struct setting_info info;
+    if (settings_info_of(bs->values, key, &info) && info.source == SETTING_FROM_DEFAULT) {
+        err_wrap(text, "%s is not set, so GSSAPI (Kerberos, Kafka's default) applies", key);
+    }
+}
+
+enum err sasl_listener_keytab(const struct broker_settings *bs, const char *listener,
+                              struct sasl_login *login, struct err_text *text)
+{
+    *login = (struct sasl_login){.mechanism = SASL_GSSAPI,
+                                 .jaas = sasl_listener_jaas(bs, listener, SASL_GSSAPI)};
+    enum err error = read_kerberos(bs, listener, false, login, text);
+    if (error != ERR_NONE) {
+        explain_default(bs, listener_setting_key(bs, listener, NULL, mechanisms_setting), text);
+        jaas_free(&login->jaas);
+    }
+    return error;
+}
+
+enum err sasl_channel_login(const struct channel_config *channel, struct sasl_login *login,
+                            struct err_text *text)
+{
+    static enum err (*const readers[JAAS_MODULES])(const struct broker_settings *, const char *,
+                                                   struct sasl_login *, struct err_text *) = {
+        [JAAS_PLAIN] = read_password,
+        [JAAS_SCRAM] = read_password,
+        [JAAS_KERBEROS] = read_kerberos_client,
+    };
     const struct broker_settings *bs = channel->settings;
     bool to_controller = broker_settings_is_controller_listener(bs, channel->listener);
     /* The address of a client listener may lead outside the cluster, so it gets no password. */
@@ -110,18 +177,45 @@ enum err sasl_channel_login(const struct channel_config *channel, enum sasl_mech
                                            to_controller ? "sasl.mechanism.controller.protocol"
                                                          : "sasl.mechanism.inter.broker.protocol");
     const char *name = settings_string(bs->values, key);
-    *mechanism = sasl_mechanism_of(name);
+    *login = (struct sasl_login){.mechanism = sasl_mechanism_of(name)};
     if (check_node_mechanism(name, text) != ERR_NONE) {
         err_wrap(text, "%s", key);
         return ERR_INVALID;
     }
-    *jaas = sasl_listener_jaas(bs, channel->listener, *mechanism);
-    if (is_blank(jaas_option(jaas, "username")) || is_blank(jaas_option(jaas, "password"))) {
-        jaas_free(jaas);
-        return report_missing_jaas(channel->listener, *mechanism,
-                                   sasl_mechanisms[*mechanism].node_options, text);
+    login->jaas = sasl_listener_jaas(bs, channel->listener, login->mechanism);
+    enum err error =
+        readers[sasl_mechanisms[login->mechanism].module](bs, channel->listener, login, text);
+    if (error != ERR_NONE) {
+        explain_default(bs, key, text);
+        jaas_free(&login->jaas);
     }
-    return ERR_NONE;
+    return error;
+}
+
+enum err sasl_each_keytab(const struct broker_settings *bs,
+                          enum err (*each)(void *ctx, const struct kerberos_login *login,
+                                           struct err_text *text),
+                          void *ctx, struct err_text *text)
+{
+    const struct channel_config *channels[] = {&bs->inter_broker_channel, &bs->controller_channel};
+    enum err error = ERR_NONE;
+    for (size_t i = 0; error == ERR_NONE && i < bs->listeners.count + 2; i++) {
+        struct sasl_login login;
+        const char *listener = i < 2 ? channels[i]->listener : bs->listeners.items[i - 2].name;
+        bool has_login = i < 2 ? security_protocol_uses_sasl(channels[i]->protocol) &&
+                                     sasl_channel_login(channels[i], &login, NULL) == ERR_NONE
+                               : security_protocol_uses_sasl(bs->listeners.items[i - 2].protocol) &&
+                                     sasl_is_enabled(bs, listener, SASL_GSSAPI) &&
+                                     sasl_listener_keytab(bs, listener, &login, NULL) == ERR_NONE;
+        if (has_login) {
+            error = login.kerberos.uses_keytab ? each(ctx, &login.kerberos, text) : ERR_NONE;
+            jaas_free(&login.jaas);
+        }
+        if (error != ERR_NONE) {
+            err_wrap(text, "listener %s", listener);
+        }
+    }
+    return error;
 }
 
 const char *sasl_token_secret_key(const struct broker_settings *bs)
@@ -186,8 +280,7 @@ static enum err check_mechanisms(struct setting_list names, struct err_text *tex
         invalid = sasl_mechanism_of(names.items[i]) == SASL_UNSUPPORTED ? names.items[i] : invalid;
     }
     if (invalid != NULL) {
-        err_set(text, "%.40s%s is not supported: set %s to any of " SASL_MECHANISM_NAMES, invalid,
-                strcmp(invalid, "GSSAPI") == 0 ? " (Kerberos, Kafka's default)" : "",
+        err_set(text, "%.40s is not supported: set %s to any of " SASL_MECHANISM_NAMES, invalid,
                 mechanisms_setting);
     }
     return invalid != NULL ? ERR_INVALID : ERR_NONE;
@@ -246,8 +339,10 @@ enum err sasl_check_value(const struct setting_def *def, const char *name,
     if (strcmp(def->name, jaas_setting) == 0 && !is_blank(value->string)) {
         error = check_jaas(name, value->string, text);
     } else if (dynamic && strcmp(def->name, mechanisms_setting) == 0) {
-        /* A static value may name the default, GSSAPI, as long as no listener uses it. */
+        /* A static value is checked only if a listener uses it. */
         error = check_mechanisms(value->list, text);
+    } else if (strcmp(def->name, KERBEROS_RULES_SETTING) == 0) {
+        error = kerberos_rules_check(value->list, text);
     } else if (dynamic && starts_with(def->name, "sasl.mechanism.")) {
         error = check_node_mechanism(value->string, text);
     } else if (strcmp(def->name, "sasl.server.callback.handler.class") == 0 &&
@@ -284,12 +379,22 @@ static enum err check_plain(const struct broker_settings *bs, const char *listen
                : ERR_NONE;
 }
 
+static enum err check_kerberos(const struct broker_settings *bs, const char *listener, bool enabled,
+                               struct err_text *text)
+{
+    struct sasl_login login = {0};
+    enum err error = enabled ? sasl_listener_keytab(bs, listener, &login, text) : ERR_NONE;
+    jaas_free(&login.jaas);
+    return error;
+}
+
 /* What each mechanism needs in order to authenticate a listener's clients. */
 static enum err (*const listener_checks[SASL_MECHANISMS])(const struct broker_settings *bs,
                                                           const char *listener, bool enabled,
                                                           struct err_text *text) = {
     [SASL_PLAIN] = check_plain,
     [SASL_OAUTHBEARER] = check_oauth,
+    [SASL_GSSAPI] = check_kerberos,
 };
 
 static enum err check_listener(const struct broker_settings *bs, const char *listener,
@@ -315,20 +420,19 @@ static enum err check_listener(const struct broker_settings *bs, const char *lis
 
 static enum err check_channel(const struct channel_config *channel, struct err_text *text)
 {
-    enum sasl_mechanism mechanism;
-    struct jaas jaas;
+    struct sasl_login login;
     if (!security_protocol_uses_sasl(channel->protocol)) {
         return ERR_NONE;
     }
     if (check_static_jaas(channel->settings, channel->listener, text) != ERR_NONE ||
-        sasl_channel_login(channel, &mechanism, &jaas, text) != ERR_NONE) {
+        sasl_channel_login(channel, &login, text) != ERR_NONE) {
         return ERR_INVALID;
     }
-    jaas_free(&jaas);
+    jaas_free(&login.jaas);
     if (endpoints_find(&channel->settings->listeners, channel->listener) != NULL &&
-        !sasl_is_enabled(channel->settings, channel->listener, mechanism)) {
+        !sasl_is_enabled(channel->settings, channel->listener, login.mechanism)) {
         err_set(text, "nodes log in to listener %s with %s: add that mechanism to %s",
-                channel->listener, sasl_mechanism_name(mechanism), mechanisms_setting);
+                channel->listener, sasl_mechanism_name(login.mechanism), mechanisms_setting);
         return ERR_INVALID;
     }
     return ERR_NONE;

@@ -3,6 +3,7 @@
 #define BROKER_CONFIG_SASL_CONFIG_H
 
 #include "broker/config/broker_config.h"
+#include "common/sasl/kerberos_login.h"
 #include "common/sasl/mechanism.h"
 
 struct setting_list sasl_enabled_mechanisms(const struct broker_settings *bs, const char *listener);
@@ -12,10 +13,27 @@ bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
  * result has no options if both are absent. The caller frees it with jaas_free(). */
 struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *listener,
                                enum sasl_mechanism mechanism);
-/* Gets the mechanism, and the JAAS options "username" and "password", with which this node logs in
- * to other nodes. On success the caller frees `jaas`. ERR_INVALID names the missing setting. */
-enum err sasl_channel_login(const struct channel_config *channel, enum sasl_mechanism *mechanism,
-                            struct jaas *jaas, struct err_text *text);
+
+/* A Kerberos or password login. It borrows from the settings and from `jaas`. */
+struct sasl_login {
+    enum sasl_mechanism mechanism;
+    struct jaas jaas;
+    struct kerberos_login kerberos; /* zeroed unless the mechanism is GSSAPI */
+};
+
+/* Gets the credentials with which this node logs in to other nodes. On success the caller frees
+ * login->jaas. ERR_INVALID names the missing setting. */
+enum err sasl_channel_login(const struct channel_config *channel, struct sasl_login *login,
+                            struct err_text *text);
+/* Does the same for the principal and the keytab with which a listener accepts Kerberos tickets. */
+enum err sasl_listener_keytab(const struct broker_settings *bs, const char *listener,
+                              struct sasl_login *login, struct err_text *text);
+/* Calls `each` for every keytab that a listener or this node's own logins use, and returns its
+ * first error. A keytab may be repeated. The listeners must have been parsed. */
+enum err sasl_each_keytab(const struct broker_settings *bs,
+                          enum err (*each)(void *ctx, const struct kerberos_login *login,
+                                           struct err_text *text),
+                          void *ctx, struct err_text *text);
 
 /* Returns delegation.token.secret.key, which is static, or NULL if tokens are disabled. */
 const char *sasl_token_secret_key(const struct broker_settings *bs);

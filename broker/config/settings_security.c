@@ -37,7 +37,7 @@ const struct setting_def table_security[] = {
          "The Java class that handles SASL callbacks when this node authenticates as a client."),
     TEXT("sasl.enabled.mechanisms", LIST, "GSSAPI", IMPLEMENTED, PER_BROKER | LISTENER,
          "The SASL mechanisms that clients may use to authenticate to this broker: any of PLAIN, "
-         "SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER."),
+         "SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER and GSSAPI (Kerberos)."),
     TEXT("sasl.jaas.config", PASSWORD, NULL, IMPLEMENTED, PER_BROKER | LISTENER,
          "The JAAS login module and its options for SASL authentication, in the syntax of a JAAS "
          "configuration file."),
@@ -45,10 +45,11 @@ const struct setting_def table_security[] = {
          "The path of the kinit command that is used to renew Kerberos tickets."),
     NUMBER("sasl.kerberos.min.time.before.relogin", LONG, "60000", 0, 0, "ms", IGNORED,
            PER_BROKER | LISTENER, "The minimum time between two Kerberos logins."),
-    TEXT("sasl.kerberos.principal.to.local.rules", LIST, "DEFAULT", UNSUPPORTED(NO_KERBEROS),
+    TEXT("sasl.kerberos.principal.to.local.rules", LIST, "DEFAULT", IMPLEMENTED,
          PER_BROKER | LISTENER, "The rules that map a Kerberos principal to a short name."),
-    TEXT("sasl.kerberos.service.name", STRING, NULL, UNSUPPORTED(NO_KERBEROS),
-         PER_BROKER | LISTENER, "The Kerberos service name of the brokers."),
+    TEXT("sasl.kerberos.service.name", STRING, NULL, IMPLEMENTED, PER_BROKER | LISTENER,
+         "The first component of the nodes' Kerberos principals, such as kafka. A node needs it to "
+         "log in to the others."),
     REAL("sasl.kerberos.ticket.renew.jitter", "0.05", 0, 0, "", IGNORED, PER_BROKER | LISTENER,
          "The random jitter, as a fraction, that is added to the renewal time of a Kerberos "
          "ticket."),

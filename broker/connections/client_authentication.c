@@ -185,10 +185,10 @@ static void handle_handshake(struct authentication *auth)
     sasl_exchange_clear(exchange);
     if (!sasl_is_enabled(request->api->settings, auth->conn->listener->name,
                          sasl_mechanism_of(name))) {
-        err_set(&exchange->why, "the client requested mechanism '%.40s', %s", name,
-                strcmp(name, "GSSAPI") == 0
-                    ? "but Kerberos is not supported; set the client's sasl.mechanism"
-                    : "which is not in sasl.enabled.mechanisms");
+        err_set(&exchange->why,
+                "the client requested mechanism '%.40s', which is not in sasl.enabled.mechanisms; "
+                "set the client's sasl.mechanism",
+                name);
         fail_after_delay(auth);
     } else if (auth->state == AUTHENTICATED && sasl_mechanism_of(name) != auth->session_mechanism) {
         err_set(&exchange->why, "a connection cannot change its mechanism to %s", name);
@@ -307,6 +307,9 @@ static void handle_message(struct authentication *auth, bool keys_refreshed)
         begin_session(auth);
     } else if (outcome == SASL_NEEDS_WORKER) {
         continue_on_worker(auth);
+    } else if (outcome == SASL_TRANSIENT_FAILURE) {
+        struct err_text why = auth->exchange.why;
+        disconnect(auth, why.text);
     } else if (outcome == SASL_UNKNOWN_KEY && !keys_refreshed) {
         jwks_cache_refresh(keys, &auth->keys_loaded);
     } else if (outcome == SASL_UNKNOWN_KEY && jwks_cache_is_stale(keys)) {

@@ -147,24 +147,24 @@ static void fill_random(void *env, uint8_t *to, size_t size)
  * kept, because they cache SCRAM's slow key derivation. On an error the previous ones remain. */
 static enum err update_credentials(struct node_client *client, struct err_text *text)
 {
-    enum sasl_mechanism mechanism;
-    struct jaas jaas;
-    if (sasl_channel_login(&client->channel, &mechanism, &jaas, text) != ERR_NONE) {
+    struct sasl_login login;
+    if (sasl_channel_login(&client->channel, &login, text) != ERR_NONE) {
         return ERR_ACCESS;
     }
-    struct client_credentials_options options = {.mechanism = sasl_mechanism_name(mechanism),
-                                                 .user = jaas_option(&jaas, "username"),
-                                                 .password = jaas_option(&jaas, "password"),
+    struct client_credentials_options options = {.mechanism = sasl_mechanism_name(login.mechanism),
+                                                 .user = jaas_option(&login.jaas, "username"),
+                                                 .password = jaas_option(&login.jaas, "password"),
                                                  .random = fill_random,
                                                  .random_ctx = client->env,
                                                  .is_token =
-                                                     jaas_option_is_true(&jaas, "tokenauth")};
+                                                     jaas_option_is_true(&login.jaas, "tokenauth"),
+                                                 .kerberos = login.kerberos};
     if (!client_credentials_match(client->credentials, &options)) {
         client_credentials_free(client->credentials);
         enum err error = client_credentials_new(&options, &client->credentials, text);
         ASSERT(error == ERR_NONE);
     }
-    jaas_free(&jaas);
+    jaas_free(&login.jaas);
     return ERR_NONE;
 }
 
@@ -280,7 +280,11 @@ static void on_timer(struct env_timer *timer)
     struct node_client *client = CONTAINER_OF(timer, struct node_client, timer);
     if (client->protocol != NULL) {
         struct err_text text = {""};
+        bool sasl_is_busy = client_conn_sasl_is_busy(client->protocol);
         enum err error = client_conn_tick(client->protocol, env_now_ms(client->env), &text);
+        if (error != ERR_NONE && sasl_is_busy) {
+            warn_of_login_failure(client, text.text);
+        }
         if (error != ERR_NONE) {
             env_close(client->env, client->conn, false);
             fail_connection(client, error, text.text);

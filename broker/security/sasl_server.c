@@ -6,10 +6,9 @@
 #include "common/base/mem.h"
 
 static const struct sasl_server_ops *const mechanisms[SASL_MECHANISMS] = {
-    [SASL_SCRAM_SHA_256] = &sasl_scram_ops,
-    [SASL_SCRAM_SHA_512] = &sasl_scram_ops,
-    [SASL_PLAIN] = &sasl_plain_ops,
-    [SASL_OAUTHBEARER] = &sasl_oauthbearer_ops,
+    [SASL_SCRAM_SHA_256] = &sasl_scram_ops, [SASL_SCRAM_SHA_512] = &sasl_scram_ops,
+    [SASL_PLAIN] = &sasl_plain_ops,         [SASL_OAUTHBEARER] = &sasl_oauthbearer_ops,
+    [SASL_GSSAPI] = &sasl_gssapi_ops,
 };
 
 enum sasl_outcome sasl_reject_credentials(struct sasl_exchange *exchange, const char *why)

@@ -37,6 +37,8 @@ enum sasl_outcome {
     SASL_SUCCESS,
     /* If `reply` is not empty, the client must acknowledge it before it is told of the failure. */
     SASL_FAILURE,
+    /* The connection is to be closed without an error, which most clients would not retry. */
+    SASL_TRANSIENT_FAILURE,
     /* This is a failure, unless the caller repeats the step with a newer key set. */
     SASL_UNKNOWN_KEY,
     /* The caller runs sasl_exchange_work(), and then repeats the step with the same message. */
@@ -52,5 +54,9 @@ enum sasl_outcome sasl_exchange_step(struct sasl_exchange *exchange,
 void sasl_exchange_work(struct sasl_exchange *exchange);
 /* Frees the exchange's memory and zeroes it. */
 void sasl_exchange_clear(struct sasl_exchange *exchange);
+
+/* Checks that each keytab in the settings has the key of its principal. It reads the files, so it
+ * is only for startup and --check-config. */
+enum err sasl_check_keytabs(const struct broker_settings *settings, struct err_text *text);
 
 #endif

@@ -16,7 +16,8 @@ struct sasl_server_ops {
     void (*release)(void *state); /* Frees what the state points to. May be NULL. */
 };
 
-extern const struct sasl_server_ops sasl_plain_ops, sasl_scram_ops, sasl_oauthbearer_ops;
+extern const struct sasl_server_ops sasl_plain_ops, sasl_scram_ops, sasl_oauthbearer_ops,
+    sasl_gssapi_ops;
 
 #define SASL_OTHER_IDENTITY "the authorization id differs from the user name"
 

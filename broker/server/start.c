@@ -8,6 +8,7 @@
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/connections/listener_tls.h"
+#include "broker/security/sasl_server.h"
 #include "broker/server/cluster_id.h"
 #include "broker/log/batch_cache.h"
 #include "broker/server/internal_topics.h"
@@ -295,7 +296,8 @@ void start_open_dirs(struct broker *broker)
     struct err_text text = {""};
     if (broker->format_only) {
         open_dirs(broker);
-    } else if (listener_tls_load_all(&broker->sockets, &text) != ERR_NONE) {
+    } else if (sasl_check_keytabs(broker->settings, &text) != ERR_NONE ||
+               listener_tls_load_all(&broker->sockets, &text) != ERR_NONE) {
         server_fail(broker, BROKER_EXIT_USAGE, "%s", text.text);
     } else {
         logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", version_string(),

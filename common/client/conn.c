@@ -108,6 +108,11 @@ bool client_conn_ready(const struct client_conn *c)
     return c->state == CLIENT_READY;
 }
 
+bool client_conn_sasl_is_busy(const struct client_conn *c)
+{
+    return c->sasl_poll_ms != INT64_MAX;
+}
+
 bool client_conn_may_need_sasl(const struct client_conn *c)
 {
     return c->state == CLIENT_READY && !c->auth_satisfied;

@@ -110,6 +110,8 @@ int64_t client_conn_next_deadline(const struct client_conn *c);
 void client_conn_closed(struct client_conn *c, enum err reason, const char *why);
 
 bool client_conn_ready(const struct client_conn *c);
+/* Returns true while the SASL mechanism works on a step, so that a failure is not the broker's. */
+bool client_conn_sasl_is_busy(const struct client_conn *c);
 /* Returns true if a disconnect at this point suggests that the listener requires SASL. That is the
  * case if SASL is not configured and the broker has responded only to ApiVersions. */
 bool client_conn_may_need_sasl(const struct client_conn *c);

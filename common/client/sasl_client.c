@@ -62,6 +62,7 @@ static const struct {
     [SASL_SCRAM_SHA_512] = {client_scram_start, NULL},
     [SASL_PLAIN] = {start_simple, plain_step},
     [SASL_OAUTHBEARER] = {start_simple, oauthbearer_step},
+    [SASL_GSSAPI] = {client_gssapi_start, NULL},
 };
 
 static struct client_sasl *start_simple(struct client_credentials *l, const char *host)
@@ -74,6 +75,11 @@ static struct client_sasl *start_simple(struct client_credentials *l, const char
     return &p->sasl;
 }
 
+static const char *or_empty(const char *text)
+{
+    return text != NULL ? text : "";
+}
+
 enum err client_credentials_new(const struct client_credentials_options *o,
                                 struct client_credentials **out, struct err_text *text)
 {
@@ -83,14 +89,16 @@ enum err client_credentials_new(const struct client_credentials_options *o,
                 o->mechanism);
         return ERR_INVALID;
     }
-    if (o->user[0] == '\0' || o->password[0] == '\0') {
+    if (o->kerberos.service == NULL &&
+        (or_empty(o->user)[0] == '\0' || or_empty(o->password)[0] == '\0')) {
         err_set(text, "%s requires a non-empty user name and password", o->mechanism);
         return ERR_INVALID;
     }
     struct client_credentials *l = mem_zalloc(sizeof *l);
     l->mechanism = mechanism;
-    l->user = mem_strdup(o->user);
-    l->password = mem_strdup(o->password);
+    l->user = mem_strdup(or_empty(o->user));
+    l->password = mem_strdup(or_empty(o->password));
+    l->kerberos = kerberos_login_copy(&o->kerberos, &l->arena);
     l->is_token = o->is_token;
     l->random = o->random;
     l->random_ctx = o->random_ctx;
@@ -112,8 +120,9 @@ bool client_credentials_match(const struct client_credentials *l,
                               const struct client_credentials_options *o)
 {
     return l != NULL && l->mechanism == sasl_mechanism_of(o->mechanism) &&
-           strcmp(l->user, o->user) == 0 && strcmp(l->password, o->password) == 0 &&
-           l->is_token == o->is_token;
+           strcmp(l->user, or_empty(o->user)) == 0 &&
+           strcmp(l->password, or_empty(o->password)) == 0 &&
+           kerberos_login_equal(&l->kerberos, &o->kerberos) && l->is_token == o->is_token;
 }
 
 void client_credentials_free(struct client_credentials *l)
@@ -122,6 +131,7 @@ void client_credentials_free(struct client_credentials *l)
         explicit_bzero(l->password, strlen(l->password));
         mem_free(l->password);
         mem_free(l->user);
+        arena_free(&l->arena);
         explicit_bzero(l, sizeof *l);
         mem_free(l);
     }

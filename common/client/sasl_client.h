@@ -1,5 +1,5 @@
 /* Client credentials for SASL PLAIN (RFC 4616), SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC
- * 7677), and OAUTHBEARER (RFC 7628).
+ * 7677), OAUTHBEARER (RFC 7628) and GSSAPI (RFC 4752).
  *
  * As in Kafka, user names and passwords are UTF-8 and are not normalised. The password never
  * appears in error messages and is erased from memory when the credentials are freed. */
@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "common/client/sasl.h"
+#include "common/sasl/kerberos_login.h"
 
 /* The accepted range of SCRAM iterations. Fewer would make a captured proof cheap to crack, and
  * more would let a broker stall the client. Kafka allows 4096 to 16384. */
@@ -26,6 +27,7 @@ struct client_credentials_options {
     void *random_ctx;
     bool
         is_token; /* With SCRAM, `user` and `password` are the id and HMAC of a delegation token. */
+    struct kerberos_login kerberos; /* With GSSAPI, this replaces `user` and `password`. */
 };
 
 /* Copies the credentials. Returns ERR_INVALID for an unsupported mechanism or an empty user name or
@@ -35,7 +37,7 @@ enum err client_credentials_new(const struct client_credentials_options *options
 /* Replaces the password or token for later logins and re-authentications. The owner of an OAuth
  * token calls this with a new token well before the old one expires. */
 void client_credentials_set_password(struct client_credentials *l, const char *password);
-/* Returns true if `l` is not NULL and has this mechanism, user and password. */
+/* Returns true if `l` is not NULL and was created from equal options. */
 bool client_credentials_match(const struct client_credentials *l,
                               const struct client_credentials_options *options);
 /* Frees the credentials, after all sessions that use them have been freed. `l` may be NULL. */

@@ -17,8 +17,13 @@ struct client_credentials {
     size_t salt_size; /* size of `salt`; 0 until a salted password has been cached */
     int iterations;
     uint8_t salted_password[SCRAM_KEY_BYTES];
+    struct kerberos_login kerberos;
+    struct arena arena;         /* Holds the strings of `kerberos`. */
+    int64_t kerberos_retry_ms;  /* After a failure, the monotonic time of the next login. */
+    bool kerberos_was_rejected; /* The latest login ended after it had sent a ticket. */
 };
 
 struct client_sasl *client_scram_start(struct client_credentials *l, const char *host);
+struct client_sasl *client_gssapi_start(struct client_credentials *l, const char *host);
 
 #endif

@@ -124,10 +124,10 @@ static const char *read_module(struct parser *p, struct jaas *out)
     } else if (strcmp(name, "OAuthBearerLoginModule") == 0) {
         out->module = JAAS_OAUTHBEARER;
     } else if (strcmp(name, "Krb5LoginModule") == 0) {
-        return "Kerberos is not supported, so use PLAIN, SCRAM or OAUTHBEARER";
+        out->module = JAAS_KERBEROS;
     } else {
         return "the login module must be Kafka's PlainLoginModule, ScramLoginModule or "
-               "OAuthBearerLoginModule, with its package name";
+               "OAuthBearerLoginModule, or Java's Krb5LoginModule, with its package name";
     }
     /* With a single module, all control flags have the same effect. */
     static const char *const flags[] = {"required", "requisite", "sufficient", "optional"};

@@ -8,7 +8,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER, JAAS_MODULES };
+enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER, JAAS_KERBEROS, JAAS_MODULES };
 
 /* Returns true if a client's entry consists of the options "username" and "password". */
 static inline bool jaas_module_has_password(enum jaas_module module)
@@ -29,7 +29,7 @@ struct jaas {
 };
 
 /* Parses `config`. Free the result with jaas_free(). Returns ERR_INVALID, and leaves `out` empty,
- * for bad syntax, Kerberos or a custom login module. `text` never quotes the
+ * for bad syntax or a custom login module. `text` never quotes the
  * config. */
 enum err jaas_read(const char *config, struct jaas *out, struct err_text *text);
 /* Parses the entry for `module` in one section of a JAAS file, `NAME { ENTRY; ... }; ...`. `out` is

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/sasl/kerberos_login.h"
+
 #define KAFKA_SECURITY "org.apache.kafka.common.security."
 #define PASSWORD_LOGIN "username=\"NAME\" password=\"PASSWORD\""
 
@@ -14,6 +16,8 @@ const struct sasl_mechanism_info sasl_mechanisms[SASL_MECHANISMS] = {
     [SASL_PLAIN] = {"PLAIN", JAAS_PLAIN, KAFKA_SECURITY "plain.PlainLoginModule", PASSWORD_LOGIN},
     [SASL_OAUTHBEARER] = {"OAUTHBEARER", JAAS_OAUTHBEARER,
                           KAFKA_SECURITY "oauthbearer.OAuthBearerLoginModule", NULL},
+    [SASL_GSSAPI] = {"GSSAPI", JAAS_KERBEROS, "com.sun.security.auth.module.Krb5LoginModule",
+                     KERBEROS_KEYTAB_OPTIONS},
 };
 
 enum sasl_mechanism sasl_mechanism_of(const char *name)

@@ -11,10 +11,11 @@ enum sasl_mechanism {
     SASL_SCRAM_SHA_512 = 2,
     SASL_PLAIN,
     SASL_OAUTHBEARER,
+    SASL_GSSAPI,
     SASL_MECHANISMS
 };
 
-#define SASL_MECHANISM_NAMES "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
+#define SASL_MECHANISM_NAMES "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI"
 
 struct sasl_mechanism_info {
     const char *name;

@@ -14,7 +14,7 @@ TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "LICENSE",
 IGNORED_TOP_LEVEL = {"build", "barnabas-data"}
 
 # Only these folders may call the operating system directly. Other code must go through broker/env.
-OS_ACCESS_ALLOWED = ("broker/os/", "common/net/", "common/secrets/", "console/", "tests/")
+OS_ACCESS_ALLOWED = ("broker/os/", "common/kerberos/", "common/net/", "common/secrets/", "console/", "tests/")
 BANNED = [
     (r"clock_gettime|gettimeofday|localtime(?:_r)?|gmtime(?:_r)?|time", "env_now_ms or env_wall_ms"),
     (r"uv_\w+", "the functions in broker/env/env.h"),

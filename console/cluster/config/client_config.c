@@ -30,7 +30,7 @@
 #define SECURITY "org.apache.kafka.common.security."
 #define OAUTH    SECURITY "oauthbearer."
 #define NO_LOGIN_PLUGINS                                                                           \
-    "the console cannot load Java classes; remove it, and log in with PLAIN, SCRAM, a "            \
+    "the console cannot load Java classes; remove it, and log in with PLAIN, SCRAM, Kerberos, a "  \
     "certificate or sasl.oauthbearer.token.endpoint.url"
 #define NO_TLS_PLUGINS "the console uses OpenSSL and cannot load Java classes; remove it"
 #define STORE_TYPE(name_)                                                                          \
@@ -72,7 +72,9 @@ const struct setting_def client_config_defs[] = {
     ROW("security.protocol", SETTING_STRING, "PLAINTEXT", "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL",
         SETTING_ANY_CASE, "protocol used to connect to brokers"),
     ROW("sasl.mechanism", SETTING_STRING, "GSSAPI", NULL, 0,
-        "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"),
+        "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI (Kerberos)"),
+    TEXT("sasl.kerberos.service.name",
+         "the first part of the brokers' Kerberos principals, such as kafka"),
     ROW("sasl.jaas.config", SETTING_PASSWORD, NULL, NULL, 0,
         "JAAS login: MODULE required username=\"NAME\" password=\"...\"; the password is optional"),
     ROW("sasl.oauthbearer.token.endpoint.url", SETTING_STRING, NULL, NULL, 0,
@@ -180,7 +182,8 @@ const struct setting_def client_config_defs[] = {
     STORE_TYPE("schema.registry.ssl.keystore.type"),
     STORE_TYPE("schema.registry.ssl.truststore.type"),
     JAVA("sasl.client.callback.handler.class",
-         SECURITY "authenticator.SaslClientCallbackHandler|" OAUTH
+         SECURITY "authenticator.SaslClientCallbackHandler|" SECURITY
+                  "kerberos.KerberosClientCallbackHandler|" OAUTH
                   "internals.OAuthBearerSaslClientCallbackHandler",
          NO_LOGIN_PLUGINS),
     JAVA("sasl.login.callback.handler.class",
@@ -189,7 +192,8 @@ const struct setting_def client_config_defs[] = {
                "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
          NO_LOGIN_PLUGINS),
     JAVA("sasl.login.class",
-         SECURITY "authenticator.DefaultLogin|" OAUTH "internals.OAuthBearerRefreshingLogin",
+         SECURITY "authenticator.DefaultLogin|" SECURITY "kerberos.KerberosLogin|" OAUTH
+                  "internals.OAuthBearerRefreshingLogin",
          NO_LOGIN_PLUGINS),
     JAVA("security.providers", "", NO_TLS_PLUGINS),
     JAVA("ssl.engine.factory.class", SECURITY "ssl.DefaultSslEngineFactory", NO_TLS_PLUGINS),

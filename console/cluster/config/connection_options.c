@@ -9,6 +9,7 @@
 #include "common/base/mem.h"
 #include "common/base/config.h"
 #include "common/client/sasl_client.h"
+#include "common/kerberos/kerberos.h"
 #include "common/net/socks.h"
 #include "common/net/tls.h"
 #include "common/sasl/jaas.h"
@@ -40,8 +41,8 @@ struct peer {
 
 struct connection_options {
     struct net_tls *tls;              /* NULL if TLS is disabled. */
-    struct client_credentials *login; /* NULL unless SASL uses a password. */
-    struct oauth_login *oauth;        /* NULL unless SASL uses a token. */
+    struct client_credentials *login; /* NULL unless SASL uses a password or Kerberos. */
+    struct oauth_login *oauth;        /* NULL unless SASL uses an OAuth token. */
     struct arena arena;               /* Holds `user` and `peers`. */
     const char *user;
     struct peer *peers; /* The addresses of all TLS connections so far. */
@@ -175,6 +176,24 @@ static enum err read_password_login(struct connection_options *c, const struct s
     return e;
 }
 
+static enum err read_kerberos_login(struct connection_options *c, const struct settings *s,
+                                    const struct jaas *jaas, struct err_text *text)
+{
+    struct client_credentials_options o = {.mechanism = settings_string(s, "sasl.mechanism")};
+    if (jaas->strings != NULL && jaas->module != JAAS_KERBEROS) {
+        err_set(text, "sasl.mechanism is GSSAPI (Kerberos, Kafka's default), but sasl.jaas.config "
+                      "is for another mechanism: set sasl.mechanism to PLAIN, SCRAM-SHA-256, "
+                      "SCRAM-SHA-512 or OAUTHBEARER");
+        return ERR_INVALID;
+    }
+    enum err e = kerberos_login_read(jaas, settings_string(s, "sasl.kerberos.service.name"), true,
+                                     &o.kerberos, text);
+    if (e == ERR_NONE && o.kerberos.uses_keytab) {
+        e = kerberos_check_keytab(&o.kerberos, text);
+    }
+    return e == ERR_NONE ? client_credentials_new(&o, &c->login, text) : e;
+}
+
 static enum err read_oauth_login(struct connection_options *c, const struct settings *s,
                                  const struct jaas *jaas, struct err_text *text)
 {
@@ -191,6 +210,7 @@ static enum err read_sasl(struct connection_options *c, const struct settings *s
         [JAAS_PLAIN] = read_password_login,
         [JAAS_SCRAM] = read_password_login,
         [JAAS_OAUTHBEARER] = read_oauth_login,
+        [JAAS_KERBEROS] = read_kerberos_login,
     };
     enum sasl_mechanism mechanism = sasl_mechanism_of(settings_string(s, "sasl.mechanism"));
     struct jaas jaas;

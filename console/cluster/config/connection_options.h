@@ -34,7 +34,7 @@ struct net_conn *connection_options_connect(struct connection_options *c, struct
 
 /* Returns the name under which brokers know the console, unless they are configured to derive it
  * differently: the SASL user, the token's subject, the certificate's subject or "ANONYMOUS".
- * Returns NULL for an opaque token or a delegation token. */
+ * Returns NULL for an opaque token, a delegation token or a Kerberos principal. */
 const char *connection_options_user(const struct connection_options *c);
 /* Describes the certificates of the latest handshake with an address, or the console's own if
  * `host` is NULL. Returns NULL if there are none. */
