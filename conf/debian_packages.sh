@@ -9,7 +9,8 @@ PACKAGES_RUN='libuv1 libncursesw6 libinih1 zlib1g libsnappy1v5 liblz4-1 libzstd1
 PACKAGES_DEMO='kcat iproute2 openssl'
 # Tools with which CPack strips the programs and finds their dependencies.
 PACKAGES_DEB='binutils dpkg-dev file'
-PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount'
+PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount
+    libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1'
 # Additional packages for tests/run.sh --all and tests/long.sh.
 PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 systemd systemd-container debootstrap lintian'
 
@@ -48,4 +49,24 @@ packages_need() {
         printf 'apt could not install: %s\n' "$missing" >&2
         return 2
     fi
+}
+
+# packages_unpack_kerberos: unpacks the KDC and its tools for tests/integration/kdc_fixture.py. They are not installed,
+# because that would enable two services and write /etc/krb5.conf. On failure, returns 2.
+packages_unpack_kerberos() {
+    local version dir work package status=0
+    version=$(dpkg-query -W -f '${Version}' libkrb5-dev 2>/dev/null) || return 0
+    dir=${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-kerberos
+    [ "$(cat "$dir/version" 2>/dev/null)" != "$version" ] || return 0
+    mkdir -p "${dir%/*}" && work=$(mktemp -d "$dir.XXXXXX") || return 2
+    (cd "$work" && apt-get -qq -o APT::Sandbox::User=root download krb5-kdc krb5-admin-server krb5-user) || status=2
+    for package in "$work"/*.deb; do
+        dpkg-deb -x "$package" "$work/files" || status=2
+    done
+    if [ "$status" -eq 0 ]; then
+        echo "$version" >"$work/files/version" && rm -rf "$dir" && mv "$work/files" "$dir" || status=2
+    fi
+    rm -rf "$work"
+    [ "$status" -eq 0 ] || echo 'Could not download krb5-kdc, krb5-admin-server and krb5-user. Run: apt-get update' >&2
+    return "$status"
 }

@@ -211,7 +211,7 @@ run_full() {
     integration hung_disk
 }
 
-packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
+packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
 [ $# -gt 0 ] || set -- fuzz sim exhaustive power power-cuts damage namespaces kills restarts maintenance upgrade interop kafka-tests full overload soak
 for suite in "$@"; do
     case $suite in

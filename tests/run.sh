@@ -80,7 +80,7 @@ case ${1:-} in
     exit 0
     ;;
 --all)
-    packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL || exit 2
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
     build asan
     run_ctest asan 2 -E "$EXHAUSTIVE_PATTERN"
     run_interop_and_compute_stages
@@ -89,14 +89,14 @@ case ${1:-} in
     done
     ;;
 --coverage)
-    packages_need $PACKAGES_BUILD $PACKAGES_TEST gcovr || exit 2
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST gcovr && packages_unpack_kerberos || exit 2
     build coverage
     find build/coverage -name '*.gcda' -delete
     run_ctest coverage 4 -LE slow
     run_stage tests/coverage.py
     ;;
 *)
-    packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
+    packages_need $PACKAGES_BUILD $PACKAGES_TEST && packages_unpack_kerberos || exit 2
     build dev
     [ $# -gt 0 ] || set -- -LE slow
     run_ctest dev 4 "$@"

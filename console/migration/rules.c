@@ -70,16 +70,9 @@ static const struct limitation providers = {
     MIGRATION_WARNING,
     "only the file, directory and environment providers exist, and dynamic configs cannot use them",
     "Move every dynamic config that contains a ${...} variable to server.properties."};
-static const struct limitation tokens = {
-    MIGRATION_BLOCKER, "there are no delegation tokens",
-    "Give the tokens' clients SCRAM users, expire every token with kafka-delegation-tokens.sh, "
-    "remove the setting, and wait for the next metadata snapshot."};
-static const struct limitation kerberos = {
-    MIGRATION_BLOCKER, "there is no Kerberos",
-    "Move to SCRAM, OAUTHBEARER or mutual TLS, and remove the setting."};
 static const struct limitation oauth_login = {
     MIGRATION_BLOCKER, "nodes do not request OAuth tokens",
-    "Use SCRAM, PLAIN or mutual TLS between nodes, and remove the setting."};
+    "Use SCRAM, PLAIN, Kerberos or mutual TLS between nodes, and remove the setting."};
 static const struct limitation tiered = {
     MIGRATION_BLOCKER, "there is no tiered storage",
     "Copy the remote records that you need to local topics. Then set remote.storage.enable=false "
@@ -134,11 +127,6 @@ static const struct rule {
     {"ssl.trustmanager.algorithm", &plugins, "PKIX"},
     {"kafka.metrics.reporters", &reporters, ""},
     {"metric.reporters", &reporters, KAFKA "common.metrics.JmxReporter"},
-    {"delegation.token.expiry.time.ms", &tokens, "86400000"},
-    {"delegation.token.max.lifetime.ms", &tokens, "604800000"},
-    {"delegation.token.*.key", &tokens, ""},
-    {"sasl.kerberos.principal.to.local.rules", &kerberos, "DEFAULT"},
-    {"sasl.kerberos.service.name", &kerberos, ""},
     {"sasl.oauthbearer.assertion.algorithm", &oauth_login, "RS256"},
     {"sasl.oauthbearer.assertion.claim.exp.seconds", &oauth_login, "300"},
     {"sasl.oauthbearer.assertion.claim.jti.include", &oauth_login, "false"},
@@ -330,11 +318,11 @@ static void check_outbound(const struct node_check *n, const char *listener, con
     const char *name = listener_value(n, listener, setting);
     enum sasl_mechanism mechanism = sasl_mechanism_of(name);
     check_stores(n, listener);
-    if (listener_uses(n, listener, "SASL") &&
-        (mechanism == SASL_UNSUPPORTED || mechanism == SASL_OAUTHBEARER)) {
-        migration_report_add(n->report, MIGRATION_BLOCKER, n->object,
-                             "Switch the traffic between nodes to SCRAM, PLAIN or mutual TLS.",
-                             "%s is %s, which is not supported between nodes.", setting, name);
+    if (listener_uses(n, listener, "SASL") && sasl_mechanisms[mechanism].node_options == NULL) {
+        migration_report_add(
+            n->report, MIGRATION_BLOCKER, n->object,
+            "Switch the traffic between nodes to SCRAM, PLAIN, Kerberos or mutual TLS.",
+            "%s is %s, which is not supported between nodes.", setting, name);
     }
 }
 

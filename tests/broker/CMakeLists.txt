@@ -21,6 +21,7 @@ unit_test(test_controlled_shutdown SOURCES test_controlled_shutdown.c single_bro
 unit_test(test_bootstrap_checkpoint SOURCES test_bootstrap_checkpoint.c USES server simenv)
 unit_test(test_unsupported_metadata SOURCES test_unsupported_metadata.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_authentication SOURCES test_authentication.c single_broker_fixture.c USES server simenv)
+unit_test(test_delegation_tokens SOURCES test_delegation_tokens.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_cluster_id SOURCES test_cluster_id.c USES server simenv)
 unit_test(test_dir_assignments SOURCES test_dir_assignments.c fake_voters.c single_broker_fixture.c USES server simenv)
 unit_test(test_replica_corruption SOURCES test_replica_corruption.c three_broker_fixture.c single_broker_fixture.c USES server simenv)

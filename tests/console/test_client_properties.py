@@ -131,7 +131,7 @@ def sasl_cases():
     scram = KAFKA + 'security.scram.ScramLoginModule required username="alice" password="secret"'
     yield Case([*SSL, 'security.protocol=SASL_SSL', 'sasl.mechanism=SCRAM-SHA-512', 'sasl.jaas.config=%s;' % scram],
                'TLSv1.3 anonymous SCRAM-SHA-512 n=alice')
-    yield Case([*PLAIN, 'sasl.mechanism=SCRAM-SHA-256', 'sasl.jaas.config=%s tokenauth="true";' % scram], 'SCRAM-SHA-256 n=alice', 'delegation tokens')
+    yield Case([*PLAIN, 'sasl.mechanism=SCRAM-SHA-256', 'sasl.jaas.config=%s tokenauth="true";' % scram], 'SCRAM-SHA-256 n=alice')
     file = write('jaas.conf', 'KafkaServer { a.B required; };\nKafkaClient {\n %s required\n username="alice" password="${secret}";\n};' % PLAIN_MODULE)
     options = '-Djava.security.auth.login.config=%s -Dsecret=from-file' % file
     yield Case(PLAIN, 'PLAIN alice from-file', options=options)
@@ -139,7 +139,7 @@ def sasl_cases():
     yield Case(PLAIN, REJECTED, 'needs sasl.jaas.config')
     yield Case([*PLAIN, jaas('a').replace('config', 'confg', 1)], REJECTED, 'sasl.jaas.confg (did you mean sasl.jaas.config?)')
     yield Case(['security.protocol=SASL_PLAINTEXT', 'sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required;'], REJECTED,
-               'Kerberos is not supported')
+               'needs useKeyTab=true')
     for setting in 'sasl.client.callback.handler.class', 'sasl.login.callback.handler.class', 'sasl.login.class':
         yield Case([*PLAIN, jaas('a'), setting + '=com.example.Login'], REJECTED, setting + '=com.example.Login is not supported')
 

@@ -85,11 +85,11 @@ class Passwords(OneBroker):
                 ('PLAIN', b'\0ann\0hush!', 'wrong password'), ('PLAIN', b'\0eve\0hush', 'no such user'),
                 ('PLAIN', b'\0eve\0', 'must contain'), ('PLAIN', b'root\0ann\0hush', 'authorization id'),
                 (SCRAM, b'n,a=root,n=ann,r=a', 'authorization id'), ('SCRAM-SHA-512', b'n,,n=ann,r=a', 'no credential'),
-                (SCRAM, b'n,,n=ann,r=a,tokenauth=true', 'delegation tokens are not supported')):
+                (SCRAM, b'n,,n=ann,r=a,tokenauth=true', 'delegation tokens are disabled')):
             self.assert_refused(self.connect(mechanism), message, cause)
         with Conn(self.broker.address) as conn:
             self.assertEqual(conn.request(17, 1, text('GSSAPI')).take('h'), 33)  # UNSUPPORTED_SASL_MECHANISM
-        self.broker.wait_log('Kerberos is not supported')
+        self.broker.wait_log("mechanism 'GSSAPI', which is not in sasl.enabled.mechanisms")
 
     def test_handshake_version_0(self):
         conn = self.connect('PLAIN', 0)

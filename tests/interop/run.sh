@@ -309,7 +309,7 @@ compare_dumps() {
         "$BARNABASD" verify "$WORK/data"
 }
 
-packages_need $PACKAGES_BUILD $PACKAGES_TEST || exit 2
+packages_need $PACKAGES_BUILD $PACKAGES_TEST && packages_unpack_kerberos || exit 2
 if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
     cmake --build --preset "$PRESET" --target barnabasd barnabas console_driver sequence_producer write_log_for_kafka read_log_from_kafka generate_tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }

@@ -16,12 +16,17 @@ struct fake_mechanism {
 };
 
 static int live_sessions;
+static bool is_busy;
 
 static enum client_sasl_step fake_mechanism_step(struct client_sasl *s, struct slice challenge,
                                                  struct bytes *reply, struct err_text *why)
 {
     static const char *const expected[] = {"", "who", "ok"};
     struct fake_mechanism *t = CONTAINER_OF(s, struct fake_mechanism, sasl);
+    if (is_busy) {
+        err_set(why, "still waiting");
+        return CLIENT_SASL_BUSY;
+    }
     const char *want = expected[t->at++];
     if (challenge.size != strlen(want) ||
         (challenge.size > 0 && memcmp(challenge.data, want, challenge.size) != 0)) {
@@ -54,6 +59,7 @@ static int setup(void **state)
 {
     conn_setup(state);
     live_sessions = 0;
+    is_busy = false;
     client_conn_set_sasl(((struct conn_fixture *)*state)->conn, "b", fake_mechanism_new, NULL);
     return 0;
 }
@@ -123,6 +129,31 @@ static void connection_is_ready_after_authentication(void **state)
     conn_send_describe(r, &t, TIMEOUT_MS);
     assert_int_equal(conn_respond_describe(r, "c"), ERR_NONE);
     assert_int_equal(t.count, 1);
+}
+
+static enum err tick_when_due(struct conn_fixture *r)
+{
+    return client_conn_tick(r->conn, client_conn_next_deadline(r->conn), &r->text);
+}
+
+static void busy_mechanism_is_polled(void **state)
+{
+    struct conn_fixture *r = *state;
+    exchange_versions(r);
+    is_busy = true;
+    assert_int_equal(handshake(r, KAFKA_NONE), ERR_NONE);
+    assert_int_equal(tick_when_due(r), ERR_NONE);
+    assert_true(client_conn_sasl_is_busy(r->conn));
+    is_busy = false;
+    assert_int_equal(tick_when_due(r), ERR_NONE);
+    is_busy = true;
+    assert_int_equal(authenticate(r, "hello", "who", KAFKA_NONE, NULL), ERR_NONE);
+    enum err error = ERR_NONE;
+    while (error == ERR_NONE) {
+        error = tick_when_due(r);
+    }
+    assert_int_equal(error, ERR_TIMEOUT);
+    assert_string_equal(r->text.text, "b:9092: still waiting");
 }
 
 static void unsupported_mechanism_is_reported(void **state)
@@ -268,6 +299,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(connection_is_ready_after_authentication, setup, teardown),
         cmocka_unit_test_setup_teardown(unsupported_mechanism_is_reported, setup, teardown),
+        cmocka_unit_test_setup_teardown(busy_mechanism_is_polled, setup, teardown),
         cmocka_unit_test_setup_teardown(wrong_password_is_reported, setup, teardown),
         cmocka_unit_test_setup_teardown(missing_server_proof_is_rejected, setup, teardown),
         cmocka_unit_test_setup_teardown(listener_without_sasl_is_detected, setup, teardown),

@@ -183,11 +183,11 @@ static void invalid_options_are_rejected(void **state)
     struct client_credentials *l = NULL;
     struct err_text text;
     struct client_credentials_options o = {
-        .mechanism = "GSSAPI", .user = "a", .password = "b", .random = fixed_nonce};
+        .mechanism = "NTLM", .user = "a", .password = "b", .random = fixed_nonce};
     (void)state;
     assert_int_equal(client_credentials_new(&o, &l, &text), ERR_INVALID);
-    assert_string_equal(text.text, "sasl.mechanism GSSAPI is not supported: use PLAIN, "
-                                   "SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER");
+    assert_string_equal(text.text, "sasl.mechanism NTLM is not supported: use PLAIN, "
+                                   "SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI");
     o = (struct client_credentials_options){
         .mechanism = "PLAIN", .user = "a", .password = "", .random = fixed_nonce};
     assert_int_equal(client_credentials_new(&o, &l, &text), ERR_INVALID);

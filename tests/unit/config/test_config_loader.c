@@ -219,8 +219,8 @@ static void jaas_file_applies_to_listeners_without_a_setting(void **state)
         assert_string_equal(jaas_option(&jaas, "user_u"), PASSWORDS[i][1]);
         jaas_free(&jaas);
     }
-    assert_false(load_with_jaas("KafkaServer {\n a.Krb5LoginModule required; };"));
-    assert_problems(LIST("/j: line 2: Kerberos"));
+    assert_false(load_with_jaas("KafkaServer {\n a.CustomLoginModule required; };"));
+    assert_problems(LIST("/j: line 2: the login module must be"));
     assert_false(load_with_jaas("KafkaServer { " PLAIN "user_u=\"hush"));
     assert_problems(LIST("/j: line 1: expected SECTION"));
 }

@@ -9,6 +9,8 @@
 
 #include <cmocka.h>
 
+#include "broker/config/kerberos_rules.h"
+#include "common/base/mem.h"
 #include "tests/unit/config/load_fixture.h"
 
 #define PLAIN "x.PlainLoginModule required "
@@ -42,7 +44,6 @@ static void invalid_jaas_is_explained(void **state)
     (void)state;
     static const char *const cases[][2] = {
         {"", "must be Kafka's PlainLoginModule"},
-        {"x.Krb5LoginModule required;", "Kerberos is not supported"},
         {"x.ScramLoginModule password=hush;", "'required' is missing"},
         {PLAIN "username=\"a password=hush;", "not closed"},
         {PLAIN "password=\"hush\\0\";", "malformed"},
@@ -58,9 +59,10 @@ static void invalid_jaas_is_explained(void **state)
     }
 }
 
-#define ENABLE "sasl.enabled.mechanisms="
-#define JAAS   "listener.name.sasl_plaintext.plain.sasl.jaas.config="
-#define JWKS   ENABLE "OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url="
+#define ENABLE   "sasl.enabled.mechanisms="
+#define JAAS     "listener.name.sasl_plaintext.plain.sasl.jaas.config="
+#define KERBEROS "listener.name.sasl_plaintext.gssapi.sasl.jaas.config=x.Krb5LoginModule required "
+#define JWKS     ENABLE "OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url="
 #define BETWEEN                                                                                    \
     ENABLE "SCRAM-SHA-256\ninter.broker.listener.name=SASL_PLAINTEXT\nsasl.mechanism.inter."       \
            "broker.protocol="
@@ -69,7 +71,16 @@ static void incomplete_settings_stop_the_start(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
-        {"", "GSSAPI (Kerberos, Kafka's default) is not supported"},
+        {"", "sasl.enabled.mechanisms is not set, so GSSAPI (Kerberos, Kafka's default) applies"},
+        {ENABLE "GSSAPI", "set listener.name.sasl_plaintext.gssapi.sasl.jaas.config = com.sun."},
+        {ENABLE "NTLM", "NTLM is not supported"},
+        {KERBEROS "useKeyTab=true keyTab=k;", "needs keyTab=\"PATH\" and principal"},
+        {KERBEROS "keyTab=k principal=p;", "needs useKeyTab=true"},
+        {KERBEROS
+         "useKeyTab=true keyTab=k principal=p serviceName=a;\nsasl.kerberos.service.name=b",
+         "differs"},
+        {BETWEEN "GSSAPI\n" KERBEROS "useKeyTab=true keyTab=k principal=p;",
+         "needs sasl.kerberos.service.name"},
         {ENABLE "PLAIN", "set listener.name.sasl_plaintext.plain.sasl.jaas.config"},
         {"sasl.jaas.config=" PLAIN "user_a=hush;", "listener.name.LISTENER.MECHANISM"},
         {JAAS "x.ScramLoginModule required password=hush;", "does not belong"},
@@ -110,10 +121,54 @@ static void only_passwords_may_exceed_a_protocol_string(void **state)
     }
 }
 
+/* The results are those of KerberosShortNamer in Apache Kafka 4.4.0, with the default realm R. */
+static void kerberos_principals_are_mapped(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"DEFAULT", "ann@R", "ann"},
+        {"DEFAULT", "kafka/host@R", "kafka"},
+        {"DEFAULT", "ann@OTHER", NULL},
+        {"DEFAULT", "a/b/c@R", NULL},
+        {"RULE:[1:$1@$0](.*@OTHER)s/@.*//", "ann@OTHER", "ann"},
+        {"RULE:[1:$1@$0](.*@OTHER)s/@.*//", "ann@OTHER.ORG", NULL},
+        {"RULE:[1:$1@$0]", "ann@R", NULL},
+        {"RULE:[1:$1]", "kafka/host@R", NULL},
+        {"RULE:[2:$2.$1]/L", "Kafka/Host@R", "host.kafka"},
+        {"RULE:[1:$1]U", "ann@R", "ANN"},
+        {"RULE:[1:$1]s/n/m/", "ann@R", "amn"},
+        {"RULE:[1:$1]s/n/m/g/U", "ann@R", "AMM"},
+        {"RULE:[1:$1]s/x/y/L", "Ann@R", "ann"},
+        {"RULE:[1:$1](a.*)s/(a)(.*)/$2\\$$1/", "ann@R", "nn$a"},
+        {"RULE:[1:$1]s/a/$1/", "ann@R", NULL},
+        {"RULE:[1:$2]", "ann@R", NULL},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct setting_list rules = {&cases[i][0], 1};
+        struct err_text text;
+        assert_int_equal(kerberos_rules_check(rules, &text), ERR_NONE);
+        char *user = kerberos_rules_apply(rules, "R", cases[i][1], &text);
+        assert_string_equal(user != NULL ? user : "(refused)",
+                            cases[i][2] != NULL ? cases[i][2] : "(refused)");
+        mem_free(user);
+    }
+    /* A rule that applies and fails is not followed by the next one. */
+    static const char *const two[] = {"RULE:[1:$1@$0]", "DEFAULT"};
+    assert_null(kerberos_rules_apply((struct setting_list){two, 2}, "R", "ann@R", NULL));
+    static const char *const invalid[] = {"default",          "RULE:[:$1]",     "RULE:[1:$1",
+                                          "RULE:[1:$1]((a))", "RULE:[1:$1]([)", "RULE:[1:$1]s/a/b",
+                                          "RULE:[1:$1]s/a",   "RULE:[1:$1]/X",  "RULE:[1$1]"};
+    for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
+        assert_int_equal(kerberos_rules_check((struct setting_list){&invalid[i], 1}, NULL),
+                         ERR_INVALID);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_passwords_may_exceed_a_protocol_string),
+        cmocka_unit_test(kerberos_principals_are_mapped),
         cmocka_unit_test(jaas_values_are_decoded),
         cmocka_unit_test(invalid_jaas_is_explained),
         cmocka_unit_test(incomplete_settings_stop_the_start),

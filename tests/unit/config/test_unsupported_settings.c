@@ -27,8 +27,7 @@ static void unsupported_values_are_rejected(void **state)
     (void)state;
     static const char *const CASES[][2] = {
         {"ssl.provider", "Example"},
-        {"sasl.kerberos.service.name", "kafka"},
-        {"delegation.token.secret.key", "hush"},
+        {"sasl.oauthbearer.client.credentials.client.secret", "hush"},
         {"listener.name.plaintext.ssl.provider", "Example"},
         {"listener.name.plaintext.plain.sasl.server.callback.handler.class", "hush"},
         {"create.topic.policy.class.name", "example.Policy"},

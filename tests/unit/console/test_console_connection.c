@@ -204,10 +204,11 @@ static void test_invalid_settings_are_named(void **state)
     assert_null(OPTIONS(ERR_INVALID, "socks5", "a:99999"));
     assert_error_contains("here: socks5 a:99999: the port must be");
     assert_null(OPTIONS(ERR_INVALID, "security.protocol", "SASL_PLAINTEXT"));
-    assert_error_contains("SASL_PLAINTEXT needs sasl.jaas.config");
+    assert_error_contains(
+        "GSSAPI (Kerberos, Kafka's default mechanism) needs sasl.kerberos.service.name");
     assert_null(
         OPTIONS(ERR_INVALID, "security.protocol", "SASL_PLAINTEXT", "sasl.jaas.config", known));
-    assert_error_contains("sasl.mechanism GSSAPI is not supported");
+    assert_error_contains("sasl.jaas.config is for another mechanism: set sasl.mechanism");
     assert_null(
         OPTIONS(ERR_NOT_FOUND, "security.protocol", "SSL", "ssl.truststore.location", "/none"));
     assert_error_contains("ssl.truststore.location: cannot read /none: No such file");

@@ -140,7 +140,7 @@ static void test_partly_supported_settings(void **state)
 
 static void test_mechanisms(void **state)
 {
-    static const char *const changes[] = {"listener.name.a.sasl.enabled.mechanisms=PLAIN,GSSAPI",
+    static const char *const changes[] = {"listener.name.a.sasl.enabled.mechanisms=PLAIN,NTLM",
                                           "sasl.mechanism.inter.broker.protocol=OAUTHBEARER",
                                           "sasl.mechanism.controller.protocol=OAUTHBEARER"};
     const char *list[] = {"listener.name.a.sasl.enabled.mechanisms=PLAIN",

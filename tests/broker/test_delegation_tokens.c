@@ -1,0 +1,345 @@
+/* Tests delegation tokens on three simulated nodes. Errors and times are those that Apache
+ * Kafka 4.4.0 gave to the same requests, except where a test says otherwise. */
+#include "broker/metadata/security_entries.h"
+#include "broker/server/server_internal.h"
+#include "common/client/sasl_client.h"
+#include "common/sasl/delegation_token.h"
+#include "common/sasl/scram.h"
+#include "tests/broker/three_broker_fixture.h"
+
+enum { SASL_PORT = 9094, HOUR_MS = 3600000, DAY_MS = 24 * HOUR_MS, SWEEP_MS = 20000, LIMIT = 4 };
+
+static struct three_brokers *t;
+static struct arena arena;
+static struct bytes lines;
+static struct raw_conn *ann, *bob, *eve; /* They use a broker that must forward their requests. */
+static int32_t via;
+
+static void keep_line(void *ctx, const struct logger_record *record)
+{
+    (void)ctx;
+    bytes_printf(&lines, "%s\n", record->message);
+}
+
+static void fill_with_ones(void *ctx, uint8_t *to, size_t size)
+{
+    (void)ctx;
+    memset(to, 1, size);
+}
+
+/* Returns the last response. */
+static const struct sasl_authenticate_response *log_in(struct raw_conn *c,
+                                                       struct client_credentials_options options)
+{
+    struct client_credentials *credentials;
+    options.random = fill_with_ones;
+    assert_int_equal(client_credentials_new(&options, &credentials, NULL), ERR_NONE);
+    struct client_sasl *sasl = client_sasl_start(credentials, "");
+    raw_conn_call(c, WIRE_SASL_HANDSHAKE, 1,
+                  &(struct sasl_handshake_request){wire_str(options.mechanism)}, &arena);
+    const struct sasl_authenticate_response *response = &(struct sasl_authenticate_response){0};
+    for (enum client_sasl_step step = CLIENT_SASL_SEND;
+         step == CLIENT_SASL_SEND && response->error_code == KAFKA_NONE;) {
+        struct bytes reply = {0};
+        struct slice challenge = {NULL, response->auth_bytes.data,
+                                  (size_t)response->auth_bytes.size};
+        step = sasl->step(sasl, challenge, &reply, NULL);
+        assert_int_not_equal(step, CLIENT_SASL_FAILED);
+        if (step == CLIENT_SASL_SEND) {
+            struct sasl_authenticate_request request = {{reply.data, (int32_t)reply.size}};
+            response = raw_conn_call(c, WIRE_SASL_AUTHENTICATE, 2, &request, &arena);
+        }
+        bytes_free(&reply);
+    }
+    sasl->free(sasl);
+    client_credentials_free(credentials);
+    return arena_dup(&arena, response, sizeof *response);
+}
+
+static struct raw_conn *connect_as(int32_t id, const char *user)
+{
+    struct raw_conn *c = raw_conn_new_at(brokers_get(t, id), SASL_PORT);
+    struct client_credentials_options options = {
+        .mechanism = "PLAIN", .user = user, .password = "p"};
+    assert_int_equal(log_in(c, options)->error_code, KAFKA_NONE);
+    return c;
+}
+
+static void set(int32_t id, const char *setting)
+{
+    assert_int_equal(broker_settings_set(brokers_get(t, id)->settings, setting, NULL), ERR_NONE);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    t = three_brokers_new(1, THREE_BROKERS);
+    for (int32_t id = 1; id <= 3; id++) {
+        brokers_kill(t, id);
+        const struct settings *values = brokers_get(t, id)->settings->values;
+        struct setting_list listeners = settings_list(values, "listeners");
+        set(id, arena_printf(&arena, "listeners=%s,%s,SASL_PLAINTEXT://10.0.0.%d:%d",
+                             listeners.items[0], listeners.items[1], id, SASL_PORT));
+        set(id, "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
+        set(id, "listener.name.sasl_plaintext.plain.sasl.jaas.config=x.PlainLoginModule required "
+                "user_ann=p user_bob=p user_eve=p;");
+        set(id, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+        set(id, "super.users=User:ANONYMOUS");
+        set(id, "delegation.token.secret.key=hush");
+        set(id, arena_printf(&arena, "delegation.token.expiry.check.interval.ms=%d", SWEEP_MS));
+        set(id, arena_printf(&arena, "delegation.token.max.per.principal=%d", LIMIT));
+        set(id, "metadata.log.max.record.bytes.between.snapshots=200");
+        set(id, "metadata.slice.max.items=2");
+        assert_int_equal(broker_settings_check(brokers_get(t, id)->settings, NULL), ERR_NONE);
+        brokers_start_async(t, id);
+    }
+    bytes_printf(&lines, "%s", "");
+    for (int32_t id = 1; id <= 3; id++) {
+        while (!brokers_get(t, id)->ready) {
+            assert_false(brokers_get(t, id)->stopped);
+            brokers_run(t, 100);
+        }
+        *brokers_get(t, id)->broker->env->logger =
+            (struct logger){.level = LOGGER_DEBUG, .sink = keep_line};
+    }
+    via = brokers_active_controller(t) % 3 + 1;
+    ann = connect_as(via, "ann");
+    bob = connect_as(via, "bob");
+    eve = connect_as(via, "eve");
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    assert_null(strstr((const char *)lines.data, "hush"));
+    raw_conn_free(ann);
+    raw_conn_free(bob);
+    raw_conn_free(eve);
+    three_brokers_free(t);
+    arena_free(&arena);
+    bytes_free(&lines);
+    return 0;
+}
+
+typedef const struct create_delegation_token_response token;
+
+/* `owner` and `renewer` are user names, or NULL. */
+static token *create(struct raw_conn *c, const char *owner, const char *renewer,
+                     int64_t lifetime_ms)
+{
+    struct create_delegation_token_request_renewer item = {wire_str("User"), wire_str(renewer)};
+    struct create_delegation_token_request request = {
+        wire_str("User"), wire_str(owner), {&item, renewer != NULL}, lifetime_ms};
+    token *created = raw_conn_call(c, WIRE_CREATE_DELEGATION_TOKEN, 3, &request, &arena);
+    brokers_run(t, 600); /* Every node applies the record. */
+    return created;
+}
+
+static const struct renew_delegation_token_response *renew(struct raw_conn *c, token *k,
+                                                           int64_t period_ms)
+{
+    return raw_conn_call(c, WIRE_RENEW_DELEGATION_TOKEN, 2,
+                         &(struct renew_delegation_token_request){k->hmac, period_ms}, &arena);
+}
+
+static const struct expire_delegation_token_response *expire(struct raw_conn *c, token *k,
+                                                             int64_t period_ms)
+{
+    return raw_conn_call(c, WIRE_EXPIRE_DELEGATION_TOKEN, 2,
+                         &(struct expire_delegation_token_request){k->hmac, period_ms}, &arena);
+}
+
+/* A NULL `owner` lists all tokens. */
+static const struct describe_delegation_token_response *describe(struct raw_conn *c,
+                                                                 const char *owner)
+{
+    struct describe_delegation_token_request_owner item = {wire_str("User"), wire_str(owner)};
+    struct describe_delegation_token_request request = {{&item, owner != NULL ? 1 : -1}};
+    return raw_conn_call(c, WIRE_DESCRIBE_DELEGATION_TOKEN, 3, &request, &arena);
+}
+
+static const char *password_of(token *k)
+{
+    struct bytes text = {0};
+    scram_append_base64(&text, k->hmac.data, (size_t)k->hmac.size);
+    const char *password = arena_strdup(&arena, (const char *)text.data);
+    bytes_free(&text);
+    return password;
+}
+
+static struct client_credentials_options login_of(token *k, const char *mechanism)
+{
+    return (struct client_credentials_options){.mechanism = mechanism,
+                                               .user = wire_str_dup(&arena, k->token_id),
+                                               .password = password_of(k),
+                                               .is_token = true};
+}
+
+static int16_t try_login(int32_t id, struct client_credentials_options options)
+{
+    struct raw_conn *c = raw_conn_new_at(brokers_get(t, id), SASL_PORT);
+    int16_t error = log_in(c, options)->error_code;
+    raw_conn_free(c);
+    return error;
+}
+
+static void allow(const char *principal, int8_t operation, int8_t type, const char *name)
+{
+    struct raw_conn *admin = raw_conn_new(brokers_get(t, via));
+    struct create_acls_request_creation acl = {
+        type,          wire_str(name), ACL_LITERAL, wire_str(principal),
+        wire_str("*"), operation,      ACL_ALLOW};
+    raw_conn_call(admin, WIRE_CREATE_ACLS, 3, &(struct create_acls_request){{&acl, 1}}, &arena);
+    raw_conn_free(admin);
+    brokers_run(t, 600);
+}
+
+static void assert_in(int64_t at_ms, int64_t period_ms)
+{
+    int64_t now_ms = env_wall_ms(brokers_get(t, brokers_active_controller(t))->broker->env);
+    assert_in_range(at_ms, now_ms + period_ms - 2000, now_ms + period_ms + 2000);
+}
+
+static void times_follow_the_settings(void **state)
+{
+    (void)state;
+    token *k = create(ann, NULL, "bob", 0);
+    assert_int_equal(k->expiry_timestamp_ms - k->issue_timestamp_ms, DAY_MS);
+    assert_int_equal(k->max_timestamp_ms - k->issue_timestamp_ms, 7 * DAY_MS);
+    assert_int_equal(k->token_id.size, 22);
+    assert_in(renew(bob, k, HOUR_MS)->expiry_timestamp_ms, HOUR_MS);
+    assert_in(renew(ann, k, INT64_MAX)->expiry_timestamp_ms, DAY_MS);
+    assert_in(renew(ann, k, -1)->expiry_timestamp_ms, DAY_MS);
+    assert_int_equal(expire(ann, k, INT64_MAX)->expiry_timestamp_ms, k->max_timestamp_ms);
+    assert_int_equal(renew(eve, k, 1)->error_code, KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH);
+    assert_int_equal(expire(eve, k, -1)->error_code, KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH);
+    assert_in(expire(bob, k, -1)->expiry_timestamp_ms, 0);
+    assert_int_equal(renew(ann, k, 1)->error_code, KAFKA_DELEGATION_TOKEN_NOT_FOUND);
+
+    k = create(ann, NULL, NULL, 100);
+    assert_int_equal(k->expiry_timestamp_ms, k->issue_timestamp_ms + 100);
+    assert_int_equal(renew(eve, k, 1)->error_code, KAFKA_DELEGATION_TOKEN_EXPIRED);
+    assert_int_equal(expire(ann, k, 1)->error_code, KAFKA_DELEGATION_TOKEN_EXPIRED);
+    assert_int_equal(try_login(via, login_of(k, "SCRAM-SHA-256")),
+                     KAFKA_SASL_AUTHENTICATION_FAILED);
+    token *kept = create(ann, NULL, NULL, 0);
+    brokers_run(t, SWEEP_MS);
+    assert_int_equal(renew(ann, k, 1)->error_code, KAFKA_DELEGATION_TOKEN_NOT_FOUND);
+    assert_int_equal(renew(ann, kept, 0)->error_code, KAFKA_NONE);
+}
+
+static void a_token_logs_in_as_its_owner_until_it_expires(void **state)
+{
+    (void)state;
+    token *k = create(ann, NULL, NULL, 10000);
+    struct client_credentials_options wrong = login_of(k, "SCRAM-SHA-512");
+    assert_int_equal(try_login(via % 3 + 1, wrong), KAFKA_NONE);
+    wrong.is_token = false;
+    assert_int_equal(try_login(via, wrong), KAFKA_SASL_AUTHENTICATION_FAILED);
+    wrong.is_token = true;
+    wrong.password = password_of(create(eve, NULL, NULL, 0));
+    assert_int_equal(try_login(via, wrong), KAFKA_SASL_AUTHENTICATION_FAILED);
+
+    struct raw_conn *c = raw_conn_new_at(brokers_get(t, via), SASL_PORT);
+    assert_in_range(log_in(c, login_of(k, "SCRAM-SHA-256"))->session_lifetime_ms, 1000, 9999);
+    assert_non_null(
+        strstr((const char *)lines.data, "authenticated as User:ann with SCRAM-SHA-256"));
+    assert_int_equal(create(c, NULL, NULL, 0)->error_code,
+                     KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+    assert_int_equal(renew(c, k, 0)->error_code, KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+    assert_int_equal(expire(c, k, -1)->error_code, KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+    assert_int_equal(describe(c, NULL)->error_code, KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+    brokers_run(t, 10000);
+    raw_conn_send(c, WIRE_METADATA, 12, request_new(WIRE_METADATA, &arena));
+    brokers_run(t, 200);
+    assert_true(c->closed);
+    raw_conn_free(c);
+
+    assert_non_null(
+        strstr((const char *)lines.data,
+               arena_printf(&arena, "created delegation token %s for User:ann", wrong.user)));
+    assert_null(strstr((const char *)lines.data, password_of(k)));
+}
+
+static void forwarding_keeps_the_token_flag(void **state)
+{
+    (void)state;
+    struct principal *principal = principal_new_user("ann");
+    principal->is_from_token = true;
+    struct principal *copy = principal_deserialize(principal_serialize(principal, &arena));
+    assert_true(copy->is_from_token);
+    principal_unref(copy);
+    principal_unref(principal);
+    arena_free(&arena);
+}
+
+static void rights_decide_what_a_client_creates_and_sees(void **state)
+{
+    (void)state;
+    struct raw_conn *plaintext = raw_conn_new(brokers_get(t, via));
+    assert_int_equal(create(plaintext, NULL, NULL, 0)->error_code,
+                     KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+    assert_int_equal(describe(plaintext, NULL)->error_code,
+                     KAFKA_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+    raw_conn_free(plaintext);
+    assert_int_equal(create(bob, "ann", NULL, 0)->error_code,
+                     KAFKA_DELEGATION_TOKEN_AUTHORIZATION_FAILED);
+    allow("User:bob", ACL_CREATE_TOKENS, ACL_USER, "User:ann");
+    token *k = create(bob, "ann", NULL, 0);
+    assert_true(wire_str_is(k->principal_name, "ann") &&
+                wire_str_is(k->token_requester_principal_name, "bob"));
+    /* The requester sees the token, but may not change it. */
+    assert_int_equal(renew(bob, k, 0)->error_code, KAFKA_DELEGATION_TOKEN_OWNER_MISMATCH);
+    assert_memory_equal(describe(bob, NULL)->tokens.items[0].hmac.data, k->hmac.data,
+                        DELEGATION_TOKEN_HMAC_BYTES);
+    create(ann, NULL, NULL, 0);
+    assert_int_equal(describe(ann, NULL)->tokens.count, 2);
+    assert_int_equal(describe(ann, "bob")->tokens.count, 1);
+    assert_int_equal(describe(eve, "ann")->tokens.count, 0);
+    allow("User:eve", ACL_DESCRIBE, ACL_DELEGATION_TOKEN, wire_str_dup(&arena, k->token_id));
+    assert_int_equal(describe(eve, NULL)->tokens.count, 1);
+    allow("User:eve", ACL_DESCRIBE_TOKENS, ACL_USER, "User:ann");
+    assert_int_equal(describe(eve, NULL)->tokens.count, 2);
+    const struct describe_delegation_token_response *none =
+        raw_conn_call(ann, WIRE_DESCRIBE_DELEGATION_TOKEN, 1,
+                      &(struct describe_delegation_token_request){0}, &arena);
+    assert_int_equal(none->tokens.count, 0);
+}
+
+/* Kafka has no limit. */
+static void the_limit_and_the_tokens_survive_a_failover(void **state)
+{
+    (void)state;
+    const char *long_name = arena_printf(&arena, "%0600d", 0);
+    assert_int_equal(create(ann, NULL, arena_printf(&arena, "%032767d", 0), 0)->error_code,
+                     KAFKA_POLICY_VIOLATION);
+    token *twice = create(ann, NULL, long_name, 0);
+    token *k = create(ann, NULL, NULL, 0);
+    assert_int_equal(create(ann, NULL, long_name, 0)->error_code, KAFKA_POLICY_VIOLATION);
+    assert_int_equal(create(ann, NULL, NULL, 0)->error_code, KAFKA_NONE);
+    assert_non_null(strstr((const char *)lines.data, "raise delegation.token.max.per.principal"));
+    int32_t previous = brokers_active_controller(t);
+    brokers_stop(t, previous);
+    brokers_start(t, previous); /* It loads the tokens from a snapshot. */
+    assert_int_not_equal(brokers_active_controller(t), previous);
+    assert_int_equal(try_login(previous, login_of(k, "SCRAM-SHA-512")), KAFKA_NONE);
+    assert_int_equal(create(ann, NULL, NULL, 0)->error_code, KAFKA_POLICY_VIOLATION);
+    assert_int_equal(create(bob, NULL, NULL, 0)->error_code, KAFKA_NONE);
+    assert_int_equal(expire(ann, twice, -1)->error_code, KAFKA_NONE);
+    assert_int_equal(create(ann, NULL, long_name, 0)->error_code, KAFKA_NONE);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(times_follow_the_settings),
+        TEST(a_token_logs_in_as_its_owner_until_it_expires),
+        cmocka_unit_test(forwarding_keeps_the_token_flag),
+        TEST(rights_decide_what_a_client_creates_and_sees),
+        TEST(the_limit_and_the_tokens_survive_a_failover),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
