@@ -8,7 +8,6 @@
 #include "broker/config/sasl_config.h"
 #include "broker/controller/controller.h"
 #include "broker/metadata/security_entries.h"
-#include "common/base/assert.h"
 #include "common/sasl/delegation_token.h"
 #include "common/wire/principal_text.h"
 
@@ -22,10 +21,9 @@ static bool may_use_tokens(const struct request *request)
     }
     const struct endpoint *listener =
         endpoints_find(&request->api->settings->listeners, context->listener_name);
-    ASSERT(listener != NULL);
-    return security_protocol_uses_sasl(listener->protocol) ||
-           (listener->protocol == SECURITY_SSL &&
-            strcmp(context->principal->text, "User:ANONYMOUS") != 0);
+    enum security_protocol protocol = listener != NULL ? listener->protocol : SECURITY_PLAINTEXT;
+    return security_protocol_uses_sasl(protocol) ||
+           (protocol == SECURITY_SSL && strcmp(context->principal->text, "User:ANONYMOUS") != 0);
 }
 
 static int16_t check_creation(struct request *request)

@@ -295,6 +295,9 @@ const struct metric_def metric_table[METRICS] = {
                                "Registered brokers that are not fenced.", NULL},
     [METRIC_FENCED_BROKERS] = {"kafka_controller_kafkacontroller_fencedbrokercount", "gauge", "",
                                "Registered brokers that are fenced.", NULL},
+    [METRIC_DELEGATION_TOKENS] =
+        {"barnabas_controller_delegation_tokens", "gauge", "",
+         "Delegation tokens, including expired ones that have not been removed yet.", NULL},
     [METRIC_TOPICS] = {"kafka_controller_kafkacontroller_globaltopiccount", "gauge", "",
                        "Topics in the cluster.", NULL},
     [METRIC_PARTITIONS] = {"kafka_controller_kafkacontroller_globalpartitioncount", "gauge", "",

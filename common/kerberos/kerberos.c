@@ -31,6 +31,7 @@ struct kerberos_session {
     const char *cache;         /* A client's ticket cache or a server's replay cache, or NULL. */
     bool has_private_cache;    /* `cache` is in memory, and ends with the session. */
     const char *client;        /* For a server: the client's principal. */
+    bool has_expired_tickets;  /* The latest failure was caused by them. */
     krb5_context krb5_context; /* NULL until it is needed. */
     gss_cred_id_t credentials;
     gss_name_t target;
@@ -84,8 +85,8 @@ static const char *remedy_of(krb5_error_code code)
 }
 
 /* Sets `why` to "Kerberos, as PRINCIPAL with CREDENTIALS: CAUSE; REMEDY". */
-static enum kerberos_step fail(const struct kerberos_session *session, OM_uint32 major,
-                               OM_uint32 minor, struct err_text *why)
+static enum kerberos_step fail(struct kerberos_session *session, OM_uint32 major, OM_uint32 minor,
+                               struct err_text *why)
 {
     const struct kerberos_login *login = &session->login;
     OM_uint32 unused = 0;
@@ -97,6 +98,8 @@ static enum kerberos_step fail(const struct kerberos_session *session, OM_uint32
                        has_detail ? GSS_C_MECH_CODE : GSS_C_GSS_CODE, GSS_C_NO_OID, &more, &cause);
     krb5_error_code code = (krb5_error_code)minor;
     const char *remedy = remedy_of(code);
+    session->has_expired_tickets =
+        code == KRB5KRB_AP_ERR_TKT_EXPIRED || major == GSS_S_CREDENTIALS_EXPIRED;
     if (remedy == NULL && !login->uses_keytab &&
         (major == GSS_S_NO_CRED || major == GSS_S_CREDENTIALS_EXPIRED)) {
         remedy = FIX_TICKETS;
@@ -246,6 +249,25 @@ static krb5_context krb5_context_of(struct kerberos_session *session)
     return session->krb5_context;
 }
 
+static void use_private_cache(struct kerberos_session *session)
+{
+    session->has_private_cache = true;
+    session->cache = arena_printf(&session->arena, "MEMORY:%p", (void *)session);
+}
+
+static enum kerberos_step send_ticket(struct kerberos_session *session, gss_buffer_t message,
+                                      struct bytes *reply, struct err_text *why)
+{
+    OM_uint32 minor = 0;
+    if (session->has_private_cache) {
+        krb5_context_of(session); /* kerberos_session_free() must not read krb5.conf. */
+    }
+    OM_uint32 major =
+        acquire_credentials(&minor, session, GSS_C_INITIATE, "client_keytab", "ccache");
+    return GSS_ERROR(major) ? fail(session, major, minor, why)
+                            : initiate(session, message, reply, why);
+}
+
 static enum kerberos_step start_client(struct kerberos_session *session, gss_buffer_t message,
                                        struct bytes *reply, struct err_text *why)
 {
@@ -254,16 +276,20 @@ static enum kerberos_step start_client(struct kerberos_session *session, gss_buf
     if (session->login.uses_keytab && kerberos_check_keytab(&session->login, why) != ERR_NONE) {
         return KERBEROS_FAILED;
     }
-    if (session->has_private_cache) {
-        krb5_context_of(session); /* kerberos_session_free() must not read krb5.conf. */
-    }
     OM_uint32 major =
         import_name(&minor, session->target_text, GSS_C_NT_HOSTBASED_SERVICE, &session->target);
-    if (!GSS_ERROR(major)) {
-        major = acquire_credentials(&minor, session, GSS_C_INITIATE, "client_keytab", "ccache");
+    if (GSS_ERROR(major)) {
+        return fail(session, major, minor, why);
     }
-    return GSS_ERROR(major) ? fail(session, major, minor, why)
-                            : initiate(session, message, reply, why);
+    enum kerberos_step step = send_ticket(session, message, reply, why);
+    /* The library hides why it could not replace the tickets, and waits 30 s before trying again.
+     */
+    if (session->has_expired_tickets && session->login.uses_keytab && !session->has_private_cache) {
+        gss_release_cred(&minor, &session->credentials);
+        use_private_cache(session);
+        step = send_ticket(session, message, reply, why);
+    }
+    return step;
 }
 
 static enum kerberos_step offer_layer(struct kerberos_session *session, gss_buffer_t message,
@@ -332,9 +358,8 @@ struct kerberos_session *kerberos_client_new(const struct kerberos_login *login,
     struct kerberos_session *session = session_new(login, start_client);
     struct arena *arena = &session->arena;
     session->target_text = arena_printf(arena, "%s@%s", login->service, host);
-    session->has_private_cache = login->uses_keytab && wants_new_tickets;
-    if (session->has_private_cache) {
-        session->cache = arena_printf(arena, "MEMORY:%p", (void *)session);
+    if (login->uses_keytab && wants_new_tickets) {
+        use_private_cache(session);
     } else if (login->uses_keytab) {
         session->cache = arena_printf(arena, "MEMORY:%s %s", login->principal, login->keytab);
     } else {

@@ -80,6 +80,8 @@ static int set_up(void **state)
         struct setting_list listeners = settings_list(values, "listeners");
         set(id, arena_printf(&arena, "listeners=%s,%s,SASL_PLAINTEXT://10.0.0.%d:%d",
                              listeners.items[0], listeners.items[1], id, SASL_PORT));
+        set(id, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_"
+                "PLAINTEXT:SASL_PLAINTEXT");
         set(id, "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
         set(id, "listener.name.sasl_plaintext.plain.sasl.jaas.config=x.PlainLoginModule required "
                 "user_ann=p user_bob=p user_eve=p;");

@@ -147,7 +147,7 @@ class Nodes(unittest.TestCase):
 
         # The KDC gets a new key, and the keytab does not.
         kdc.administer('cpw -randkey ' + node)
-        cluster.until('a warning', lambda: any('export the keytab again' in broker.log() for broker in cluster.brokers))
+        wait_for('a warning', lambda: any('export the keytab again' in broker.log() for broker in cluster.brokers))
         for broker in cluster.brokers:
             broker.kill9()
 

@@ -190,6 +190,7 @@ cluster_tests() {
     try client-failover python3 -B $HERE/three_broker_compatibility.py failover "${clients[@]}"
     [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_broker_compatibility.py apache
     [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_broker_compatibility.py joins
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try kerberos-and-tokens python3 -B $HERE/kerberos_and_tokens.py
     [ -z "$HAVE_JAVA" ] || try exactly-once "$CACHE/python/bin/python" -B $HERE/exactly_once.py
     [ -z "$HAVE_JAVA" ] || try transactions-tool "$CACHE/python/bin/python" -B $HERE/transactions_tool.py
     [ -z "$HAVE_JAVA" ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py

@@ -1,5 +1,6 @@
 /* The metrics of topics and partitions. Topics are visited in name order, so that a topic which is
  * recreated during a scrape is not reported twice. */
+#include "broker/metadata/security_entries.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
 
@@ -149,6 +150,8 @@ bool scrape_partitions(struct scrape *scrape)
     }
     if (broker->settings->roles & BROKER_ROLE_CONTROLLER) {
         image_each_broker(broker->image, count_broker, scrape);
+        scrape->totals[METRIC_DELEGATION_TOKENS] =
+            (int64_t)image_entry_count(broker->image, IMAGE_TOKEN);
         scrape_add_totals(scrape, METRIC_ACTIVE_BROKERS, METRIC_IMBALANCED_PARTITIONS);
     }
     return false;

@@ -11,7 +11,7 @@ import sys
 import types
 
 from .__main__ import add_common_arguments, advertised_versions
-from .authorization_cases import CASES, GROUPS, TOPICS, USER, acl, acl_filter, streams_join
+from .authorization_cases import CASES, GROUPS, TOPICS, USER, acl, acl_filter, streams_join, users
 from .broker_fixtures import TIMEOUT_MS, Connection, NodeError, cluster_fixture, start_nodes
 from .compare_responses import compare, outcomes
 from .normalize_ids import Aliases
@@ -28,19 +28,20 @@ MARKERS = itertools.count()
 def add_user_listeners(process):
     """Adds a SASL listener of each kind for the user. The nodes and the fixtures remain anonymous super users."""
     process.user_ports = dict(zip(LISTENERS, cluster_fixture.free_ports(2)))
-    jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_%s="secret";' % USER
+    jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_%s="secret" user_bob="secret";' % USER
     process.settings += [
         'listeners=PLAINTEXT://%s,CONTROLLER://%s,USERS://127.0.0.1:%d,OPERATORS://127.0.0.1:%d' % (
             process.address, process.controller_address, *process.user_ports.values()),
         'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT,OPERATORS:SASL_PLAINTEXT',
         'controller.listener.names=CONTROLLER,OPERATORS', 'inter.broker.listener.name=PLAINTEXT', 'sasl.enabled.mechanisms=PLAIN',
         'listener.name.users.plain.sasl.jaas.config=' + jaas, 'listener.name.operators.plain.sasl.jaas.config=' + jaas,
-        'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS']
+        'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer', 'super.users=User:ANONYMOUS',
+        'delegation.token.secret.key=secret']
 
 
-def log_in(node, listener):
+def log_in(node, listener, user=USER):
     connection = Connection(node, node.process.user_ports[listener])
-    for step, fields in (('SaslHandshake', dict(Mechanism='PLAIN')), ('SaslAuthenticate', dict(AuthBytes=b'\0%s\0secret' % USER.encode()))):
+    for step, fields in (('SaslHandshake', dict(Mechanism='PLAIN')), ('SaslAuthenticate', dict(AuthBytes=b'\0%s\0secret' % user.encode()))):
         connection.send(step, 1, fields)
         if (response := connection.receive()).get('ErrorCode') != 0:
             raise NodeError('%s: %s failed: %s' % (node.name, step, response))
@@ -105,12 +106,21 @@ def start_share_groups(node):
     node.call('AlterShareGroupOffsets', 0, GroupId='idle', Topics=[dict(TopicName='consumed', Partitions=[{}])])
 
 
+def create_tokens(node):
+    connection = log_in(node, 'broker', 'bob')
+    node.tokens = []
+    for renewers in users(USER), []:
+        connection.send('CreateDelegationToken', 3, dict(Renewers=renewers))
+        node.tokens.append(connection.receive())
+    connection.socket.close()
+
+
 def send(nodes, report, case, rights, listener, version):
     """Compares the responses to one request, and returns Kafka's."""
     exchange = Exchange('%s  # %s listener, %s' % (case.api, listener, rights), case.api, version, None, case.label, False)
     for node in nodes:
         ids = {topic['Name']: topic['TopicId'] for topic in node.call('Metadata', 12, Topics=[dict(Name=name) for name in TOPICS])['Topics']}
-        exchange.body = case.body(types.SimpleNamespace(version=version, ids=ids, apis=node.apis)) if callable(case.body) else case.body
+        exchange.body = case.body(types.SimpleNamespace(version=version, ids=ids, apis=node.apis, tokens=node.tokens)) if callable(case.body) else case.body
         if case.prepare:
             case.prepare(node)
         aliases = Aliases(node)
@@ -162,6 +172,7 @@ def main():
         begin_transactions(node)
         start_consumer_group(node)
         start_share_groups(node)
+        create_tokens(node)
     for number, case in enumerate(CASES, 1):
         targets = [(listener, version) for listener in LISTENERS if case.listener in (None, listener)
                    for version in advertised[listener].get(case.api, ()) if case.since <= version <= case.until]

@@ -3,6 +3,7 @@
 Rights are granted on the topic and the group `mine`. Requests also name `other`, which exists, and `missing`, which does not.
 """
 import dataclasses
+import time
 
 from .batch_codec import TRANSACTIONAL, new_batch
 from .broker_fixtures import NODE_ID, SHARE_KEY, TIMEOUT_MS
@@ -14,13 +15,14 @@ TOPICS = GROUPS = ('mine', 'other')
 NAMES = ['other', 'mine', 'missing']
 RESOURCE_TYPES = 'Unknown Any Topic Group Cluster TransactionalId DelegationToken User'.split()
 OPERATIONS = 'Unknown Any All Read Write Create Delete Alter Describe ClusterAction DescribeConfigs AlterConfigs IdempotentWrite'.split()
+OPERATIONS += ['CreateTokens', 'DescribeTokens']
 
 
 @dataclasses.dataclass
 class Case:
     api: str
     rights: list  # See acl() for the notation.
-    body: object  # The request, or a function of an object with the `version`, the topic `ids` and the `apis`.
+    body: object  # The request, or a function of an object with the `version`, the topic `ids`, the `apis` and the `tokens`.
     also: tuple = ()  # Further lists of rights to compare.
     since: int = 0
     until: int = 99
@@ -79,6 +81,32 @@ def share_topics(c, batches):
 def streams_join(group, **subtopology):
     return dict(GroupId=group, MemberId='member', RebalanceTimeoutMs=TIMEOUT_MS, ActiveTasks=[], StandbyTasks=[], WarmupTasks=[],
                 Topology=dict(Subtopologies=[dict(SubtopologyId='0', **subtopology)]))
+
+
+def users(*names, kind='User'):
+    return [dict(PrincipalType=kind, PrincipalName=name) for name in names]
+
+
+def without_secrets(apis, response):
+    """Replaces a token's id and HMAC by their sizes, and its times by hours from now."""
+    def convert(name, value):
+        if name == 'Tokens':
+            return sorted((without_secrets(apis, token) for token in value), key=repr)
+        if 'Timestamp' in name and value > 0:
+            return round((value / 1000 - time.time()) / 3600)
+        return len(value) if name in ('TokenId', 'Hmac') else value
+    return {name: convert(name, value) for name, value in response.items()}
+
+
+def token_case(api, rights, body, **options):
+    return Case(api + 'DelegationToken', rights, body, decode=without_secrets, **options)
+
+
+def token_changes(api, period_field):
+    """The user may renew the first of bob's tokens, but not the second."""
+    for index, period_ms in (0, 0 if api == 'Renew' else 7200000), (0, 2 ** 62), (1, -1), (None, 1):
+        yield token_case(api, [], lambda c, index=index, period_ms=period_ms: {
+            'Hmac': b'x' * 64 if index is None else c.tokens[index]['Hmac'], period_field: period_ms})
 
 
 def offset_fetch(c):
@@ -241,6 +269,14 @@ CASES = [
     Case('AlterClientQuotas', ['AlterConfigs Cluster'], dict(ValidateOnly=True, Entries=[dict(Entity=[dict(EntityType='user', EntityName='bob')])])),
     Case('DescribeUserScramCredentials', ['Describe Cluster'], dict(Users=[dict(Name='bob')])),
     Case('AlterUserScramCredentials', ['Alter Cluster'], dict(Deletions=[dict(Name='bob', Mechanism=1)])),
+    token_case('Describe', ['DescribeTokens User User:bob'], dict(Owners=None), also=[['Describe DelegationToken *']], listener='broker'),
+    *(token_case('Describe', [], dict(Owners=owners), listener='broker') for owners in ([], users(USER), users('eve', 'bob'))),
+    token_case('Describe', [], dict(Owners=[]), listener='controller', label='controller'),
+    token_case('Create', ['CreateTokens User User:bob'], dict(OwnerPrincipalType='User', OwnerPrincipalName='bob'), since=3),
+    token_case('Create', [], dict(Renewers=users('bob', 'bob'), MaxLifetimeMs=7200000)),
+    token_case('Create', [], dict(Renewers=users('staff', kind='Group')), listener='broker'),
+    *token_changes('Renew', 'RenewPeriodMs'),
+    *token_changes('Expire', 'ExpiryTimePeriodMs'),
 
     Case('DescribeCluster', ['Describe Cluster'], dict(IncludeClusterAuthorizedOperations=True), listener='broker', also=[['Create Cluster']]),
     Case('DescribeCluster', ['Alter Cluster'], dict(EndpointType=2), listener='controller'),

@@ -1,6 +1,7 @@
 """Runs a Kafka node and a Barnabas broker as one cluster, with SASL and short sessions on every listener. Compares
 their answers to the same SASL conversations, and checks that each replicates from the other across session renewals.
 """
+import base64
 import os
 import pathlib
 import sys
@@ -27,14 +28,17 @@ def message(data, version=2):
     return 'SaslAuthenticate', version, dict(AuthBytes=data)
 
 
-def conversations(key):
+def conversations(key, token):
     """Returns {name: steps}. A step is a request, or a function that builds one from the previous response."""
     def plain(data, version=2):
         return [handshake('PLAIN'), message(data, version)]
 
-    def scram(password, nonce_prefix=''):
-        return [handshake(SCRAM), message(b'n,,n=node,r=abc'),
-                lambda last: message(clients.scram_final(b'n=node,r=abc', last['AuthBytes'], password, nonce_prefix)[0])]
+    def scram(password, nonce_prefix='', first=b'n=node,r=abc'):
+        return [handshake(SCRAM), message(b'n,,' + first),
+                lambda last: message(clients.scram_final(first, last['AuthBytes'], password, nonce_prefix)[0])]
+
+    def delegated(password=base64.b64encode(token['Hmac']).decode(), token_id=token['TokenId'], extension=',tokenauth=true'):
+        return scram(password, first=('n=%s,r=abc%s' % (token_id, extension)).encode())
 
     def bearer(**claims):
         return [handshake('OAUTHBEARER'), message(clients.bearer_message(key.token(**claims))), message(b'\1')]
@@ -50,6 +54,9 @@ def conversations(key):
         'renewal with another mechanism': login + [handshake(SCRAM)], 'SCRAM': scram('secret'), 'wrong proof': scram('wrong'),
         'repeated nonce': scram('secret', 'abc'), 'wrong nonce': scram('secret', 'x'),
         'unknown user': [handshake(SCRAM), message(b'n,,n=eve,r=abc')], 'malformed': [handshake(SCRAM), message(b'hello')],
+        'delegation token': delegated(), 'upper-case extension value': delegated(extension=',tokenauth=TRUE'), 'wrong HMAC': delegated('wrong'),
+        'unknown token id': delegated(token_id='node')[:2], 'token without the extension': delegated(extension='')[:2],
+        'token, then password': delegated() + scram('secret'), 'token made with a token': delegated() + [('CreateDelegationToken', 3, {})],
         'token': bearer(), 'expired token': bearer(exp=1), 'wrong issuer': bearer(iss='x'), 'wrong audience': bearer(aud='x')}
 
 
@@ -86,7 +93,7 @@ def start_cluster(key):
         listener + 'oauthbearer.sasl.jaas.config=%s;' % clients.OAUTH_MODULE,
         listener + 'oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler',
         'sasl.oauthbearer.jwks.endpoint.url=' + keys.as_uri(), 'sasl.oauthbearer.expected.issuer=' + clients.ISSUER,
-        'sasl.oauthbearer.expected.audience=' + clients.AUDIENCE]
+        'sasl.oauthbearer.expected.audience=' + clients.AUDIENCE, 'delegation.token.secret.key=key']
     kafka.settings += settings
     kafka.format_args = ['--add-scram', SCRAM + '=[name=node,password=secret]'] + ['--feature=' + feature for feature in KAFKA_FEATURES]
     barnabas = cluster_fixture.Broker('node.id=2', 'process.roles=broker', 'cluster.id=' + CLUSTER_ID, *settings)
@@ -113,12 +120,29 @@ def check_replication(kafka, barnabas):
     assert 'cannot log in' not in barnabas.log() and 'closed the connection' not in barnabas.log(), barnabas.log()
 
 
+def create_token(apis, brokers):
+    """Barnabas forwards the request, so Kafka's controller makes the token."""
+    def call_as_node(broker, api, body):
+        connection = Connection(types.SimpleNamespace(apis=apis, process=broker))
+        with connection.socket:
+            for step in handshake('PLAIN'), message(b'\0node\0secret'), (api, 3, body):
+                connection.send(*step)
+                response = connection.receive()
+        return response
+    token = call_as_node(brokers[1], 'CreateDelegationToken', {})
+    assert token['ErrorCode'] == 0, token
+    for broker in brokers:
+        listed, = cluster_fixture.wait_for('the token is listed', lambda: call_as_node(broker, 'DescribeDelegationToken', dict(Owners=None))['Tokens'])
+        assert listed['Hmac'] == token['Hmac']
+    return token
+
+
 def main():
     apache_kafka_fixture.JARS = os.environ.get('JARS', os.path.expanduser('~/.cache/barnabas-interop/java/jars'))
     apis, key = load_apis(apache_kafka_fixture.JARS), clients.SigningKey('key', 'RS256')
     brokers = start_cluster(key)
     check_replication(*brokers)
-    cases, failures = conversations(key), 0
+    cases, failures = conversations(key, create_token(apis, brokers)), 0
     for name, steps in cases.items():
         kafka, barnabas = (list(converse(apis, broker, steps)) for broker in brokers)
         if next(((a[0], b[0]) for a, b in zip(kafka, barnabas) if a != b), None) != INTENDED.get(name):

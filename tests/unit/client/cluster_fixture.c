@@ -39,8 +39,7 @@ static void transport_close(void *ctx, void *handle)
 static const struct cluster_transport transport = {transport_connect, transport_send,
                                                    transport_close};
 
-struct cluster_fixture *fixture_new_sasl(const char *bootstrap,
-                                         struct client_sasl *(*create_sasl)(void *ctx),
+struct cluster_fixture *fixture_new_sasl(const char *bootstrap, client_sasl_create *create_sasl,
                                          void *sasl_ctx)
 {
     struct cluster_fixture *fx = mem_zalloc(sizeof *fx);

@@ -36,8 +36,7 @@ struct cluster_fixture {
 
 struct cluster_fixture *fixture_new(const char *bootstrap);
 /* Creates a fixture whose connections use SASL sessions from the given factory. */
-struct cluster_fixture *fixture_new_sasl(const char *bootstrap,
-                                         struct client_sasl *(*create_sasl)(void *ctx),
+struct cluster_fixture *fixture_new_sasl(const char *bootstrap, client_sasl_create *create_sasl,
                                          void *sasl_ctx);
 void fixture_free(struct cluster_fixture *fx);
 void fixture_run_until(struct cluster_fixture *fx, int64_t to_ms);

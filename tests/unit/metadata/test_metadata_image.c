@@ -160,8 +160,8 @@ static void invalid_records_return_errors(void **state)
     static const uint8_t unknown[] = {1, 99, 0};
     assert_int_equal(image_apply_record(image, NULL, unknown, sizeof unknown, 40, 1, 0, &text),
                      ERR_UNSUPPORTED);
-    assert_string_equal(
-        text.text, "metadata record at offset 40: record type 99 is unknown to this version");
+    assert_string_equal(text.text,
+                        "metadata record at offset 40: record type 99 is unknown to this version");
     static const uint8_t version[] = {1, 2, 9};
     assert_int_equal(image_apply_record(image, NULL, version, sizeof version, 40, 1, 0, &text),
                      ERR_UNSUPPORTED);

@@ -1,4 +1,4 @@
-"""SCRAM administration, and SASL requests on a listener without SASL. ../sasl.py compares real logins."""
+"""SCRAM administration, and SASL and token requests on a listener without SASL. ../sasl.py and ../authorization.py compare real logins."""
 from ..scenario import Changes, generator
 
 
@@ -28,3 +28,27 @@ def alter_user_scram_credentials(s):
 @generator('DescribeUserScramCredentials', configs=1.5)
 def describe_user_scram_credentials(s):
     s.send(Users=[dict(Name=pick_user(s)) for _ in range(s.randrange(4))] if s.chance(0.8) else None)
+
+
+def pick_principal(s):
+    return dict(PrincipalType=s.usually('User', 'Group'), PrincipalName=pick_user(s))
+
+
+@generator('CreateDelegationToken', admin=0.3)
+def create_delegation_token(s):
+    s.send(OwnerPrincipalType='User', OwnerPrincipalName=s.pick(None, pick_user(s)), Renewers=s.some(lambda: pick_principal(s)), MaxLifetimeMs=-1)
+
+
+@generator('RenewDelegationToken', admin=0.2)
+def renew_delegation_token(s):
+    s.send(Hmac=s.randbytes(s.pick(0, 64)), RenewPeriodMs=s.pick(-1, 1000))
+
+
+@generator('ExpireDelegationToken', admin=0.2)
+def expire_delegation_token(s):
+    s.send(Hmac=s.randbytes(s.pick(0, 64)), ExpiryTimePeriodMs=s.pick(-1, 1000))
+
+
+@generator('DescribeDelegationToken', admin=0.2)
+def describe_delegation_token(s):
+    s.send(Owners=s.pick(None, s.some(lambda: pick_principal(s))))
