@@ -24,6 +24,7 @@ const struct command_alias command_aliases[] = {
     {"acls", .command = "acl list"},
     {"explain", .command = "acl explain"},
     {"quotas", .command = "quota list"},
+    {"tokens", .command = "token list"},
     {"certificates", .command = "cluster list-certificates"},
     {"log-dirs", .command = "broker list-dirs"},
     {"damage", .command = "partition list-damage"},

@@ -11,6 +11,7 @@
 #include "console/app/prompt_options.h"
 #include "console/app/run_action.h"
 #include "console/app/shell_completion.h"
+#include "console/app/token_export.h"
 #include "console/app/topic_consume.h"
 #include "console/app/topic_produce.h"
 #include "console/app/topic_schema.h"
@@ -26,10 +27,11 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_group_delete, action_group_remove_member, action_log_levels, action_move_dir,
     action_quorum_voter, action_quota_delete, action_quota_set, action_reassign, action_reset,
     action_restore, action_resume, action_set_leader, action_skip_damage, action_spread,
-    action_throttle, action_topic_config, action_topic_create, action_topic_delete,
-    action_topic_grow, action_topic_replicas, action_topic_truncate, action_unclean,
-    action_uncordon, action_undo, action_unregister, action_upgrade_feature, action_user_create,
-    action_user_delete, action_user_set_password;
+    action_throttle, action_token_create, action_token_expire, action_token_renew,
+    action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
+    action_topic_replicas, action_topic_truncate, action_unclean, action_uncordon, action_undo,
+    action_unregister, action_upgrade_feature, action_user_create, action_user_delete,
+    action_user_set_password;
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
@@ -51,6 +53,7 @@ static const struct command_noun nouns[] = {
     {"user", "SCRAM credentials"},
     {"acl", "access rights"},
     {"quota", "limits for clients"},
+    {"token", "delegation tokens, with which jobs log in as their owner"},
     {"change", "past changes made from this machine: undo or resume them"},
     {.name = NULL},
 };
@@ -312,6 +315,21 @@ static const struct command commands[] = {
      .action = &action_quota_set, .example = "user=alice produce=10MB request=50%"},
     {"quota delete", "ENTITY [QUOTA]...", "delete all quotas of an entity, or the named ones",
      .action = &action_quota_delete, .example = "user=alice produce"},
+
+    {"token list", "", "list the delegation tokens that you may see, without their passwords",
+     .view = &view_tokens},
+    {"token create", "[owner=NAME] [renewer=NAME]... [lifetime=DURATION]",
+     "create a delegation token, by default for yourself and with the cluster's longest lifetime",
+     .action = &action_token_create, .example = "renewer=scheduler lifetime=3d"},
+    {"token export", "TOKEN_ID",
+     "print the client properties that log in with a token, including its password",
+     .run = token_export_run, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw"},
+    {"token renew", "TOKEN_ID [DURATION]",
+     "make a token expire DURATION from now, by default after the cluster's longest period",
+     .action = &action_token_renew, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw 12h"},
+    {"token expire", "TOKEN_ID",
+     "remove a token; sessions that have used it continue until its former expiry",
+     .action = &action_token_expire, .example = "Zk3sRJ0GQ1CqVwBPzYt7Lw"},
 
     {"change list", "", "list the cluster changes made from this machine, newest first",
      .run = change_commands_list, .prompt = action_dialog_list_changes, .access = COMMAND_LOCAL},

@@ -94,6 +94,25 @@ static json_t *certificates(const struct model *m, const struct view_target *tar
     return list;
 }
 
+static json_t *tokens(const struct model *m, const struct view_target *target)
+{
+    (void)target;
+    json_t *list = json_array();
+    for (int i = 0; i < m->security.token_count; i++) {
+        const struct model_token *t = &m->security.tokens[i];
+        json_t *o = json_object();
+        set(o, "id", json_text_encode(t->id));
+        set(o, "owner", json_text_encode(t->owner));
+        set(o, "requester", json_text_encode(t->requester));
+        set(o, "renewers", json_text_encode(t->renewers));
+        set(o, "issued_ms", time_of(t->issued_ms));
+        set(o, "expires_ms", time_of(t->expires_ms));
+        set(o, "max_ms", time_of(t->max_ms));
+        json_array_append_new(list, o);
+    }
+    return list;
+}
+
 static json_t *overview(const struct model *m, const struct view_target *target)
 {
     (void)target;
@@ -711,6 +730,7 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         [VIEW_CLIENTS] = json_clients_document,
         [VIEW_CLIENT] = json_clients_document,
         [VIEW_PARTITION] = json_clients_document,
+        [VIEW_TOKENS] = tokens,
         [VIEW_CERTIFICATES] = certificates,
     };
     ASSERT(target->id < VIEW_COUNT && builders[target->id] != NULL);

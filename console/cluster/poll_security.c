@@ -1,11 +1,13 @@
-/* Polls SCRAM credentials, ACLs and quotas while a view or an action needs them, and copies what
- * the connections know about identities into the snapshot. */
+/* Polls SCRAM credentials, ACLs, quotas and tokens while a view or an action needs them, and
+ * copies what the connections know about identities into the snapshot. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/poller_internal.h"
+#include "console/cluster/responses/tokens.h"
 #include "console/model/clock.h"
 #include "console/model/security_syntax.h"
 
@@ -132,6 +134,33 @@ static void on_quotas(struct call *c, const void *response)
     security_sort(&m->security.entries[SECURITY_QUOTA]);
 }
 
+static int by_owner_and_age(const void *left, const void *right)
+{
+    const struct model_token *a = left;
+    const struct model_token *b = right;
+    int order = strcmp(a->owner, b->owner);
+    order = order != 0 ? order : (a->issued_ms > b->issued_ms) - (a->issued_ms < b->issued_ms);
+    return order != 0 ? order : strcmp(a->id, b->id);
+}
+
+static void on_tokens(struct call *c, const void *response)
+{
+    const struct describe_delegation_token_response *r = response;
+    struct model *m = c->poll->draft;
+    struct model_security *s = &m->security;
+    apply_part_status(m, c->part, c->api->name, r->error_code, clock_ms());
+    if (tokens_explain_error(r->error_code) != NULL) {
+        m->parts[c->part].error = tokens_explain_error(r->error_code);
+    }
+    poll_keep_error(c);
+    s->token_count = r->tokens.count;
+    s->tokens = arena_array(&m->arena, (size_t)s->token_count + 1, sizeof *s->tokens);
+    for (int i = 0; i < s->token_count; i++) {
+        s->tokens[i] = tokens_read(&m->arena, &r->tokens.items[i]);
+    }
+    qsort(s->tokens, (size_t)s->token_count, sizeof *s->tokens, by_owner_and_age);
+}
+
 void poll_request_security(struct poll *p)
 {
     static const struct describe_user_scram_credentials_request all_users = {.users.count = 0};
@@ -148,19 +177,22 @@ void poll_request_security(struct poll *p)
         int16_t min_version;
         const void *request;
         void (*handler)(struct call *c, const void *response);
-    } listings[SECURITY_KINDS] = {{WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &all_users, on_users},
-                                  {WIRE_DESCRIBE_ACLS, 1, &all_acls, on_acls},
-                                  {WIRE_DESCRIBE_CLIENT_QUOTAS, 0, &all_quotas, on_quotas}};
-    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+    } listings[] = {{WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &all_users, on_users},
+                    {WIRE_DESCRIBE_ACLS, 1, &all_acls, on_acls},
+                    {WIRE_DESCRIBE_CLIENT_QUOTAS, 0, &all_quotas, on_quotas},
+                    {WIRE_DESCRIBE_DELEGATION_TOKEN, 1, &tokens_request_all, on_tokens}};
+    struct model_security *s = &p->draft->security;
+    for (int kind = 0; kind <= SECURITY_KINDS; kind++) {
         const struct listing *l = &listings[kind];
-        enum model_part_id part = security_kinds[kind].part;
+        bool has_entries = kind < SECURITY_KINDS;
+        enum model_part_id part = has_entries ? security_kinds[kind].part : MODEL_TOKENS;
         if (poll_part_in_scope(p, part)) {
             struct call *c = poll_call_new(p, ANY_BROKER, l->api_key, part, l->handler);
             memcpy(c->request, l->request, wire_message_size(c->api->request));
             poll_call_send(c, l->min_version);
         } else {
             /* A later preview must not start from old entries. */
-            p->draft->security.entries[kind].count = 0;
+            *(has_entries ? &s->entries[kind].count : &s->token_count) = 0;
             p->draft->parts[part] = (struct model_part){.state = MODEL_UNREAD};
         }
     }

@@ -506,11 +506,24 @@ static struct field_table certificate_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct model_token
+static struct field_table token_fields = TABLE(
+    {0, AT(id), FIELD_TEXT},
+    {0, AT(owner), FIELD_TEXT},
+    {0, AT(requester), FIELD_TEXT},
+    {0, AT(renewers), FIELD_TEXT},
+    {0, AT(issued_ms), FIELD_TIME},
+    {0, AT(expires_ms), FIELD_TIME},
+    {0, AT(max_ms), FIELD_TIME},
+);
+#undef OWNER
+
 #define OWNER struct model_security
 static struct field_table security_fields = TABLE(
     {1, AT(restricted), FIELD_FLAG},
     {2, LIST(certificates, certificate_count), .of = &certificate_fields},
-    /* Recordings are passed around, so they hold no users, ACLs or quotas. */
+    /* Recordings are passed around, so they hold no users, ACLs, quotas or tokens. */
+    {0, LIST(tokens, token_count), .of = &token_fields},
     {0, ARRAY(entries), FIELD_STRUCT, .of = &security_list_fields},
     {0, AT(principal), FIELD_TEXT},
     {0, AT(no_authorizer), FIELD_FLAG},

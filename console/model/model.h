@@ -92,10 +92,14 @@ enum model_part_id {
     MODEL_ACLS,
     MODEL_QUOTAS,
     MODEL_TRANSACTIONS, /* The list of all transactional ids. */
+    MODEL_TOKENS,       /* Delegation tokens. */
     MODEL_PART_COUNT
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
-enum { MODEL_SECURITY_PARTS = 1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS };
+enum {
+    MODEL_SECURITY_PARTS =
+        1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS | 1u << MODEL_TOKENS
+};
 
 /* Health conditions that the console reports, most severe first. */
 enum model_reason_id {
@@ -504,6 +508,17 @@ struct model_certificate {
     bool expiring; /* It expires within certificate.warning.days. */
 };
 
+/* A delegation token, without its HMAC. Principals have the form "User:alice". */
+struct model_token {
+    const char *id;
+    const char *owner;
+    const char *requester; /* NULL before Kafka 3.3. */
+    const char *renewers;  /* Separated by "; ". */
+    int64_t issued_ms;
+    int64_t expires_ms;
+    int64_t max_ms; /* No renewal extends the token beyond this time. */
+};
+
 struct model_security {
     struct security_list entries[SECURITY_KINDS]; /* Sorted by security_sort(). */
     const char *principal;                        /* The console's own, or NULL if it is unknown. */
@@ -511,6 +526,8 @@ struct model_security {
     bool restricted; /* The console lacks an operation on the cluster, so it is no super user. */
     struct model_certificate *certificates;
     int certificate_count;
+    struct model_token *tokens; /* Those that the console's user may see. */
+    int token_count;
 };
 
 /* Unless MODEL_TRANSACTIONS has been read, this holds only the transactions found in partitions. */

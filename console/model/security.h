@@ -40,6 +40,8 @@ struct security_kind_info {
 };
 extern const struct security_kind_info security_kinds[SECURITY_KINDS];
 
+enum { SECURITY_ENTRY_PARTS = MODEL_SECURITY_PARTS & ~(1u << MODEL_TOKENS) };
+
 /* Sorts entries by principal and then by resource, and removes duplicates. */
 void security_sort(struct security_list *list);
 /* Returns the entry of a sorted list that has the same name as `like`, or NULL. */

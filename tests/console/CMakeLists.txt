@@ -51,6 +51,10 @@ foreach(case Users Acls Quotas Logins)
     ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 endforeach()
 
+add_test(NAME console_tokens COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_tokens.py -v)
+set_tests_properties(console_tokens PROPERTIES TIMEOUT 300 LABELS slow
+  ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+
 add_test(NAME console_records COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_records.py -v)
 add_test(NAME console_schemas COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_schemas.py -v)
 set_tests_properties(console_records console_schemas PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77

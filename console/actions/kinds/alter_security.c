@@ -71,7 +71,7 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     (void)spec;
-    scope->parts |= MODEL_SECURITY_PARTS;
+    scope->parts |= SECURITY_ENTRY_PARTS;
 }
 
 /* Adds a row that gives the entry a new value, or deletes it if `value` is NULL. */

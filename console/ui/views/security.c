@@ -24,6 +24,9 @@ bool security_view_command(const char *const words[], int count, char line[SECUR
 const char *security_row_delete_command(struct arena *arena, const struct view *v,
                                         const struct row *row)
 {
+    if (v->id == VIEW_TOKENS) {
+        return arena_printf(arena, "token expire %s", security_escape(arena, row->id.name));
+    }
     return v->id != VIEW_USERS
                ? security_delete_command(arena, row->item)
                : arena_printf(arena, "user delete %s",
@@ -346,7 +349,7 @@ const struct view_ops view_users = {
     .name = "users",
     .columns = user_columns,
     .column_count = sizeof user_columns / sizeof *user_columns,
-    .parts = 1u << MODEL_CLUSTER | MODEL_SECURITY_PARTS,
+    .parts = 1u << MODEL_CLUSTER | SECURITY_ENTRY_PARTS,
     .rows_from = MODEL_USERS,
     .deletes = true,
     .add_command = "user create ",

@@ -13,8 +13,8 @@ bool security_view_command(const char *const words[], int count, char line[SECUR
                            struct err_text *text);
 /* Returns the explanation that a loaded VIEW_EXPLAIN shows. */
 const struct acl_explanation *security_view_explanation(const struct view *v);
-/* Returns the command that deletes a row's object. A row of VIEW_USERS is named after a principal;
- * in the other views, its item is a struct security_entry. */
+/* Returns the command that deletes a row's object. A row of VIEW_USERS is named after a principal,
+ * and one of VIEW_TOKENS after a token; in the other views, its item is a struct security_entry. */
 const char *security_row_delete_command(struct arena *arena, const struct view *v,
                                         const struct row *row);
 

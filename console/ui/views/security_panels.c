@@ -10,7 +10,8 @@ enum { SIDE_BY_SIDE_COLUMNS = 130 };
 
 void security_draw_lists(const struct view *v, struct screen *s, int row)
 {
-    static const char *const labels[] = {" Users ", " ACLs ", " Quotas ", " Certificates "};
+    static const char *const labels[] = {" Users ", " ACLs ", " Quotas ", " Tokens ",
+                                         " Certificates "};
     char note[TEXT_MAX] = "";
     char safe[TEXT_MAX];
     int at = 0;

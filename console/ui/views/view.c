@@ -44,6 +44,7 @@ static const struct view_ops *const views[VIEW_COUNT] = {
     [VIEW_ACLS] = &view_acls,
     [VIEW_QUOTAS] = &view_quotas,
     [VIEW_EXPLAIN] = &view_explain,
+    [VIEW_TOKENS] = &view_tokens,
     [VIEW_CERTIFICATES] = &view_certificates,
 };
 
@@ -141,6 +142,8 @@ const char *view_required_acls(enum model_part_id part)
         [MODEL_USERS] = "DescribeUserScramCredentials (DESCRIBE on the cluster)",
         [MODEL_ACLS] = "DescribeAcls (DESCRIBE on the cluster)",
         [MODEL_QUOTAS] = "DescribeClientQuotas (DESCRIBE_CONFIGS on the cluster)",
+        [MODEL_TOKENS] = ("DescribeDelegationToken (for the tokens of others, DESCRIBE on them or "
+                          "DESCRIBE_TOKENS on their owners)"),
         [MODEL_TRANSACTIONS] = ("ListTransactions, DescribeTransactions (DESCRIBE on transactional "
                                 "ids); to find hanging ones, DescribeProducers (READ on topics), "
                                 "DescribeAcls (DESCRIBE on the cluster)"),

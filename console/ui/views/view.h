@@ -26,9 +26,10 @@ enum view_id {
     VIEW_REASSIGNMENTS,
     VIEW_CLIENTS,
     VIEW_TRANSACTIONS,
-    VIEW_USERS, /* These four share the Security tab, in the order of enum security_kind. */
+    VIEW_USERS, /* The Security tab's lists, starting in the order of enum security_kind. */
     VIEW_ACLS,
     VIEW_QUOTAS,
+    VIEW_TOKENS,
     VIEW_CERTIFICATES,
     VIEW_CONFIGS,
     VIEW_LOG_DIRS,
@@ -236,6 +237,7 @@ extern const struct view_ops view_contexts;
 extern const struct view_ops view_users;
 extern const struct view_ops view_acls;
 extern const struct view_ops view_quotas;
+extern const struct view_ops view_tokens;
 extern const struct view_ops view_certificates;
 extern const struct view_ops view_explain;
 extern const struct view_ops view_transactions;

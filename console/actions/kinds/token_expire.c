@@ -1,0 +1,55 @@
+/* Removes a delegation token. */
+#include "console/actions/kinds/token_lookup.h"
+
+static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, const struct action_plan *previewed,
+                         struct err_text *text)
+{
+    (void)m, (void)previewed;
+    text_add(plan->notice, "New logins with the token will fail. Open sessions will continue.");
+    return token_lookup_plan(plan, spec, "Expire", NULL, text) != NULL;
+}
+
+static void kafka_command(const struct action *a, struct bytes *out)
+{
+    kafka_command_begin(out, a, "kafka-delegation-tokens.sh");
+    bytes_printf(out, " --expire --expiry-time-period -1 --hmac PASSWORD");
+}
+
+static void send_request(struct admin_request *r, const struct action *a)
+{
+    struct expire_delegation_token_request body = {token_lookup_hmac(r, a), -1};
+    admin_request_send(r, cluster_any(), WIRE_EXPIRE_DELEGATION_TOKEN, INT16_MAX,
+                       arena_dup(&r->arena, &body, sizeof body));
+}
+
+static void read_response(struct admin_request *r, const void *body)
+{
+    const struct expire_delegation_token_response *response = body;
+    admin_request_set_result(r, response->error_code, WIRE_STR_NULL);
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    (void)m;
+    return token_lookup_describe(a, now) == NULL;
+}
+
+const struct action_ops action_token_expire = {
+    .name = "token-expire",
+    .data_size = sizeof(struct token_target),
+    .parse = token_lookup_parse,
+    .query = token_lookup_query,
+    .plan = plan_removal,
+    .kafka_command = kafka_command,
+    .confirm_hint = "y: expire",
+    .send = send_request,
+    .read_response = read_response,
+    .verify = verify,
+    .state_label = "token",
+    .failed = "Expiring the token failed",
+    .api = "ExpireDelegationToken",
+    .advice = token_lookup_advice,
+    .irreversible = "a removed token cannot be restored; create another",
+};
+ACTION_REGISTER(action_token_expire);

@@ -1,0 +1,84 @@
+#include "console/app/token_export.h"
+
+#include <string.h>
+#include <uv.h>
+
+#include "common/sasl/scram.h"
+#include "common/wire/kafka_error.h"
+#include "console/cluster/admin_client.h"
+#include "console/cluster/responses/tokens.h"
+#include "console/model/json_strings.h"
+
+/* The characters of Kafka's token ids, which need no quoting in a JAAS value. */
+#define ID_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+
+struct lookup {
+    const char *id;
+    bool is_done;
+    struct bytes password; /* Empty after a failure. */
+    struct err_text why;
+};
+
+static void on_response(void *ctx, const struct client_result *result)
+{
+    struct lookup *lookup = ctx;
+    const struct describe_delegation_token_response *response = result->response;
+    lookup->is_done = true;
+    if (result->error != ERR_NONE) {
+        err_set(&lookup->why, "%s", result->error_message);
+        return;
+    }
+    const struct describe_delegation_token_response_token *token =
+        tokens_find(response, lookup->id);
+    if (token != NULL && token->hmac.size > 0 && token->hmac.size <= SCRAM_SALT_BYTES) {
+        scram_append_base64(&lookup->password, token->hmac.data, (size_t)token->hmac.size);
+    } else {
+        tokens_describe_absence(response->error_code, lookup->id, &lookup->why);
+    }
+}
+
+static void print_login(const struct options *o, const char *id, const char *password)
+{
+    if (o->format == FORMAT_JSON) {
+        json_t *document = json_pack("{ss ss}", "id", id, "password", password);
+        json_text_print(document, stdout);
+        json_decref(document);
+        return;
+    }
+    const enum sasl_mechanism mechanism = SASL_SCRAM_SHA_512;
+    printf("sasl.mechanism=%s\nsasl.jaas.config=%s required username=\"%s\" password=\"%s\" "
+           "tokenauth=\"true\";\n",
+           sasl_mechanism_name(mechanism), sasl_mechanisms[mechanism].module_class, id, password);
+}
+
+int token_export_run(const struct options *o)
+{
+    uv_loop_t loop;
+    struct admin_client *client = NULL;
+    struct lookup lookup = {.id = o->words[0]};
+    uv_loop_init(&loop);
+    if (lookup.id[strspn(lookup.id, ID_CHARACTERS)] != '\0') {
+        tokens_describe_absence(KAFKA_NONE, lookup.id, &lookup.why);
+    } else if (admin_client_new(&loop, o->target.bootstrap, o->target.connection, &client,
+                                &lookup.why) == ERR_NONE) {
+        struct client_request request =
+            client_request_of(WIRE_DESCRIBE_DELEGATION_TOKEN, &tokens_request_all, o->timeout_ms,
+                              on_response, &lookup);
+        admin_client_send(client, cluster_any(), &request);
+        while (!lookup.is_done) {
+            uv_run(&loop, UV_RUN_ONCE);
+        }
+        admin_client_free(client);
+    }
+    uv_run(&loop, UV_RUN_DEFAULT);
+    uv_loop_close(&loop);
+    if (lookup.password.size == 0) {
+        char safe[TEXT_MAX];
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(lookup.why.text, safe));
+        return 3;
+    }
+    print_login(o, lookup.id, (const char *)lookup.password.data);
+    explicit_bzero(lookup.password.data, lookup.password.size);
+    bytes_free(&lookup.password);
+    return fflush(stdout) == 0 ? 0 : 1;
+}
