@@ -338,7 +338,9 @@ static void test_copartitioning(void **state)
     create_topic(f, "small", 2);
     const response_t *out = send_request(f, join_with_repartitions(f, 3));
     assert_int_equal(statuses_of(out), STATUS(INCORRECTLY_PARTITIONED_TOPICS));
-    assert_non_null(strstr(detail_of(f, out), "small and joined"));
+    assert_non_null(
+        strstr(detail_of(f, out), "Number of partitions [3] of repartition topic [joined] doesn't "
+                                  "match number of partitions [2] of the source topic."));
     request_t *join = join_of(f, "a");
     beat(f, "a", -1, NO_LIST);
     assert_int_equal(delete_group(f), KAFKA_NONE);

@@ -343,6 +343,26 @@ copartitioned_topic(const struct subtopology *sub,
                                         group->repartition_source_topics.items[i - source_count]];
 }
 
+/* Kafka Streams reports a repartition topic in the same words with either protocol. Its
+ * KStreamRepartitionIntegrationTest (4.3.1) looks for that sentence. */
+static const char *describe_mismatch(const struct topology_topic *model,
+                                     const struct topology_topic *topic, struct arena *arena)
+{
+    if (model->is_source && !topic->is_source) {
+        return arena_printf(arena,
+                            "Number of partitions [%d] of repartition topic [%.*s] doesn't match "
+                            "number of partitions [%d] of the source topic. Give it as many "
+                            "partitions as %.*s, with which it is joined.",
+                            partitions_of(topic), SHOWN(topic->name), partitions_of(model),
+                            SHOWN(model->name));
+    }
+    return arena_printf(arena,
+                        "Topics %.*s and %.*s are joined and need the same number of partitions, "
+                        "but have %d and %d. Add partitions, or repartition one of the streams.",
+                        SHOWN(model->name), SHOWN(topic->name), partitions_of(model),
+                        partitions_of(topic));
+}
+
 /* The topics that a subtopology joins need the same partition count. Those with a fixed count must
  * agree, and the others follow them, or else the widest one. */
 static bool copartition(struct topology *t, const struct subtopology *sub,
@@ -358,14 +378,8 @@ static bool copartition(struct topology *t, const struct subtopology *sub,
                         partitions_of(topic) > partitions_of(model);
             model = wins ? topic : model;
         } else if (has_fixed_size(topic) && partitions_of(topic) != partitions_of(model)) {
-            return set_status(
-                t, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
-                arena_printf(arena,
-                             "Topics %.*s and %.*s are joined and need the same number of "
-                             "partitions, but have %d and %d. Add partitions, or repartition one "
-                             "of the streams.",
-                             SHOWN(model->name), SHOWN(topic->name), partitions_of(model),
-                             partitions_of(topic)));
+            return set_status(t, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
+                              describe_mismatch(model, topic, arena));
         }
     }
     for (int32_t i = 0; i < count; i++) {
