@@ -1,11 +1,20 @@
 #include "tests/broker/node_fixture.h"
 
+#include <stdlib.h>
+
 #include "common/base/mem.h"
+
+static void print_line(void *ctx, const char *line)
+{
+    (void)ctx;
+    fprintf(stderr, "%s\n", line);
+}
 
 struct nodes *nodes_new(uint64_t seed, const char *voters)
 {
     struct nodes *t = mem_zalloc(sizeof *t);
-    struct sim_options options = {.seed = seed};
+    struct sim_options options = {.seed = seed,
+                                  .sink = getenv("BARNABAS_TEST_LOG") != NULL ? print_line : NULL};
     t->sim = sim_new(&options);
     t->client = sim_node_new(t->sim, "client", "10.0.0.99");
     t->voters = voters;
@@ -39,58 +48,81 @@ static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, 
     b->code = code;
 }
 
-static void launch(struct one_broker *b)
+static struct broker_callbacks prepare_start(struct one_broker *b)
 {
-    struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = b};
+    if (!sim_node_up(b->node)) {
+        sim_node_restart(b->node);
+    }
     b->ready = false;
     b->stopped = false;
-    b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
+    return (struct broker_callbacks){.ready = on_ready, .stopped = on_stopped, .ctx = b};
 }
 
-struct one_broker *nodes_add(struct nodes *t, int32_t id, const char *roles, const char *setting)
+struct one_broker *nodes_add_host(struct nodes *t)
 {
     assert_true(t->count < TEST_NODES_MAX);
     char *host = t->hosts[t->count];
     struct one_broker *b = &t->items[t->count++];
     snprintf(host, sizeof t->hosts[0], "10.0.0.%d", t->count);
-    *b = (struct one_broker){.sim = t->sim,
-                             .client = t->client,
-                             .host = host,
-                             .node = sim_node_new(t->sim, host, host),
-                             .settings = broker_settings_new()};
+    *b = (struct one_broker){
+        .sim = t->sim, .client = t->client, .host = host, .node = sim_node_new(t->sim, host, host)};
+    return b;
+}
+
+void nodes_configure(struct one_broker *b, int32_t id, const char *roles, const char *settings)
+{
     struct arena arena = {0};
-    const char *clients = arena_printf(&arena, "PLAINTEXT://%s:9092", host);
-    const char *controllers = arena_printf(&arena, "CONTROLLER://%s:9093", host);
-    const char *settings[] = {
-        arena_printf(&arena, "node.id=%d", id),
-        arena_printf(&arena, "process.roles=%s", roles),
-        arena_printf(&arena, "controller.quorum.voters=%s", t->voters),
-        strchr(roles, ',') != NULL
-            ? arena_printf(&arena, "listeners=%s,%s", clients, controllers)
-            : arena_printf(&arena, "listeners=%s", roles[0] == 'b' ? clients : controllers),
-        "controller.listener.names=CONTROLLER",
-        "log.dirs=/data",
-        "log.journal.bytes=131072",
-        "offsets.topic.num.partitions=2",
-        "transaction.state.log.num.partitions=2",
-        setting,
-        NULL};
+    const char *clients = arena_printf(&arena, "PLAINTEXT://%s:9092", b->host);
+    const char *controllers = arena_printf(&arena, "CONTROLLER://%s:9093", b->host);
+    const char *listeners = strchr(roles, ',') != NULL
+                                ? arena_printf(&arena, "%s,%s", clients, controllers)
+                            : roles[0] == 'b' ? clients
+                                              : controllers;
+    char *rest = arena_printf(&arena,
+                              "node.id=%d\nprocess.roles=%s\nlisteners=%s\n"
+                              "controller.listener.names=CONTROLLER\nlog.dirs=/data\n"
+                              "log.journal.bytes=131072\noffsets.topic.num.partitions=2\n"
+                              "transaction.state.log.num.partitions=2\n%s",
+                              id, roles, listeners, settings);
+    broker_settings_free(b->settings);
+    b->settings = broker_settings_new();
     struct err_text text = {""};
-    for (const char **next = settings; *next != NULL; next++) {
-        assert_int_equal(broker_settings_set(b->settings, *next, &text), ERR_NONE);
+    while (rest != NULL && *rest != '\0') {
+        if (broker_settings_set(b->settings, strsep(&rest, "\n"), &text) != ERR_NONE) {
+            fail_msg("%s", text.text);
+        }
     }
     if (broker_settings_check(b->settings, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
     arena_free(&arena);
-    launch(b);
+}
+
+struct one_broker *nodes_add(struct nodes *t, int32_t id, const char *roles, const char *settings)
+{
+    struct one_broker *b = nodes_add_host(t);
+    struct bytes all = {0};
+    bytes_printf(&all, "controller.quorum.voters=%s\n%s", t->voters,
+                 settings != NULL ? settings : "");
+    nodes_configure(b, id, roles, (const char *)all.data);
+    bytes_free(&all);
+    nodes_start(b);
     return b;
+}
+
+void nodes_format(struct one_broker *b, const struct broker_format_options *options)
+{
+    struct broker_callbacks callbacks = prepare_start(b);
+    b->broker = broker_format(sim_node_env(b->node), b->settings, options, &callbacks);
+    assert_false(nodes_await(b));
+    assert_int_equal(b->code, BROKER_EXIT_OK);
+    nodes_kill(b);
 }
 
 void nodes_start(struct one_broker *b)
 {
-    sim_node_restart(b->node);
-    launch(b);
+    struct broker_callbacks callbacks = prepare_start(b);
+    b->broker = broker_start(sim_node_env(b->node), b->settings, &callbacks);
 }
 
 void nodes_kill(struct one_broker *b)

@@ -1,5 +1,6 @@
 /* Tests dynamic per-broker, cluster-wide and topic configs (KIP-226). */
 #include "broker/controller/controller_internal.h"
+#include "broker/rpc/topic_creator.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/single_broker_fixture.h"
 
@@ -309,7 +310,8 @@ void test_configs_take_effect(void **state)
     /* Give the controller a different num.partitions, as a dedicated controller could have. An
      * auto-created topic must still use the broker's value. */
     b->broker->controller->config.num_partitions = 1;
-    node_auto_create(b->broker, "auto", "a test");
+    struct topic_creation creation = {.name = "auto", .requester = "a test"};
+    topic_creator_create(b->broker->topic_creator, &creation);
     one_broker_run(b, 1000);
     assert_int_equal(image_topic_by_name(b->broker->image, "auto")->partition_count, 3);
 

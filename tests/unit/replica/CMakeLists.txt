@@ -1,11 +1,5 @@
 unit_test(test_replica SOURCES test_replica.c fixture.c ../metadata/record_builders.c
   USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)
-set(CLUSTER cluster_fixture.c fake_transport.c fake_request_handlers.c fake_controller.c cluster_invariants.c
-  ../metadata/record_builders.c)
-unit_test(test_replication_chaos SOURCES test_replication_chaos.c ${CLUSTER}
-  USES replica log metadata simenv env wire base)
-unit_test(test_replication SOURCES test_replication.c ${CLUSTER}
-  USES replica log metadata simenv env wire base)
 unit_test(test_throttle SOURCES test_throttle.c USES replica log metadata env wire base)
 unit_test(test_follower_edge_cases SOURCES test_follower_edge_cases.c fixture.c ../metadata/record_builders.c
   USES group_coordinator coordinator_runtime replica log metadata simenv env wire base)

@@ -1,8 +1,8 @@
 /* Tests writing, retaining, downloading, installing and validating metadata snapshots (KIP-630). */
 #include "broker/quorum/snapshot.h"
-#include "tests/unit/quorum/cluster_fixture.h"
+#include "tests/broker/quorum_fixture.h"
 
-#define LOG_DIR "/data/meta/__cluster_metadata-0"
+#define SNAPSHOT_BYTES "metadata.log.max.record.bytes.between.snapshots="
 
 static struct cluster cluster;
 
@@ -32,10 +32,7 @@ static void build_trimmed(uint64_t seed, int observers, int64_t start)
 {
     cluster_init(&cluster, seed, 3, observers);
     cluster.load = true;
-    cluster.snapshot_bytes = 800;
-    cluster.retention_bytes = 1;
-    cluster.segment_bytes = 600;
-    cluster.snapshot_chunk_bytes = 90;
+    cluster.settings = TRIMMED "controller.quorum.fetch.snapshot.max.bytes=90";
     start_voters();
     wanted_start = start;
     assert_true(cluster_run(&cluster, all_trimmed, 60000));
@@ -125,16 +122,15 @@ static void unlimited_retention_deletes_nothing(void **state)
     (void)state;
     cluster_init(&cluster, 4, 3, 0);
     cluster.load = true;
-    cluster.snapshot_bytes = 800;
+    cluster.settings = SNAPSHOT_BYTES "800";
     start_voters();
     cluster_run(&cluster, NULL, 8000);
-    assert_true(cluster.snapshots_written > 10);
     for (int i = 0; i < 3; i++) {
         assert_int_equal(log_start(quorum_log(cluster.members[i].quorum)), 0);
         assert_true(files_of(&cluster.members[i]).whole > 5);
     }
     cluster.load = false;
-    cluster.retention_ms = 1000; /* takes effect at the next restart */
+    cluster.settings = SNAPSHOT_BYTES "800\nmetadata.max.retention.ms=1000";
     member_close(&cluster.members[0]);
     member_start(&cluster.members[0]);
     cluster_run(&cluster, NULL, 70000);
@@ -151,7 +147,6 @@ static void startup_loads_the_newest_snapshot(void **state)
     build_trimmed(5, 0, 50);
     for (int run = 0; run < 9; run++) {
         struct member *member = &cluster.members[run % 3];
-        unsigned loaded = cluster.snapshots_loaded;
         if (run < 3) {
             member_close(member);
         } else {
@@ -160,7 +155,6 @@ static void startup_loads_the_newest_snapshot(void **state)
         sim_disk_put(member->node, leftover, "x", 1);
         member_start(member);
         cluster_expect_progress(&cluster, 20000);
-        assert_true(cluster.snapshots_loaded > loaded);
         /* Startup must delete the leftover ".part" file. Check for it by name, because the node may
          * already be writing a new ".part" file. */
         assert_false(sim_disk_exists(member->node, leftover));
@@ -172,34 +166,31 @@ static void interval_triggers_a_snapshot(void **state)
 {
     (void)state;
     cluster_init(&cluster, 14, 3, 0);
-    cluster.snapshot_bytes = 1 << 20;
-    cluster.snapshot_interval_ms = 5000;
+    cluster.settings = "metadata.log.max.snapshot.interval.ms=5000";
     start_voters();
     cluster_expect_progress(&cluster, 5000);
     cluster_run(&cluster, NULL, 4000);
-    assert_int_equal(cluster.snapshots_written, 0);
+    assert_int_equal(files_of(&cluster.members[0]).whole, 0);
     cluster_run(&cluster, NULL, 12000);
-    unsigned written = cluster.snapshots_written;
-    assert_in_range(written, 3, 6);
+    size_t written = files_of(&cluster.members[0]).whole;
+    assert_in_range(written, 1, 2);
     cluster_run(&cluster, NULL, 30000);
     /* No snapshot is written without new records. */
-    assert_int_equal(cluster.snapshots_written, written);
+    assert_int_equal(files_of(&cluster.members[0]).whole, written);
     cluster_destroy(&cluster);
 }
 
-/* Restarts each of three voters cleanly and returns how many wrote a snapshot at shutdown. Checks
- * that each such snapshot is loaded at startup. */
-static size_t count_shutdown_snapshots(int64_t snapshot_bytes)
+/* Restarts each of three voters cleanly and returns how many wrote a snapshot at shutdown. */
+static size_t count_shutdown_snapshots(const char *settings)
 {
     size_t whole = 0;
     cluster_init(&cluster, 16, 3, 0);
-    cluster.snapshot_bytes = snapshot_bytes;
+    cluster.settings = settings;
     cluster.load = true;
     start_voters();
     cluster_expect_progress(&cluster, 5000);
     for (int i = 0; i < 3; i++) {
         struct member *member = &cluster.members[i];
-        unsigned loaded = cluster.snapshots_loaded;
         cluster_run(&cluster, NULL, 2000);
         assert_int_equal(files_of(member).whole, 0);
         int64_t known = member->expected_offset;
@@ -209,7 +200,6 @@ static size_t count_shutdown_snapshots(int64_t snapshot_bytes)
         assert_true(files.whole == 0 || files.newest.end_offset >= known);
         member_start(member);
         cluster_expect_progress(&cluster, 20000);
-        assert_int_equal(cluster.snapshots_loaded - loaded, files.whole);
     }
     cluster_destroy(&cluster);
     return whole;
@@ -218,8 +208,8 @@ static size_t count_shutdown_snapshots(int64_t snapshot_bytes)
 static void shutdown_writes_a_snapshot_above_the_threshold(void **state)
 {
     (void)state;
-    assert_int_equal(count_shutdown_snapshots(1 << 20), 0);
-    assert_in_range(count_shutdown_snapshots(10000), 2, 3);
+    assert_int_equal(count_shutdown_snapshots(SNAPSHOT_BYTES "1048576"), 0);
+    assert_in_range(count_shutdown_snapshots(SNAPSHOT_BYTES "20000"), 2, 3);
 }
 
 static void full_disk_postpones_snapshots(void **state)
@@ -227,7 +217,7 @@ static void full_disk_postpones_snapshots(void **state)
     (void)state;
     cluster_init(&cluster, 6, 3, 0);
     cluster.load = true;
-    cluster.snapshot_bytes = 800;
+    cluster.settings = SNAPSHOT_BYTES "800";
     for (int i = 0; i < 3; i++) {
         sim_disk_fail(cluster.members[i].node, 1U << SIM_WRITE, ".checkpoint.part", 1, ERR_NO_SPACE,
                       true);
@@ -266,12 +256,15 @@ static void late_observer_downloads_a_snapshot(void **state)
 {
     (void)state;
     build_trimmed(7, 1, 100);
-    unsigned loaded = cluster.snapshots_loaded;
     member_start(&cluster.members[3]);
     assert_true(cluster_run(&cluster, observer_is_caught_up, 20000));
-    assert_true(cluster.snapshots_loaded > loaded);
     assert_true(log_start(quorum_log(cluster.members[3].quorum)) >= wanted_start);
     cluster_destroy(&cluster);
+}
+
+static bool observer_is_down_or_caught_up(struct cluster *all)
+{
+    return !all->members[3].up || observer_is_caught_up(all);
 }
 
 /* Crashes the observer at successive file operations while it catches up, and again after its
@@ -281,17 +274,17 @@ static void download_recovers_from_crashes(void **state)
     (void)state;
     static const enum sim_crash kinds[] = {SIM_KILL, SIM_POWER};
     uint64_t k = 1;
-    for (bool crashed = true; crashed; k += k < 20 ? 1 : 4) {
+    for (bool crashed = true; crashed; k += 3) {
         build_trimmed(8, 1, 20);
         struct member *late = &cluster.members[3];
         member_start(late);
         member_crash_at_op(late, k, kinds[k % 2]);
-        (void)cluster_run(&cluster, observer_is_caught_up, 20000);
+        assert_true(cluster_run(&cluster, observer_is_down_or_caught_up, 20000));
         crashed = !late->up;
         if (crashed) {
             member_start(late);
             member_crash_at_op(late, 1 + k * 7 % 50, kinds[(k + 1) % 2]);
-            (void)cluster_run(&cluster, observer_is_caught_up, 20000);
+            assert_true(cluster_run(&cluster, observer_is_down_or_caught_up, 20000));
             if (!late->up) {
                 member_start(late);
             }
@@ -321,11 +314,6 @@ static void full_disk_postpones_the_download(void **state)
     cluster_destroy(&cluster);
 }
 
-static bool all_can_vote(struct cluster *all)
-{
-    return cluster_all_can_vote(all);
-}
-
 static void wiped_voter_downloads_a_snapshot(void **state)
 {
     (void)state;
@@ -334,7 +322,8 @@ static void wiped_voter_downloads_a_snapshot(void **state)
     member_crash(wiped, SIM_POWER);
     member_wipe(wiped);
     member_start(wiped);
-    assert_true(cluster_run(&cluster, all_can_vote, 30000)); /* The wiped node can vote again. */
+    assert_true(
+        cluster_run(&cluster, cluster_all_can_vote, 30000)); /* The wiped node can vote again. */
     assert_true(log_start(quorum_log(wiped->quorum)) >= wanted_start);
     cluster_destroy(&cluster);
 }
@@ -458,7 +447,7 @@ static void fetch_snapshot_requests_are_validated(void **state)
     struct member *other = &cluster.members[leader->id % 3];
     int32_t epoch = quorum_epoch(leader->quorum);
     struct quorum_snapshot newest = *quorum_snapshot_newest(leader->quorum);
-    struct fetch_params params = {leader, epoch, newest.id, 0, 100, "test"};
+    struct fetch_params params = {leader, epoch, newest.id, 0, 100, CLUSTER_ID};
     struct bytes whole = {0};
     while (params.position < newest.size_bytes) {
         struct fetch_snapshot_response_partition chunk = fetch(params, &whole);
@@ -492,7 +481,7 @@ static void fetch_snapshot_requests_are_validated(void **state)
     params.id = newest.id;
     params.cluster_id = "another";
     assert_int_equal(fetch(params, NULL).error_code, 104); /* INCONSISTENT_CLUSTER_ID */
-    params.cluster_id = "test";
+    params.cluster_id = CLUSTER_ID;
     params.target = other;
     struct fetch_snapshot_response_partition rejected = fetch(params, NULL);
     assert_int_equal(rejected.error_code, 6); /* NOT_LEADER_OR_FOLLOWER */

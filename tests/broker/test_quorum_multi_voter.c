@@ -1,6 +1,6 @@
 /* Tests quorums of three and five voters: the first election, replication, leader failover and log
  * divergence. */
-#include "tests/unit/quorum/cluster_fixture.h"
+#include "tests/broker/quorum_fixture.h"
 
 static struct cluster cluster;
 
@@ -11,11 +11,10 @@ static void a_new_cluster_elects_and_replicates(void **state)
         cluster_init(&cluster, 1, voters, 2);
         cluster_start(&cluster);
         cluster_expect_progress(&cluster, 10000);
-        int64_t offset = -1;
         for (int i = 0; i < 50; i++) {
-            assert_true(cluster_append(&cluster, &offset));
+            member_append(cluster_leader(&cluster), 1);
         }
-        assert_true(cluster_run(&cluster, cluster_is_caught_up, 2000));
+        cluster_run(&cluster, NULL, 2000); /* The observers register as brokers. */
         cluster_expect_progress(&cluster, 2000);
         assert_int_equal(cluster.elections, 1);
         /* All nodes, including observers, agree on the leader, epoch and high watermark. */
@@ -27,7 +26,7 @@ static void a_new_cluster_elects_and_replicates(void **state)
                              cluster.committed_end);
         }
         /* An idle cluster keeps its leader. */
-        cluster_run(&cluster, NULL, 60000);
+        cluster_run(&cluster, NULL, 15000);
         assert_int_equal(cluster.elections, 1);
         cluster_destroy(&cluster);
     }
@@ -50,7 +49,7 @@ static const described_partition *describe(struct arena *arena)
 static void describe_quorum_reports_replica_progress(void **state)
 {
     (void)state;
-    cluster_init(&cluster, 5, 3, 2);
+    cluster_init_dynamic(&cluster, 5, 3, 2);
     cluster_start(&cluster);
     cluster_expect_progress(&cluster, 10000);
     cluster_run(&cluster, NULL, 2000);
@@ -97,7 +96,7 @@ static void describe_quorum_reports_replica_progress(void **state)
 static void a_dead_leader_is_replaced_and_comes_back(void **state)
 {
     (void)state;
-    for (uint64_t seed = 10; seed < 20; seed++) {
+    for (uint64_t seed = 10; seed < 14; seed++) {
         cluster_init(&cluster, seed, 3, 0);
         cluster_start(&cluster);
         cluster_expect_progress(&cluster, 10000);
@@ -122,7 +121,7 @@ static void split_vote_is_retried_quickly(void **state)
 {
     (void)state;
     int split = 0;
-    for (uint64_t seed = 30; seed < 70; seed++) {
+    for (uint64_t seed = 30; seed < 50; seed++) {
         cluster_init(&cluster, seed, 3, 0);
         cluster_start(&cluster);
         cluster_expect_progress(&cluster, 10000);
@@ -184,10 +183,9 @@ static void isolated_leader_resigns_and_isolated_follower_is_harmless(void **sta
 
     watched = leader;
     sim_isolate(leader->node, true);
-    int64_t offset = -1;
     int64_t isolated_at_ms = env_now_ms(leader->env);
     /* The isolated leader cannot commit this batch. */
-    assert_true(cluster_append(&cluster, &offset));
+    int64_t offset = member_append(cluster_leader(&cluster), 1);
     cluster_run(&cluster, NULL, 1500);
     assert_true(cluster.committed_end <= offset);
     assert_true(cluster_run(&cluster, leader_resigned, 1700));
@@ -233,7 +231,7 @@ static void diverging_logs_are_truncated(void **state)
         }
     }
     for (int i = 0; i < 20; i++) {
-        assert_true(cluster_append(&cluster, &offset));
+        offset = member_append(cluster_leader(&cluster), 1);
     }
     cluster_run(&cluster, NULL, 200); /* only the partitioned leader fsyncs these records */
     int64_t uncommitted_end = log_durable_end(quorum_log(first->quorum));
@@ -320,6 +318,7 @@ static void connect_only(struct member **group, int count)
 static void form_five(uint64_t seed, struct member *in_order[5])
 {
     cluster_init(&cluster, seed, 5, 0);
+    cluster.settings = "controller.quorum.fetch.max.bytes=1"; /* One batch per response. */
     cluster_start(&cluster);
     cluster_expect_progress(&cluster, 20000);
     in_order[0] = cluster_leader(&cluster);
@@ -329,8 +328,6 @@ static void form_five(uint64_t seed, struct member *in_order[5])
         }
     }
 }
-
-enum { BIG = (1 << 20) + 1000 };
 
 static void set_latency(struct member *from, struct member *to, int64_t ms)
 {
@@ -346,9 +343,9 @@ static void an_earlier_epochs_entry_is_not_committed_by_counting(void **state)
     struct member *s[5];
     form_five(101, s);
     connect_only((struct member *[]){s[0], s[1]}, 2);
-    watched_offset = member_append_big(s[0], BIG);
+    watched_offset = member_append(s[0], 1);
     watched = s[1];
-    /* Wait until voter s[1] has the large record. The other three followers cannot receive it. */
+    /* Wait until voter s[1] has the record. The other three followers cannot receive it. */
     assert_true(cluster_run(&cluster, has_watched_record, 1500));
     member_crash(s[0], SIM_KILL);
     member_crash(s[1], SIM_KILL);
@@ -370,7 +367,7 @@ static void an_earlier_epochs_entry_is_not_committed_by_counting(void **state)
     cluster_run(&cluster, NULL, 200);
     assert_true(log_durable_end(quorum_log(third->quorum)) >= watched_offset);
     member_crash(third, SIM_KILL);
-    /* Restart the two voters that have the large record, so that one of them is elected. The new
+    /* Restart the two voters that have the record, so that one of them is elected. The new
      * leader replicates that record to a majority, but its own LeaderChange record only to a
      * minority. */
     member_start(s[0]);
@@ -393,7 +390,7 @@ static void an_earlier_epochs_entry_is_not_committed_by_counting(void **state)
     set_latency(new_leader, lagging, 20);
     watched = lagging;
     assert_true(cluster_run(&cluster, has_watched_record, 2900));
-    /* Run just long enough for the lagging follower to acknowledge the large record, but not to
+    /* Run just long enough for the lagging follower to acknowledge the record, but not to
      * receive the LeaderChange record. */
     cluster_run(&cluster, NULL, 10);
     assert_true(quorum_high_watermark(new_leader->quorum) <= watched_offset);

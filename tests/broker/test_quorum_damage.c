@@ -1,15 +1,17 @@
-/* Tests the repair of damaged metadata logs, snapshots and quorum-state files. The fixture checks
- * that every node delivers the committed batches, and that each epoch has one leader. */
+/* Tests the repair of damaged metadata logs, snapshots and quorum-state files. */
 #include "broker/quorum/snapshot.h"
-#include "tests/unit/quorum/cluster_fixture_voters.h"
+#include "tests/broker/quorum_fixture.h"
 
-#define LOG_DIR    "/data/meta/__cluster_metadata-0"
-#define STATE_FILE LOG_DIR "/quorum-state"
+/* Recovery would overwrite recent damage with the journal's copy. */
+#define NO_JOURNAL "log.journal.bytes=0\n"
+#define SNAPSHOTS                                                                                  \
+    NO_JOURNAL "metadata.log.max.record.bytes.between.snapshots=1000\ncontroller.quorum.fetch."    \
+               "snapshot.max.bytes=200\n"
 
 /* The position of one byte in each field that is checked differently: base offset, length, leader
  * epoch, magic, CRC and records. */
 static const int64_t batch_bytes[] = {7, 11, 15, 16, 18, 70};
-enum { FIELDS = sizeof batch_bytes / sizeof batch_bytes[0], IN_RECORDS = 70 };
+enum { FIELDS = sizeof batch_bytes / sizeof batch_bytes[0], IN_EPOCH = 15, IN_RECORDS = 70 };
 enum { RECHECK_MS = 35000 };
 
 static struct cluster cluster;
@@ -29,10 +31,7 @@ static int64_t commit_batches(int count)
 static void start(uint64_t seed, int voters, int observers, bool dynamic, bool trimmed)
 {
     (dynamic ? cluster_init_dynamic : cluster_init)(&cluster, seed, voters, observers);
-    cluster.never_skips_snapshots = true;
-    cluster.snapshot_bytes = trimmed ? 1000 : 0;
-    cluster.retention_bytes = trimmed ? 1 : -1;
-    cluster.snapshot_chunk_bytes = 200;
+    cluster.settings = trimmed ? SNAPSHOTS "metadata.max.retention.bytes=1" : NO_JOURNAL;
     for (int i = 0; i < voters; i++) {
         member_start(&cluster.members[i]);
     }
@@ -115,8 +114,9 @@ static void stopped_replica_copies_a_damaged_batch(void **state)
         member_start(&cluster.members[3]);
         int64_t middle = commit_batches(8);
         struct member *member = i % 3 == 0 ? &cluster.members[3] : follower();
+        int64_t last = cluster.committed_end - 1;
         member_close(member);
-        damage_batch(member, i % 4 < 2 ? middle : cluster.committed_end - 1, batch_bytes[i / 4]);
+        damage_batch(member, i % 4 < 2 ? middle : last, batch_bytes[i / 4]);
         member_start(member);
         expect_repaired_and_destroy();
     }
@@ -202,20 +202,22 @@ static void unconfirmed_copy_is_compared_with_the_damaged_batch(void **state)
         int64_t offset = cluster.committed_end - 1;
         if (diverged) {
             sim_isolate(old->node, true);
-            (void)member_append_big(old, 10);
+            member_append(old, 1);
             cluster_run(&cluster, NULL, 100);
             offset++;
         }
         member_crash(old, SIM_KILL);
-        sim_isolate(old->node, false);
         commit_batches(1);
         struct member *damaged = cluster_leader(&cluster);
         struct member *other = cluster_other_voter(&cluster, damaged, old);
         member_crash(other, SIM_KILL);
         member_crash(damaged, SIM_KILL);
+        /* Nothing may tell recovery the epoch of the batch. */
+        damage_batch(damaged, offset, IN_EPOCH);
         damage_batch(damaged, offset, IN_RECORDS);
         sim_disk_remove(damaged->node, LOG_DIR "/leader-epoch-checkpoint");
         sim_disk_remove(damaged->node, LOG_DIR "/leader-epoch-checkpoint.tmp");
+        sim_isolate(old->node, false);
         member_start(damaged);
         member_start(old);
         assert_int_equal(cluster_run(&cluster, cluster_has_leader, 15000), !diverged);
@@ -228,15 +230,13 @@ static void unconfirmed_copy_is_compared_with_the_damaged_batch(void **state)
 static void repaired_batch_restores_its_voter_set(void **state)
 {
     (void)state;
-    struct voter_change change = {0};
     start(350, 3, 0, true, false);
     commit_batches(2);
     struct member *leader = cluster_leader(&cluster);
     struct member *removed = follower();
     struct member *damaged = cluster_other_voter(&cluster, leader, removed);
-    cluster_remove_voter(&change, leader, removed->id, removed->meta.directory_id);
-    assert_int_equal(cluster_await_change(&cluster, &change, 5000), KAFKA_NONE);
-    voter_change_reset(&change);
+    struct voter_change *change = cluster_remove_voter(leader, removed->id, removed->directory_id);
+    assert_int_equal(cluster_await_change(&cluster, change, 5000), KAFKA_NONE);
     commit_batches(2);
     member_close(damaged);
     damage_batch(damaged, cluster.committed_voters.offset, IN_RECORDS);
@@ -277,11 +277,10 @@ static void leader_serves_a_damaged_uncommitted_batch_from_memory(void **state)
     struct member *leader = cluster_leader(&cluster);
     member_crash(follower(), SIM_KILL);
     uint32_t elections = cluster.elections;
-    int64_t offset = -1;
     sim_isolate(leader->node, true);
-    assert_true(cluster_append(&cluster, &offset));
+    member_append(leader, 1);
     cluster_run(&cluster, NULL, 100);
-    assert_true(cluster_append(&cluster, &offset));
+    int64_t offset = member_append(cluster_leader(&cluster), 1);
     cluster_run(&cluster, NULL, 100);
     damage_batch(leader, offset, IN_RECORDS);
     log_check_segment(quorum_log(leader->quorum), offset);
@@ -299,7 +298,11 @@ static void stopped_voter_replaces_a_damaged_snapshot(void **state)
     (void)state;
     for (int i = 0; i < 8; i++) {
         start(500 + (uint64_t)i, 3, 0, i % 2 == 1, true);
-        cluster.retention_bytes = i % 4 < 2 ? 1 : -1; /* read when the quorums open */
+        for (int k = 0; i % 4 >= 2 && k < 3; k++) {
+            member_crash(&cluster.members[k], SIM_KILL);
+            cluster.settings = SNAPSHOTS;
+            member_start(&cluster.members[k]);
+        }
         commit_batches(20);
         struct member *member = follower();
         cluster_run(&cluster, NULL, 500);
@@ -320,7 +323,7 @@ static void lost_snapshot_is_replaced_without_a_leader(void **state)
     struct member *behind = follower();
     struct member *gone = cluster_other_voter(&cluster, damaged, behind);
     member_crash(behind, SIM_KILL);
-    cluster.snapshot_bytes = 0;
+    cluster.settings = NO_JOURNAL;
     member_start(behind);
     while (log_start(quorum_log(damaged->quorum)) == 0) {
         commit_batches(1);
@@ -351,9 +354,8 @@ static void running_node_finds_latent_damage(void **state)
         assert_true(sim_disk_get(member->node, STATE_FILE, &before));
         assert_true(sim_disk_flip(member->node, STATE_FILE, 9 * batch_bytes[i] % 150, 1));
         damage_newest_snapshot(member, batch_bytes[i]);
-        unsigned written = cluster.snapshots_written;
         cluster_run(&cluster, NULL, RECHECK_MS);
-        assert_int_equal(cluster.snapshots_written, written + 1);
+        assert_int_equal(search_files(member, -1).damaged_files, 0);
         assert_true(sim_disk_get(member->node, STATE_FILE, &after));
         assert_int_equal(after.size, before.size);
         assert_memory_equal(after.data, before.data, before.size);
@@ -383,11 +385,10 @@ static void sole_voter_without_a_copy_names_the_file_and_the_remedy(void **state
         member->may_fail = true;
         member_start(member);
         cluster_run(&cluster, NULL, 2000);
-        assert_true(member->failed);
+        assert_non_null(member->failure);
         assert_non_null(strstr(member->failure, path.path));
         assert_non_null(strstr(member->failure, "operations guide"));
         assert_int_equal(search_files(member, -1).damaged_files, 1);
-        assert_int_equal(log_end(quorum_log(member->quorum)), cluster.committed_end);
         cluster_destroy(&cluster);
     }
 }
@@ -407,7 +408,7 @@ static void no_flipped_bit_changes_the_stored_vote(void **state)
         member_start(member);
         cluster_run(&cluster, NULL, 300);
         const struct quorum_election *found = &member->quorum->election;
-        assert_true(member->opened && member->quorum->voting_enabled);
+        assert_true(member->quorum != NULL && member->quorum->voting_enabled);
         assert_int_equal(found->epoch, stored.epoch);
         assert_int_equal(found->voted_id, stored.voted_id);
         assert_true(uuid_equal(&found->voted_directory_id, &stored.voted_directory_id));

@@ -1,9 +1,7 @@
 /* Tests the Fetch and Vote handlers of a three-voter quorum. */
 #include <stdlib.h>
 
-#include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "tests/unit/quorum/cluster_fixture_voters.h"
+#include "tests/broker/quorum_fixture.h"
 
 static struct cluster cluster;
 
@@ -74,22 +72,22 @@ static void fetch_requests_are_validated(void **state)
     int64_t end = log_end(quorum_log(leader->quorum));
     struct member *follower = cluster_other_voter(&cluster, leader, NULL);
     assert_int_equal(fetch(leader, epoch, 0, 0, "other").error_code, 104);
-    assert_int_equal(fetch(leader, epoch - 1, 0, 0, "test").error_code, 74);
+    assert_int_equal(fetch(leader, epoch - 1, 0, 0, CLUSTER_ID).error_code, 74);
     assert_int_equal(fetch(leader, epoch + 1, 0, 0, NULL).error_code, 75);
-    assert_int_equal(fetch(leader, epoch, -5, 0, "test").error_code, 42);
-    struct fetch_response_partition found = fetch(follower, epoch, 0, 0, "test");
+    assert_int_equal(fetch(leader, epoch, -5, 0, CLUSTER_ID).error_code, 42);
+    struct fetch_response_partition found = fetch(follower, epoch, 0, 0, CLUSTER_ID);
     assert_int_equal(found.error_code, 6);
     assert_int_equal(found.current_leader.leader_id, leader->id);
     assert_int_equal(found.current_leader.leader_epoch, epoch);
-    found = fetch(leader, epoch, end + 5, epoch, "test");
+    found = fetch(leader, epoch, end + 5, epoch, CLUSTER_ID);
     assert_int_equal(found.error_code, 0);
     assert_int_equal(found.diverging_epoch.epoch, epoch);
     assert_int_equal(found.diverging_epoch.end_offset, end);
-    found = fetch(leader, epoch, 0, 0, "test");
+    found = fetch(leader, epoch, 0, 0, CLUSTER_ID);
     assert_true(found.records.size > 0);
     assert_int_equal(found.high_watermark, cluster.committed_end);
     /* The quorum moves past the epoch of an observer that is ahead of it. */
-    assert_int_equal(fetch(leader, epoch + 1, 0, 0, "test").error_code, 75);
+    assert_int_equal(fetch(leader, epoch + 1, 0, 0, CLUSTER_ID).error_code, 75);
     assert_int_equal(quorum_epoch(leader->quorum), epoch + 1);
     cluster_expect_progress(&cluster, 10000);
     cluster_destroy(&cluster);
@@ -108,15 +106,12 @@ static void a_batch_commits_as_a_whole(void **state)
     int32_t epoch = leader->active_epoch;
     member_crash(other, SIM_KILL);
     member_crash(third, SIM_KILL);
-    struct quorum_record records[] = {{"a", 1}, {"b", 1}, {"c", 1}};
-    struct err_text text;
-    int64_t last = -1;
-    assert_int_equal(quorum_append(leader->quorum, epoch, records, 3, &last, &text), ERR_NONE);
+    int64_t last = member_append(leader, 3);
     cluster_run(&cluster, NULL, 100);
     int64_t before = quorum_high_watermark(leader->quorum);
     assert_int_equal(before, last - 2);
     fetcher_id = other->id;
-    (void)fetch(leader, epoch, last, epoch, "test");
+    (void)fetch(leader, epoch, last, epoch, CLUSTER_ID);
     fetcher_id = -1;
     cluster_run(&cluster, NULL, 100);
     assert_int_equal(quorum_high_watermark(leader->quorum), before);
@@ -160,8 +155,7 @@ static struct vote_response_partition request_vote(struct member *member, int32_
 static int32_t stored_vote(struct member *member)
 {
     struct bytes content = {0};
-    assert_true(
-        sim_disk_get(member->node, "/data/meta/__cluster_metadata-0/quorum-state", &content));
+    assert_true(sim_disk_get(member->node, STATE_FILE, &content));
     const uint8_t zero = 0;
     bytes_append(&content, &zero, 1);
     const char *at = strstr((const char *)content.data, "\"votedId\":");
@@ -224,9 +218,9 @@ static void vote_is_tied_to_a_directory_id(void **state)
     voter_directory = uuid_from_number(1234); /* the request has the wrong voter directory ID */
     assert_int_equal(request_vote(voter, third->id, epoch + 10, end, epoch, false).error_code,
                      KAFKA_INVALID_VOTER_KEY);
-    voter_directory = voter->meta.directory_id;
+    voter_directory = voter->directory_id;
     for (int i = 0; i < 3; i++) {
-        candidate_directory = i < 2 ? third->meta.directory_id : uuid_from_number(1234);
+        candidate_directory = i < 2 ? third->directory_id : uuid_from_number(1234);
         assert_int_equal(request_vote(voter, third->id, epoch + 10, end, epoch, false).vote_granted,
                          i < 2);
     }
@@ -270,9 +264,7 @@ static void fetch_below_log_start_returns_a_snapshot_id(void **state)
 {
     (void)state;
     cluster_init(&cluster, 93, 3, 0);
-    cluster.snapshot_bytes = 800;
-    cluster.retention_bytes = 1;
-    cluster.segment_bytes = 600;
+    cluster.settings = TRIMMED;
     cluster.load = true;
     cluster_start(&cluster);
     assert_true(cluster_run(&cluster, cluster_has_leader, 10000));
@@ -300,7 +292,7 @@ static void fetch_below_log_start_returns_a_snapshot_id(void **state)
                  {start + 1, epoch, false}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct fetch_response_partition found =
-            fetch(leader, now, cases[i].offset, cases[i].epoch, "test");
+            fetch(leader, now, cases[i].offset, cases[i].epoch, CLUSTER_ID);
         assert_int_equal(found.error_code, 0);
         assert_int_equal(found.snapshot_id.end_offset >= 0, cases[i].snapshot);
         assert_int_equal(found.diverging_epoch.epoch, -1);

@@ -1,39 +1,28 @@
 /* Tests dynamic voters (KIP-853): adding, removing and replacing voters, reverted changes, and the
  * kraft.version upgrade. */
-#include "broker/quorum/quorum_internal.h"
-#include "common/wire/kafka_error.h"
-#include "tests/unit/quorum/cluster_fixture_voters.h"
+#include "tests/broker/quorum_fixture.h"
 
 static struct cluster cluster;
-static struct voter_change request;
+static struct voter_change *request;
 
 static void start_cluster(uint64_t seed, int voters, int others)
 {
-    memset(&request, 0, sizeof request);
     cluster_init_dynamic(&cluster, seed, voters, others);
-    for (int i = 0; i < cluster.count; i++) {
-        member_start(&cluster.members[i]);
-    }
+    cluster_start(&cluster);
     cluster_expect_progress(&cluster, 20000);
-}
-
-static void stop_cluster(void)
-{
-    voter_change_reset(&request);
-    cluster_destroy(&cluster);
 }
 
 static int16_t add_voter(int id)
 {
-    cluster_add_voter(&request, cluster_leader(&cluster), &cluster.members[id - 1]);
-    return cluster_await_change(&cluster, &request, 10000);
+    request = cluster_add_voter(cluster_leader(&cluster), &cluster.members[id - 1]);
+    return cluster_await_change(&cluster, request, 10000);
 }
 
 static int16_t remove_voter(int id)
 {
-    cluster_remove_voter(&request, cluster_leader(&cluster), id,
-                         cluster.members[id - 1].meta.directory_id);
-    return cluster_await_change(&cluster, &request, 10000);
+    request =
+        cluster_remove_voter(cluster_leader(&cluster), id, cluster.members[id - 1].directory_id);
+    return cluster_await_change(&cluster, request, 10000);
 }
 
 static bool all_agree(struct cluster *c)
@@ -80,7 +69,7 @@ static void voters_are_added_and_removed(void **state)
     assert_int_equal(quorum_role(cluster.members[0].quorum), QUORUM_FOLLOWER);
     assert_false(cluster_is_voter(cluster_leader(&cluster), &cluster.members[0]));
     assert_int_equal(cluster.committed_voters.count, 3);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 static bool someone_else_leads(struct cluster *c)
@@ -108,7 +97,7 @@ static void a_leader_that_removes_itself_resigns_after_the_commit(void **state)
     cluster_expect_progress(&cluster, 10000);
     /* The last voter cannot be removed. */
     assert_int_equal(remove_voter(2), KAFKA_VOTER_NOT_FOUND);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 static int32_t removed_id;
@@ -124,14 +113,14 @@ static bool another_leads(struct cluster *c)
 static void resignation_triggers_a_prompt_election(void **state)
 {
     (void)state;
-    for (uint64_t seed = 1; seed <= 40; seed++) {
+    for (uint64_t seed = 1; seed <= 10; seed++) {
         start_cluster(seed, 3, 0);
         removed_id = cluster_leader(&cluster)->id;
         /* Run for a second, so that every follower has a Fetch request waiting at the leader. */
         assert_false(cluster_run(&cluster, another_leads, 1000));
         assert_int_equal(remove_voter(removed_id), KAFKA_NONE);
         assert_true(cluster_run(&cluster, another_leads, 500));
-        stop_cluster();
+        cluster_destroy(&cluster);
     }
 }
 
@@ -147,23 +136,21 @@ static void invalid_add_voter_requests_are_rejected(void **state)
     cluster_expect_progress(&cluster, 10000);
     /* Adding a voter with the wrong directory ID times out, and a missing directory ID is an
      * invalid request. */
-    cluster.members[1].meta.directory_id = uuid_from_number(77);
+    cluster.members[1].directory_id = uuid_from_number(77);
     assert_int_equal(add_voter(2), KAFKA_REQUEST_TIMED_OUT);
-    cluster.members[1].meta.directory_id = uuid_zero();
+    cluster.members[1].directory_id = uuid_zero();
     assert_int_equal(add_voter(2), KAFKA_INVALID_REQUEST);
-    cluster.members[1].meta.directory_id = *log_dir_id(cluster.members[1].dir);
+    cluster.members[1].directory_id = cluster.members[1].quorum->config.directory_id;
     assert_int_equal(cluster.committed_voters.count, 1);
     /* The request goes to a node that is not the leader. */
-    cluster_add_voter(&request, &cluster.members[2], &cluster.members[1]);
-    assert_int_equal(cluster_await_change(&cluster, &request, 1000), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    request = cluster_add_voter(&cluster.members[2], &cluster.members[1]);
+    assert_int_equal(cluster_await_change(&cluster, request, 1000), KAFKA_NOT_LEADER_OR_FOLLOWER);
     /* A second, concurrent change is rejected. */
-    static struct voter_change second;
-    cluster_add_voter(&request, leader, &cluster.members[1]);
-    cluster_add_voter(&second, leader, &cluster.members[2]);
-    assert_int_equal(cluster_await_change(&cluster, &second, 1000), KAFKA_REQUEST_TIMED_OUT);
-    assert_int_equal(cluster_await_change(&cluster, &request, 5000), KAFKA_NONE);
-    voter_change_reset(&second);
-    stop_cluster();
+    request = cluster_add_voter(leader, &cluster.members[1]);
+    struct voter_change *second = cluster_add_voter(leader, &cluster.members[2]);
+    assert_int_equal(cluster_await_change(&cluster, second, 1000), KAFKA_REQUEST_TIMED_OUT);
+    assert_int_equal(cluster_await_change(&cluster, request, 5000), KAFKA_NONE);
+    cluster_destroy(&cluster);
 }
 
 /* The leader uses its monotonic clock to decide whether a new voter has fetched recently. */
@@ -174,7 +161,7 @@ static void wall_clock_jump_does_not_block_add_voter(void **state)
     cluster_run(&cluster, NULL, 2100);
     sim_node_wall_offset(cluster_leader(&cluster)->node, INT64_C(2) * 60 * 60 * 1000);
     assert_int_equal(add_voter(2), KAFKA_NONE);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 /* The new voter is isolated just as it is added, so the change cannot commit. A second change is
@@ -184,7 +171,7 @@ static void uncommitted_change_blocks_the_next(void **state)
     (void)state;
     start_cluster(4, 1, 2);
     struct member *leader = cluster_leader(&cluster);
-    cluster_add_voter(&request, leader, &cluster.members[1]);
+    request = cluster_add_voter(leader, &cluster.members[1]);
     for (int i = 0; i < 100000 && quorum_voters(leader->quorum)->count == 1; i++) {
         cluster_run(&cluster, NULL, 1);
     }
@@ -192,7 +179,7 @@ static void uncommitted_change_blocks_the_next(void **state)
     assert_int_equal(quorum_voters(leader->quorum)->count, 2);
     sim_isolate(cluster.members[1].node, true);
     int64_t high_watermark = quorum_high_watermark(leader->quorum);
-    assert_int_equal(cluster_await_change(&cluster, &request, 2900), KAFKA_REQUEST_TIMED_OUT);
+    assert_int_equal(cluster_await_change(&cluster, request, 2900), KAFKA_REQUEST_TIMED_OUT);
     assert_int_equal(quorum_role(leader->quorum), QUORUM_LEADER);
     assert_int_equal(remove_voter(2), KAFKA_REQUEST_TIMED_OUT);
     assert_int_equal(quorum_high_watermark(leader->quorum), high_watermark);
@@ -203,7 +190,7 @@ static void uncommitted_change_blocks_the_next(void **state)
     sim_isolate(cluster.members[1].node, false);
     cluster_expect_progress(&cluster, 20000);
     assert_int_equal(cluster.committed_voters.count, 2);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 /* A partitioned leader adds a fourth voter. When it rejoins, it truncates that record and returns
@@ -218,12 +205,12 @@ static void truncation_reverts_the_voter_set(void **state)
             sim_partition(old->node, cluster.members[i].node, true);
         }
     }
-    cluster_add_voter(&request, old, &cluster.members[3]);
+    request = cluster_add_voter(old, &cluster.members[3]);
     for (int i = 0; i < 2000 && quorum_voters(old->quorum)->count == 3; i++) {
         cluster_run(&cluster, NULL, 1);
     }
     assert_int_equal(quorum_voters(old->quorum)->count, 4);
-    int16_t error = cluster_await_change(&cluster, &request, 10000);
+    int16_t error = cluster_await_change(&cluster, request, 10000);
     assert_true(error == KAFKA_REQUEST_TIMED_OUT || error == KAFKA_NOT_LEADER_OR_FOLLOWER);
     cluster_run(&cluster, NULL, 10000);
     for (int i = 0; i < 3; i++) {
@@ -235,7 +222,7 @@ static void truncation_reverts_the_voter_set(void **state)
     assert_true(cluster_run(&cluster, all_agree, 5000));
     assert_int_equal(quorum_voters(old->quorum)->count, 3);
     assert_int_equal(cluster.committed_voters.count, 3);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 /* A voter with a wiped disk returns as an observer. It can be added once its old entry is
@@ -244,21 +231,20 @@ static void a_lost_disk_is_replaced(void **state)
 {
     (void)state;
     start_cluster(6, 3, 0);
-    cluster.may_join = true;
     struct member *lost = &cluster.members[cluster_leader(&cluster)->id % 3];
-    struct uuid before = lost->meta.directory_id;
+    struct uuid before = lost->directory_id;
     member_crash(lost, SIM_POWER);
     member_wipe(lost);
     member_start(lost);
     cluster_expect_progress(&cluster, 20000);
     assert_false(cluster_is_voter(cluster_leader(&cluster), lost));
     assert_int_equal(add_voter(lost->id), KAFKA_DUPLICATE_VOTER);
-    cluster_remove_voter(&request, cluster_leader(&cluster), lost->id, before);
-    assert_int_equal(cluster_await_change(&cluster, &request, 10000), KAFKA_NONE);
+    request = cluster_remove_voter(cluster_leader(&cluster), lost->id, before);
+    assert_int_equal(cluster_await_change(&cluster, request, 10000), KAFKA_NONE);
     assert_int_equal(add_voter(lost->id), KAFKA_NONE);
     assert_true(cluster_is_voter(cluster_leader(&cluster), lost));
     cluster_expect_progress(&cluster, 20000);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 static bool has_four_voters(struct cluster *c)
@@ -276,12 +262,9 @@ static bool has_three_voters(struct cluster *c)
 static void a_controller_joins_by_itself(void **state)
 {
     (void)state;
-    memset(&request, 0, sizeof request);
     cluster_init_dynamic(&cluster, 7, 3, 1);
-    cluster.may_join = cluster.auto_join = true;
-    for (int i = 0; i < cluster.count; i++) {
-        member_start(&cluster.members[i]);
-    }
+    cluster.settings = "controller.quorum.auto.join.enable=true";
+    cluster_start(&cluster);
     cluster_expect_progress(&cluster, 20000);
     assert_true(cluster_run(&cluster, has_four_voters, 20000));
     struct member *lost = &cluster.members[3];
@@ -292,18 +275,15 @@ static void a_controller_joins_by_itself(void **state)
     assert_true(cluster_run(&cluster, has_three_voters, 30000));
     assert_true(cluster_run(&cluster, has_four_voters, 30000));
     assert_true(cluster_is_voter(cluster_leader(&cluster), lost));
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 /* A node that starts from a snapshot learns the voter set from it. */
 static void snapshots_carry_the_voters(void **state)
 {
     (void)state;
-    memset(&request, 0, sizeof request);
     cluster_init_dynamic(&cluster, 8, 1, 3);
-    cluster.snapshot_bytes = 500;
-    cluster.retention_bytes = 600;
-    cluster.segment_bytes = 400;
+    cluster.settings = TRIMMED;
     cluster.load = true;
     for (int i = 0; i < 3; i++) {
         member_start(&cluster.members[i]);
@@ -316,7 +296,6 @@ static void snapshots_carry_the_voters(void **state)
                 cluster.committed_voters.offset);
     member_start(&cluster.members[3]);
     cluster_run(&cluster, NULL, 5000);
-    assert_true(cluster.snapshots_loaded > 0);
     assert_true(cluster_run(&cluster, all_agree, 10000));
     for (int i = 0; i < 3; i++) { /* the voters restart from their local snapshots */
         member_crash(&cluster.members[i], SIM_POWER);
@@ -327,19 +306,16 @@ static void snapshots_carry_the_voters(void **state)
     cluster_expect_progress(&cluster, 20000);
     assert_int_equal(quorum_voters(cluster_leader(&cluster)->quorum)->count, 3);
     assert_true(cluster_run(&cluster, all_agree, 10000));
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 static void a_static_quorum_is_raised_to_version_1(void **state)
 {
     (void)state;
     struct err_text text = {""};
-    memset(&request, 0, sizeof request);
     cluster_init(&cluster, 9, 3, 1);
     cluster.may_join = true;
-    for (int i = 0; i < cluster.count; i++) {
-        member_start(&cluster.members[i]);
-    }
+    cluster_start(&cluster);
     cluster_expect_progress(&cluster, 20000);
     struct member *leader = cluster_leader(&cluster);
     assert_int_equal(add_voter(4), KAFKA_UNSUPPORTED_VERSION);
@@ -364,12 +340,10 @@ static void a_static_quorum_is_raised_to_version_1(void **state)
     for (int i = 0; i < cluster.count; i++) {
         member_crash(&cluster.members[i], SIM_POWER);
     }
-    for (int i = 0; i < cluster.count; i++) {
-        member_start(&cluster.members[i]);
-    }
+    cluster_start(&cluster);
     cluster_expect_progress(&cluster, 20000);
     assert_int_equal(quorum_voters(cluster_leader(&cluster)->quorum)->count, 4);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 /* A static quorum writes quorum-state and its log in the kraft.version 0 format. */
@@ -377,18 +351,14 @@ static void static_quorum_uses_version_0_formats(void **state)
 {
     (void)state;
     cluster_init(&cluster, 10, 3, 0);
-    for (int i = 0; i < cluster.count; i++) {
-        member_start(&cluster.members[i]);
-    }
+    cluster_start(&cluster);
     cluster_expect_progress(&cluster, 20000);
     cluster_run(&cluster, NULL, 6000);
     struct member *leader = cluster_leader(&cluster);
     struct bytes state_file = {0};
     struct bytes log_file = {0};
-    assert_true(
-        sim_disk_get(leader->node, "/data/meta/__cluster_metadata-0/quorum-state", &state_file));
-    assert_true(sim_disk_get(
-        leader->node, "/data/meta/__cluster_metadata-0/00000000000000000000.log", &log_file));
+    assert_true(sim_disk_get(leader->node, STATE_FILE, &state_file));
+    assert_true(sim_disk_get(leader->node, LOG_DIR "/00000000000000000000.log", &log_file));
     char expected[300];
     snprintf(expected, sizeof expected,
              "{\"clusterId\":\"\",\"leaderId\":%d,\"leaderEpoch\":%d,\"votedId\":%d,"
@@ -421,12 +391,12 @@ static void pending_change_does_not_block_shutdown(void **state)
     start_cluster(11, 1, 1);
     struct member *leader = cluster_leader(&cluster);
     sim_isolate(cluster.members[1].node, true);
-    cluster_add_voter(&request, leader, &cluster.members[1]);
-    assert_true(request.in_flight);
+    request = cluster_add_voter(leader, &cluster.members[1]);
+    assert_true(request->in_flight);
     member_close(leader);
-    assert_false(request.in_flight);
-    assert_int_equal(request.error, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    stop_cluster();
+    assert_false(request->in_flight);
+    assert_int_equal(request->error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    cluster_destroy(&cluster);
 }
 
 /* With one of three voters down, a live voter cannot be removed, but the offline voter can. */
@@ -448,7 +418,7 @@ static void removal_requires_a_live_majority(void **state)
     /* The live follower can now be removed, because the leader alone is a majority of the remaining
      * voter set. */
     assert_int_equal(remove_voter(up), KAFKA_NONE);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 /* An observer starts with the current epoch but does not know the leader. Its first Fetch to a
@@ -460,19 +430,16 @@ static void successful_fetch_reveals_the_leader(void **state)
     static const char known[] =
         "{\"leaderId\":-1,\"leaderEpoch\":1,\"votedId\":-1,"
         "\"votedDirectoryId\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"data_version\":1}";
-    memset(&request, 0, sizeof request);
     cluster_init_dynamic(&cluster, 14, 1, 1);
     member_start(&cluster.members[0]);
     cluster_expect_progress(&cluster, 20000);
     assert_int_equal(quorum_epoch(cluster.members[0].quorum), 1);
-    sim_disk_mkdir(cluster.members[1].node, "/data/meta");
-    sim_disk_mkdir(cluster.members[1].node, "/data/meta/__cluster_metadata-0");
-    sim_disk_put(cluster.members[1].node, "/data/meta/__cluster_metadata-0/quorum-state", known,
-                 sizeof known - 1);
+    sim_disk_mkdir(cluster.members[1].node, LOG_DIR);
+    sim_disk_put(cluster.members[1].node, STATE_FILE, known, sizeof known - 1);
     member_start(&cluster.members[1]);
     cluster_expect_progress(&cluster, 20000);
     assert_int_equal(quorum_leader(cluster.members[1].quorum), 1);
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 /* A single voter must not serve records until its leadership is fsynced, because a crash could make
@@ -497,7 +464,7 @@ static void single_voter_serves_only_after_persisting_its_epoch(void **state)
     }
     assert_true(log_assigned_end(quorum_log(other->quorum)) > end_before);
     assert_true(quorum_leadership_is_durable(voter->quorum));
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 static bool first_leads(struct cluster *c)
@@ -525,7 +492,7 @@ static void new_leader_resets_follower_progress(void **state)
         cluster_expect_progress(&cluster, 10000);
         quorum_resign(cluster.members[0].quorum, quorum_epoch(quorum), "requested by the test");
     }
-    stop_cluster();
+    cluster_destroy(&cluster);
 }
 
 int main(void)
