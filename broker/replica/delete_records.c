@@ -27,8 +27,7 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
     }
     ASSERT(replica->leading && *offset <= log_end(replica->log));
     if (*offset > log_start(replica->log)) {
-        replica_log_line(replica, LOGGER_INFO,
-                         "%s-%d: deleting records below offset %lld for a DeleteRecords request",
+        replica_log_line(replica, LOGGER_INFO, "%s-%d: deleting records below offset %lld",
                          replica->topic, replica->key.partition, (long long)*offset);
         log_advance_start(replica->log, *offset);
         env_post(replica->manager->env, &replica->advance_post);

@@ -13,6 +13,7 @@ program(sim
     workloads/unclean_election.c workloads/voter_change.c workloads/producer.c workloads/consumer.c
     workloads/group_member.c workloads/coordinator_lister.c workloads/log_dir_move.c checkers/full_follower.c
     checkers/hung_disk.c
+    checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
     faults/metadata_damage.c faults/epoch_jumps.c checkers/quorum_memory.c checkers/statistics.c
   USES metadata_inspect server config client simenv wire env base)
 

@@ -5,7 +5,7 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "tests/sim/checkers/link_faults.h"
-#include "tests/sim/workloads/transactions.h"
+#include "tests/sim/workloads/share_group.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
 /* Maximum downtime in a cluster, long enough for the other servers to fail over. */
@@ -159,6 +159,41 @@ static void set_transactions(struct server *server)
     }
 }
 
+static void set_share_groups(struct server *server)
+{
+    struct simulation *run = server->simulation;
+    const struct {
+        const char *key;
+        int64_t value;
+    } rows[] = {
+        {"share.coordinator.state.topic.num.partitions", SHARE_STATE_PARTITIONS},
+        {"share.coordinator.state.topic.replication.factor", run->replicas},
+        {"share.coordinator.state.topic.min.isr", run->config.min_insync},
+        {"group.share.delivery.count.limit", run->shares->delivery_limit},
+        {"group.share.record.lock.duration.ms", run->shares->lock_duration_ms},
+        {"group.share.min.record.lock.duration.ms", 1000},
+        {"group.share.session.timeout.ms", CONSUMER_TIMEOUT_MS},
+        {"group.share.min.session.timeout.ms", CONSUMER_TIMEOUT_MS},
+        {"group.share.heartbeat.interval.ms", 500},
+        {"group.share.min.heartbeat.interval.ms", 500},
+        {"group.share.assignment.interval.ms", 300 * (int64_t)(run->seed % 2)},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        set_number(server, rows[i].key, rows[i].value);
+    }
+    set(server, "errors.deadletterqueue.auto.create.topics.enable", "true");
+    set_number(server, "group.share.partition.max.record.locks", 100 << random_below(run, 4));
+    /* Snapshots and pruning are frequent enough to overlap with faults. */
+    set_number(server, "share.coordinator.snapshot.update.records.per.snapshot",
+               random_below(run, 10));
+    set_number(server, "share.coordinator.state.topic.prune.interval.ms",
+               50 + random_below(run, 1000));
+    set_number(server, "share.coordinator.cold.partition.snapshot.interval.ms",
+               200 + random_below(run, 2000));
+    set_number(server, "share.coordinator.load.buffer.size", 200 + random_below(run, 20000));
+    set_number(server, "share.coordinator.write.timeout.ms", 500 + random_below(run, 4500));
+}
+
 static void set_leader_rebalance(struct server *server)
 {
     struct simulation *run = server->simulation;
@@ -172,6 +207,23 @@ static void set_leader_rebalance(struct server *server)
          */
         set_number(server, "leader.imbalance.check.interval.seconds", 1 + random_below(run, 5));
     }
+}
+
+static void set_log_internals(struct server *server)
+{
+    struct simulation *run = server->simulation;
+    /* The sizes range from less than one batch to more than a run ever fills. */
+    set_number(server, "log.batch.cache.bytes", random_below(run, 256 << random_below(run, 10)));
+    /* The journal is off, or so small that it often wraps and fills. */
+    set_number(server, "log.journal.bytes",
+               random_chance(run, 15) ? 0 : LOG_JOURNAL_MIN_BYTES << random_below(run, 3));
+    /* The scrubber is off, or takes from one batch to a whole segment in each step. */
+    set_number(server, "log.scrubber.io.max.bytes.per.second",
+               random_chance(run, 25) ? 0 : 8192 << random_below(run, 8));
+    set_number(server, "log.scrubber.backoff.ms", random_below(run, 5000));
+    /* The same timer frees the working state of idle logs. */
+    set_number(server, "replica.high.watermark.checkpoint.interval.ms",
+               5000 >> random_below(run, 6));
 }
 
 void server_configure(struct server *server, const char *voters)
@@ -204,24 +256,16 @@ void server_configure(struct server *server, const char *voters)
     if (server->id % 2 == 0) {
         set(server, "compression.type", "lz4");
     }
-    /* The sizes range from less than one batch to more than a run ever fills. */
-    set_number(server, "log.batch.cache.bytes", random_below(run, 256 << random_below(run, 10)));
-    /* The journal is off, or so small that it often wraps and fills. */
-    set_number(server, "log.journal.bytes",
-               random_chance(run, 15) ? 0 : LOG_JOURNAL_MIN_BYTES << random_below(run, 3));
-    /* The scrubber is off, or takes from one batch to a whole segment in each step. */
-    set_number(server, "log.scrubber.io.max.bytes.per.second",
-               random_chance(run, 25) ? 0 : 8192 << random_below(run, 8));
-    set_number(server, "log.scrubber.backoff.ms", random_below(run, 5000));
-    /* The same timer frees the working state of idle logs. */
-    set_number(server, "replica.high.watermark.checkpoint.interval.ms",
-               5000 >> random_below(run, 6));
+    set_log_internals(server);
     set_snapshots(server);
     if (run->transactions != NULL) {
         set_transactions(server);
     } else {
         /* These runs compare __consumer_offsets byte for byte, and a repair can roll it. */
         set(server, "log.cleaner.enable", "false");
+    }
+    if (run->shares != NULL) {
+        set_share_groups(server);
     }
     set_leader_rebalance(server);
     set_number(server, "offsets.topic.num.partitions", OFFSETS_PARTITIONS);

@@ -20,6 +20,7 @@ struct arguments {
     bool verbose;
     bool twice;
     bool transactions;
+    bool share_groups;
     bool dir_moves;
     bool full_follower;
     bool link_faults;
@@ -78,6 +79,7 @@ static int usage(void)
           "  --blackouts N  inject only cluster-wide power failures, and stop after N\n"
           "  --acked N      with --blackouts, also require N acknowledged records\n"
           "  --transactions run transactions with every seed (default: every third)\n"
+          "  --share-groups run a share group with every seed (default: 3 of every 13)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
@@ -96,58 +98,44 @@ static bool parse_number(const char *text, uint64_t *out)
     return text != NULL && end != text && *end == '\0';
 }
 
+/* Returns the field of an option that takes no value, or NULL. */
+static bool *find_flag(struct arguments *a, const char *option)
+{
+    const struct {
+        const char *option;
+        bool *field;
+    } flags[] = {
+        {"--verbose", &a->verbose},
+        {"--quorum", &a->quorum},
+        {"--twice", &a->twice},
+        {"--dir-moves", &a->dir_moves},
+        {"--link-faults", &a->link_faults},
+        {"--full-follower", &a->full_follower},
+        {"--hung-disk", &a->hung_disk},
+        {"--transactions", &a->transactions},
+        {"--epoch-jumps", &a->epoch_jumps},
+        {"--share-groups", &a->share_groups},
+        {"--restores", &a->restores},
+        {"--stop", &a->stop},
+        {"--phases", &a->phases},
+    };
+    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
+        if (strcmp(option, flags[i].option) == 0) {
+            return flags[i].field;
+        }
+    }
+    return NULL;
+}
+
 static bool parse(int argc, char **argv, struct arguments *a)
 {
     *a = (struct arguments){.seed = 1, .count = 1};
     for (int i = 1; i < argc; i++) {
         const char *value = i + 1 < argc ? argv[i + 1] : NULL;
         uint64_t *number = NULL;
-        if (strcmp(argv[i], "--verbose") == 0) {
-            a->verbose = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--quorum") == 0) {
-            a->quorum = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--twice") == 0) {
-            a->twice = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--dir-moves") == 0) {
-            a->dir_moves = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--link-faults") == 0) {
-            a->link_faults = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--full-follower") == 0) {
-            a->full_follower = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--hung-disk") == 0) {
-            a->hung_disk = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--transactions") == 0) {
-            a->transactions = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--epoch-jumps") == 0) {
-            a->epoch_jumps = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--restores") == 0) {
-            a->restores = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--stop") == 0) {
-            a->stop = true;
-            continue;
-        }
-        if (strcmp(argv[i], "--phases") == 0) {
-            a->phases = true;
+        bool *flag = find_flag(a, argv[i]);
+        if (flag != NULL) {
+            *flag = true;
             continue;
         }
         number = strcmp(argv[i], "--seed") == 0        ? &a->seed
@@ -192,6 +180,8 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     }
     printf("; %llu restored copies", (unsigned long long)t->restores);
     printf("; %llu log directory moves", (unsigned long long)t->dir_moves);
+    printf("; %llu deliveries to share groups, %llu acknowledged",
+           (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
     printf("; %llu transactions, %llu acknowledged as committed, %llu fenced producers\n",
            (unsigned long long)t->txns, (unsigned long long)t->txn_commits,
            (unsigned long long)t->txn_fenced);
@@ -206,6 +196,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.blackouts = a->blackouts > 0;
     options.sink = a->verbose ? print_line : NULL;
     options.transactions = a->transactions;
+    options.share_groups = a->share_groups;
     options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
     options.dir_moves = a->dir_moves;

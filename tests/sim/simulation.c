@@ -8,13 +8,18 @@
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
+#include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/transactions.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
 enum { RECOVERY_TIMEOUT_MS = 180000, LAST_CRASH_PERCENT = 50, CONVERGENCE_CHECK_US = 20000 };
+enum { SHARE_GROUP_START_MS = 3000 };
 enum {
     TRANSACTIONS_EVERY_SEEDS = 3,
+    /* Three of every 13 seeds, so that the choice is independent of the others. */
+    SHARE_GROUP_PERIOD_SEEDS = 13,
+    SHARE_GROUP_SEEDS = 3,
     DIR_MOVES_EVERY_SEEDS = 5,
     EPOCH_JUMPS_EVERY_SEEDS = 11,
     RESTORES_EVERY_SEEDS = 7
@@ -28,6 +33,11 @@ int64_t random_below(struct simulation *run, int64_t bound)
 bool random_chance(struct simulation *run, int percent)
 {
     return random_below(run, 100) < percent;
+}
+
+int simulation_pass(const struct simulation *run)
+{
+    return run->producers_done + run->final_crash_done;
 }
 
 const struct topic_plan *simulation_topic_of(const struct simulation *run, int part,
@@ -258,6 +268,12 @@ static void make_actors(struct simulation *run)
         }
     }
     add(run, coordinator_lister_new(run));
+    if (run->shares != NULL) {
+        add(run, share_admin_new(run));
+        for (int i = 0; i < SHARE_MEMBERS; i++) {
+            add(run, share_member_new(run, i));
+        }
+    }
 }
 
 static void simulation_init(struct simulation *run, const struct simulation_options *options,
@@ -286,6 +302,10 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     }
     sim_net_timeouts(run->sim, run->link_faults ? 60000 : 8000, 3000);
     plan_topics(run);
+    if (!options->quorum && !options->link_faults &&
+        (options->share_groups || options->seed % SHARE_GROUP_PERIOD_SEEDS < SHARE_GROUP_SEEDS)) {
+        run->shares = share_workload_new(run);
+    }
     make_servers(run, options);
     run->checker = checker_new(run);
     make_actors(run);
@@ -309,6 +329,7 @@ static void simulation_fini(struct simulation *run)
     metadata_damage_free(run);
     client_history_free(run->history);
     txn_history_free(run->transactions);
+    share_workload_free(run->shares);
 }
 
 /* Returns true if the --events limit was reached, in which case the final checks are skipped. */
@@ -407,6 +428,12 @@ static void crash_all(struct simulation *run)
     }
 }
 
+static bool is_share_group_working(void *ctx)
+{
+    struct simulation *run = ctx;
+    return check_invariants(run) || run->shares->has_delivered;
+}
+
 static void run_phases(struct simulation *run)
 {
     if (run->full_follower) {
@@ -416,6 +443,10 @@ static void run_phases(struct simulation *run)
     } else if (run->hung_disk) {
         hung_disk_run(run, check_invariants);
     } else {
+        /* A share group starts in many steps. Under faults, it would often not get any further. */
+        if (run->shares != NULL && random_chance(run, 80)) {
+            sim_run_until(run->sim, is_share_group_working, run, SHARE_GROUP_START_MS, 0);
+        }
         faults_begin(run);
         if (run->restoring) {
             faults_restores_begin(run);

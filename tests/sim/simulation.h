@@ -16,7 +16,7 @@
 #include "tests/sim/result.h"
 #include "tests/sim/checkers/replica_state.h"
 
-enum { SERVERS_MAX = 8, ACTORS_MAX = 24, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
+enum { SERVERS_MAX = 8, ACTORS_MAX = 32, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
 #define QUORUM_STATE_PATH   SERVER_METADATA_DIR "/" QUORUM_TOPIC "-0/quorum-state"
@@ -206,6 +206,7 @@ struct simulation {
     struct run_status status;
     struct client_history *history;
     struct txn_history *transactions; /* NULL if the run has no transaction workloads. */
+    struct share_workload *shares;    /* NULL if the run has no share group. */
     struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
@@ -273,6 +274,7 @@ struct simulation_options {
     uint64_t max_events;                       /* Stop after this many events; 0 for never. */
     uint64_t servers;                          /* Cluster size; 0 picks one at random. */
     bool transactions;                         /* Run transactions with every seed. */
+    bool share_groups;                         /* Run a share group with every seed. */
     bool dir_moves;                            /* Move replicas with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
@@ -289,6 +291,8 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
 /* Maps a partition index from the client history to its topic and partition number. */
 const struct topic_plan *simulation_topic_of(const struct simulation *run, int part,
                                              int32_t *partition);
+/* Returns 0 while producers run, 1 after that, and 2 after the final crash. */
+int simulation_pass(const struct simulation *run);
 /* Returns a random number in [0, bound). */
 int64_t random_below(struct simulation *run, int64_t bound);
 bool random_chance(struct simulation *run, int percent);

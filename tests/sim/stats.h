@@ -78,6 +78,8 @@ struct run_stats {
     uint64_t txns;
     uint64_t txn_commits;
     uint64_t txn_fenced; /* Producer instances that were fenced. */
+    uint64_t share_deliveries;
+    uint64_t share_acks; /* Confirmed acknowledgements of single records. */
     uint64_t events;
     uint64_t starts;
     uint64_t acked;

@@ -137,7 +137,7 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
     struct run_status *status = &server->simulation->status;
     const uint8_t *data = NULL;
     struct batch batch;
-    if (tracked->compacted && cursor->next < below) {
+    if ((tracked->compacted || tracked->pruned) && cursor->next < below) {
         char path[256];
         struct compacted_range range = {tracked, server, cursor->next, below};
         snprintf(path, sizeof path, "%s/%s", dir, tracked->name);

@@ -74,6 +74,10 @@ struct checker *checker_new(struct simulation *run)
     for (int i = 0; run->transactions != NULL && i < TXN_PARTS; i++) {
         track_log(checker, txn_parts[i].topic, txn_parts[i].partition, txn_parts[i].compacted);
     }
+    for (int32_t i = 0; run->shares != NULL && i < SHARE_STATE_PARTITIONS; i++) {
+        track_log(checker, SHARE_STATE_TOPIC, i, false);
+        checker->logs[checker->log_count - 1].pruned = true;
+    }
     return checker;
 }
 
@@ -232,6 +236,12 @@ static void check_replica(void *ctx, struct replica *replica)
     }
     if (tracked->compacted) {
         check_epoch_cache(tracked, visit->server, replica_log(replica), cursor->next, high);
+    }
+    if (tracked->pruned) {
+        /* As in Kafka, a follower cannot find out where it diverged below its leader's start. */
+        int64_t start = log_start(replica_log(replica));
+        tracked->start = start > tracked->start ? start : tracked->start;
+        cursor->next = tracked->start > cursor->next ? tracked->start : cursor->next;
     }
     if (cursor->next < high) {
         tracked_log_verify(tracked, cursor, visit->server,
@@ -519,6 +529,18 @@ int64_t checker_high_watermark(const struct checker *checker, int tracked)
 bool checker_is_compacted(const struct checker *checker, int tracked)
 {
     return checker->logs[tracked].compacted;
+}
+
+bool checker_is_pruned(const struct checker *checker, int tracked)
+{
+    return checker->logs[tracked].pruned;
+}
+
+int32_t checker_committed_leader_epoch(const struct checker *checker, const char *topic,
+                                       int32_t partition)
+{
+    const struct image *committed = image_history_latest(checker->logs[0].history);
+    return image_topic_by_name(committed, topic)->partitions[partition]->leader_epoch;
 }
 
 int checker_log_count(const struct checker *checker)

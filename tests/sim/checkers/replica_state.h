@@ -55,6 +55,11 @@ int64_t checker_committed(const struct checker *checker);
 int checker_log_count(const struct checker *checker);
 /* Returns true if the cleaner rewrites the log in this run. */
 bool checker_is_compacted(const struct checker *checker, int tracked);
+/* Returns true if the broker deletes the beginning of the log. */
+bool checker_is_pruned(const struct checker *checker, int tracked);
+/* Returns the latest committed leader epoch of a partition, which must exist. */
+int32_t checker_committed_leader_epoch(const struct checker *checker, const char *topic,
+                                       int32_t partition);
 /* Returns the partition's index among the logs that the checker tracks, or -1 if it is not tracked
  * (a temporary topic, for example). */
 int checker_find_log(const struct checker *checker, const char *topic, int32_t partition);

@@ -5,9 +5,12 @@
 #include "broker/server/server_internal.h"
 #include "tests/sim/simulation.h"
 #include "tests/sim/checkers/replica_state.h"
-#include "tests/sim/workloads/transactions.h"
+#include "tests/sim/workloads/share_group.h"
 
-enum { TRACKED_LOGS_MAX = 1 + PARTS_MAX + OFFSETS_PARTITIONS + TXN_PARTS + TXN_STATE_PARTITIONS };
+enum {
+    TRACKED_LOGS_MAX = 1 + PARTS_MAX + OFFSETS_PARTITIONS + TXN_PARTS + TXN_STATE_PARTITIONS +
+                       SHARE_STATE_PARTITIONS
+};
 
 /* One committed batch. */
 struct committed_batch {
@@ -25,11 +28,13 @@ struct tracked_log {
     const char *topic; /* The topic name; the string is not owned by this struct. */
     int32_t partition;
     bool compacted; /* The cleaner rewrites the log, and `batches` is indexed by base offset. */
+    bool pruned;    /* The log start offset advances. `batches` is indexed in the same way. */
     struct committed_batch *batches;
     size_t count;
     size_t capacity;
-    int64_t high;                  /* Highest high watermark on any replica so far. */
-    int32_t epoch;                 /* Latest leader epoch seen on any replica. */
+    int64_t high;  /* Highest high watermark on any replica so far. */
+    int64_t start; /* Highest log start offset on any replica so far, if `pruned`. */
+    int32_t epoch; /* Latest leader epoch seen on any replica. */
     struct image_history *history; /* Committed metadata images; NULL for a topic partition. */
     struct compaction_history *compaction; /* NULL until a compacted replica has been seen. */
     int32_t *leaders; /* For each epoch, the leader's process_key(), or -1 if none was seen. */

@@ -70,7 +70,8 @@ static void consider_replica(void *ctx, struct replica *replica)
     int tracked =
         checker_find_log(choice->run->checker, replica_topic(replica), replica_partition(replica));
     const struct log *log = replica_log(replica);
-    if (tracked > 0 && log != NULL && !log_failed(log) &&
+    if (tracked > 0 && !checker_is_pruned(choice->run->checker, tracked) && log != NULL &&
+        !log_failed(log) &&
         (!choice->leading || replica_leader_id(replica) == choice->server->id) &&
         replicated_end(choice, replica) > log_start(log) &&
         random_below(choice->run, ++choice->seen) == 0) {

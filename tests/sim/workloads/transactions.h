@@ -29,6 +29,8 @@ struct actor *txn_producer_new(struct simulation *run, int index, int16_t transa
 struct actor *txn_consumer_new(struct simulation *run);
 struct actor *key_deleter_new(struct simulation *run);
 
+/* Returns the number in a record's key or value, or -1. */
+int txn_decode_int(struct wire_bytes bytes);
 /* Returns the partition's leader, or -1 after scheduling a metadata refresh. */
 int32_t txn_leader(struct actor *actor, const char *topic, int32_t partition);
 

@@ -38,11 +38,6 @@ struct request_tag {
     int index;
 };
 
-static int current_pass(const struct simulation *run)
-{
-    return run->producers_done + run->final_crash_done;
-}
-
 static void send_to(struct txn_consumer *c, struct call *call, int index, int32_t broker_id)
 {
     struct request_tag tag = {c->pass, index};
@@ -81,7 +76,7 @@ static bool is_aborted(const struct fetch_response_partition *in, bool *ended,
     return aborted;
 }
 
-static int decode_int(struct wire_bytes bytes)
+int txn_decode_int(struct wire_bytes bytes)
 {
     int value = -1;
     if (bytes.size == sizeof value) {
@@ -101,12 +96,12 @@ static void skip_to(struct txn_consumer *c, int part, int64_t offset)
 
 static void deliver(struct txn_consumer *c, int part, const struct record *record)
 {
-    int key = decode_int(record->key);
+    int key = txn_decode_int(record->key);
     skip_to(c, part, record->offset);
     if (key < 0) {
         return; /* The record is from key_deleter.c. */
     }
-    txn_history_read(c->actor.simulation->transactions, decode_int(record->value), part,
+    txn_history_read(c->actor.simulation->transactions, txn_decode_int(record->value), part,
                      record->offset, key);
     c->parts[part].position++;
     if (key < TXN_SHARED_KEYS) {
@@ -275,8 +270,8 @@ static void fetch_offset(struct txn_consumer *c, int id)
 static void step(struct actor *actor)
 {
     struct txn_consumer *c = CONTAINER_OF(actor, struct txn_consumer, actor);
-    if (c->pass != current_pass(actor->simulation)) {
-        c->pass = current_pass(actor->simulation);
+    if (c->pass != simulation_pass(actor->simulation)) {
+        c->pass = simulation_pass(actor->simulation);
         memset(c->offsets, 0, sizeof c->offsets);
         memset(c->parts, 0, sizeof c->parts);
         for (int i = 0; i < TXN_PARTS; i++) {
@@ -298,7 +293,7 @@ static void step(struct actor *actor)
 static bool finished(struct actor *actor)
 {
     const struct txn_consumer *c = CONTAINER_OF(actor, struct txn_consumer, actor);
-    bool complete = c->pass == current_pass(actor->simulation);
+    bool complete = c->pass == simulation_pass(actor->simulation);
     for (int i = 0; i < TXN_PARTS; i++) {
         complete = complete && c->parts[i].complete;
     }
