@@ -77,6 +77,7 @@ struct api_context {
     struct fetch_sessions *fetch_sessions;
     struct client_quotas *quotas;
     struct client_table *clients;
+    struct telemetry *telemetry;
     uint64_t quota_tickets;    /* The latest request->quota_ticket. */
     struct counters *counters; /* The same as env->counters. */
     bool rack_aware;           /* replica.selector.class is RackAwareReplicaSelector */
@@ -148,6 +149,8 @@ struct request_context {
     enum api_listener listener;
     const char *listener_name; /* The listener that received the request, such as "PLAINTEXT". */
     struct env_peer peer;
+    /* From the connection's ApiVersions, or NULL. A handler may read it only before it returns. */
+    const struct client_software *software;
 };
 
 struct request {

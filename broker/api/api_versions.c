@@ -7,19 +7,29 @@
 #include <ctype.h>
 
 #include "broker/api/handlers.h"
+#include "broker/telemetry/subscription.h"
 #include "common/base/assert.h"
+
+/* Clients send telemetry requests for as long as they are advertised, even without a subscription.
+ * Kafka advertises them only if it has a plug-in that receives the metrics. */
+static bool is_advertised(const struct request *request, int16_t key)
+{
+    const struct api_versions_request *body = request->body;
+    if (key == WIRE_GET_TELEMETRY_SUBSCRIPTIONS || key == WIRE_PUSH_TELEMETRY) {
+        return telemetry_subscriptions_exist(request->api->image);
+    }
+    return key < WIRE_FIRST_PRIVATE_KEY || wire_str_is(body->client_software_name, "barnabas");
+}
 
 static void fill_ranges(struct request *request, struct api_versions_response *response)
 {
-    const struct api_versions_request *body = request->body;
-    bool is_console = wire_str_is(body->client_software_name, "barnabas");
     int count = 0;
     const struct api_row *rows = api_table(&count);
     API_ARRAY(request, response->api_keys, count);
     response->api_keys.count = 0;
     for (int i = 0; i < count; i++) {
         if (!(rows[i].listeners & (int)request->context.listener) ||
-            (rows[i].key >= WIRE_FIRST_PRIVATE_KEY && !is_console)) {
+            !is_advertised(request, rows[i].key)) {
             continue;
         }
         const struct wire_api *api = wire_api_of(rows[i].key);

@@ -2,14 +2,14 @@
 #include <string.h>
 
 #include "broker/api/handlers.h"
-#include "broker/config/group_config.h"
+#include "broker/config/resource_config.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */
 enum { CONFIGS_MAX = 512 };
-enum { GROUPS_MAX = 50000 };
+enum { NAMED_MAX = 20000 };
 /* Topics share their entries, so a response can take much longer to encode than to build. */
 enum { LARGE_RESOURCE_COUNT = 50 };
 
@@ -124,20 +124,25 @@ static void describe_topic(struct request *request, struct api_seen **seen,
     topic_configs_describe(request->api->settings, override_of, &from, visitor);
 }
 
-/* A group has configs even if it does not exist, so their number is limited instead. */
-static void describe_group(struct request *request, int32_t index,
+/* A group or a subscription has configs even if it does not exist, so their number is limited
+ * instead. */
+static void describe_named(struct request *request, int32_t index,
+                           const struct resource_config *resource,
                            struct describe_configs_response_result *result,
                            const struct config_visitor *visitor)
 {
-    if (result->resource_name.size <= 0 || index >= GROUPS_MAX) {
+    if (result->resource_name.size <= 0 || index >= NAMED_MAX) {
         result->error_code = KAFKA_INVALID_REQUEST;
-        result->error_message = wire_str(index >= GROUPS_MAX ? "the request lists too many groups"
-                                                             : "the group name must not be empty");
+        result->error_message = wire_str(
+            index >= NAMED_MAX
+                ? "the request lists too many resources"
+                : arena_printf(&request->arena, "the %s name must not be empty", resource->noun));
         return;
     }
-    struct resource_override from = {request_image(request), IMAGE_RESOURCE_GROUP,
+    struct resource_override from = {request_image(request),
+                                     (enum image_resource)result->resource_type,
                                      wire_str_dup(&request->arena, result->resource_name)};
-    group_configs_describe(request->api->settings, override_of, &from, visitor);
+    resource->describe(request->api->settings, override_of, &from, visitor);
 }
 
 static bool reject_other_node(struct request *request, struct wire_str name, const char *or_empty,
@@ -222,8 +227,8 @@ static void describe_resource(struct request *request, struct description *state
         describe_topic(request, &state->seen, requested, result, &state->plain, &visitor);
     } else if (result->resource_type == RESOURCE_BROKER) {
         describe_broker(request, &state->seen, requested, result, &visitor);
-    } else if (result->resource_type == IMAGE_RESOURCE_GROUP) {
-        describe_group(request, index, result, &visitor);
+    } else if (resource_config_of(result->resource_type) != NULL) {
+        describe_named(request, index, resource_config_of(result->resource_type), result, &visitor);
     } else if (result->resource_type == API_BROKER_LOGGER) {
         describe_logger(request, &state->seen, requested, result, &visitor);
     } else {

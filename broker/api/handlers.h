@@ -145,6 +145,8 @@ void api_add_partitions_to_txn(struct request *request);
 void api_txn_offset_commit(struct request *request);
 void api_describe_configs(struct request *request);
 void api_list_config_resources(struct request *request);
+void api_get_telemetry_subscriptions(struct request *request);
+void api_push_telemetry(struct request *request);
 void api_alter_replica_log_dirs(struct request *request);
 void api_alter_configs(struct request *request);
 /* Responds to IncrementalAlterConfigs and returns true if it has an invalid cordoned.log.dirs. */

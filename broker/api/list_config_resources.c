@@ -1,6 +1,5 @@
-/* ListConfigResources (KIP-1142) lists topics, brokers, broker loggers and groups with configs.
- * Client metrics configs are not supported, so version 0, which covers only client metrics, lists
- * nothing. */
+/* ListConfigResources (KIP-1142) lists topics, brokers, broker loggers, client metrics
+ * subscriptions and groups with configs. Version 0 lists only the subscriptions. */
 #include "broker/api/handlers.h"
 
 enum {
@@ -39,18 +38,10 @@ static bool add_broker(void *ctx, const struct image_broker *broker)
     return true;
 }
 
-static bool count_group(void *ctx, const struct image_configs *configs)
-{
-    *(size_t *)ctx += configs->type == IMAGE_RESOURCE_GROUP;
-    return true;
-}
-
-static bool add_group(void *ctx, const struct image_configs *configs)
+static bool add_configured(void *ctx, const struct image_configs *configs)
 {
     struct fill *fill = ctx;
-    if (configs->type == IMAGE_RESOURCE_GROUP) {
-        add(fill, arena_strdup(&fill->request->arena, configs->name));
-    }
+    add(fill, arena_strdup(&fill->request->arena, configs->name));
     return true;
 }
 
@@ -78,14 +69,14 @@ static void list_resources(struct request *request, void *message)
         response->error_code = KAFKA_UNSUPPORTED_VERSION;
         return;
     }
-    size_t group_count = 0;
-    image_each_configs(image, count_group, &group_count);
     API_ARRAY(request, response->config_resources,
-              group_count + 2 * image_broker_count(image) + image_topic_count(image));
+              image_configs_count(image) + 2 * image_broker_count(image) +
+                  image_topic_count(image));
     response->config_resources.count = 0;
-    if (types & GROUP) {
-        fill.type = GROUP;
-        image_each_configs(image, add_group, &fill);
+    for (fill.type = GROUP; fill.type >= CLIENT_METRICS; fill.type /= 2) {
+        if (types & fill.type) {
+            image_each_configs_of(image, (enum image_resource)fill.type, add_configured, &fill);
+        }
     }
     for (fill.type = BROKER_LOGGER; fill.type >= BROKER; fill.type /= 2) {
         if (types & fill.type) {

@@ -23,6 +23,8 @@ struct broker_settings *broker_settings_new(void)
     settings_table_scope(bs->broker_table, "listener.name.");
     bs->topic_table = settings_table_new(TOPIC_PARTS, sizeof TOPIC_PARTS / sizeof TOPIC_PARTS[0]);
     bs->group_table = settings_table_new(GROUP_PARTS, sizeof GROUP_PARTS / sizeof GROUP_PARTS[0]);
+    bs->subscription_table =
+        settings_table_new((const struct setting_def *[]){table_subscription}, 1);
     bs->values = settings_new(bs->broker_table);
     bs->inter_broker_listener = "";
     bs->cluster_id = "";
@@ -46,6 +48,7 @@ void broker_settings_free(struct broker_settings *bs)
     endpoints_free(&bs->bootstrap_servers);
     settings_free(bs->values);
     settings_table_free(bs->group_table);
+    settings_table_free(bs->subscription_table);
     settings_table_free(bs->topic_table);
     settings_table_free(bs->broker_table);
     mem_free(bs);

@@ -59,6 +59,8 @@ const char *group_broker_synonym(const struct broker_settings *bs, const char *n
 /* Stores a value of share.auto.offset.reset in `out`. An invalid one is stored as "latest". */
 bool share_offset_reset_parse(const char *text, struct share_group_settings *out);
 
+/* Returns a copy whose items are allocated from `arena`. */
+struct setting_list setting_list_copy(struct setting_list list, struct arena *arena);
 /* Returns the config value `text` in normalized form, allocated from `arena`. Returns `text`
  * unchanged if it cannot be parsed. */
 const char *setting_canonical(const struct setting_def *def, const char *text, struct arena *arena);

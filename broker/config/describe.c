@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/config/config_internal.h"
+#include "broker/config/subscription_config.h"
 #include "common/base/assert.h"
 
 static int8_t kafka_type(enum setting_type type)
@@ -149,7 +150,7 @@ static void visit_if_listed(struct config_view *view, const struct config_visito
     if (is_set && is_public && view->value != NULL) {
         view->value = setting_canonical(view->def, view->value, visitor->arena);
     }
-    if (view->source == CONFIG_SOURCE_TOPIC || view->source == CONFIG_SOURCE_GROUP) {
+    if (view->source == CONFIG_SOURCE_TOPIC || view->source >= CONFIG_SOURCE_CLIENT_METRICS) {
         view->synonyms[0].value = view->value;
     }
     if (is_set || is_public) {
@@ -213,6 +214,23 @@ void group_configs_describe(const struct broker_settings *bs, config_override_of
         add_broker_synonyms(bs, defaults, CONFIG_SOURCE_DYNAMIC_BROKER, CONFIG_SOURCE_DEFAULT,
                             &view);
         view.value = view.synonyms[0].value;
+        visit_if_listed(&view, visitor);
+    }
+}
+
+void subscription_configs_describe(const struct broker_settings *bs, config_override_of override_of,
+                                   void *ctx, const struct config_visitor *visitor)
+{
+    for (size_t i = 0; i < settings_table_count(bs->subscription_table); i++) {
+        const struct setting_def *def = settings_table_at(bs->subscription_table, i);
+        const char *override = override_of(ctx, def->name);
+        struct config_view view = {def, def->name, def->default_text, CONFIG_SOURCE_DEFAULT,
+                                   .type = kafka_type(def->type)};
+        if (override != NULL) {
+            view.value = override;
+            view.source = CONFIG_SOURCE_CLIENT_METRICS;
+            add_synonym(&view, def->name, override, view.source);
+        }
         visit_if_listed(&view, visitor);
     }
 }

@@ -189,13 +189,10 @@ struct streams_group_settings streams_group_settings_resolve(const struct broker
     const struct group group = {bs, override_of, ctx};
     struct setting_value value;
     bool overridden = read_override(&group, "streams.rack.aware.assignment.tags", &value);
-    struct setting_list tags =
+    struct setting_list tags = setting_list_copy(
         overridden ? value.list
-                   : settings_list(bs->values, "group.streams.rack.aware.assignment.tags");
-    const char **copies = tags.count > 0 ? arena_array(arena, tags.count, sizeof *copies) : NULL;
-    for (size_t i = 0; i < tags.count; i++) {
-        copies[i] = arena_strdup(arena, tags.items[i]);
-    }
+                   : settings_list(bs->values, "group.streams.rack.aware.assignment.tags"),
+        arena);
     if (overridden) {
         setting_value_free(&value);
     }
@@ -204,7 +201,7 @@ struct streams_group_settings streams_group_settings_resolve(const struct broker
         .num_standby_replicas = (int32_t)number_of(&group, STANDBY_REPLICAS),
         .task_offset_interval_ms = (int32_t)number_of(&group, TASK_OFFSET_INTERVAL),
         .acceptable_recovery_lag = number_of(&group, RECOVERY_LAG),
-        .rack_aware_tags = {copies, tags.count}};
+        .rack_aware_tags = tags};
 }
 
 static enum err check_limits(const struct broker_settings *bs, const struct number *number,

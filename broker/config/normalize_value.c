@@ -74,3 +74,12 @@ const char *setting_canonical(const struct setting_def *def, const char *text, s
     setting_value_free(&value);
     return text;
 }
+
+struct setting_list setting_list_copy(struct setting_list list, struct arena *arena)
+{
+    const char **items = list.count > 0 ? arena_array(arena, list.count, sizeof *items) : NULL;
+    for (size_t i = 0; i < list.count; i++) {
+        items[i] = arena_strdup(arena, list.items[i]);
+    }
+    return (struct setting_list){items, list.count};
+}

@@ -1,8 +1,9 @@
 #include "broker/config/resource_config.h"
 
 #include "broker/config/group_config.h"
+#include "broker/config/subscription_config.h"
 
-enum { TOPIC = 2, GROUP = 32 };
+enum { TOPIC = 2, CLIENT_METRICS = 16, GROUP = 32 };
 
 static const struct settings_table *topic_table(const struct broker_settings *bs)
 {
@@ -12,6 +13,17 @@ static const struct settings_table *topic_table(const struct broker_settings *bs
 static const struct settings_table *group_table(const struct broker_settings *bs)
 {
     return bs->group_table;
+}
+
+static const struct settings_table *subscription_table(const struct broker_settings *bs)
+{
+    return bs->subscription_table;
+}
+
+static const char *subscription_default(const struct broker_settings *bs, const char *name)
+{
+    const struct setting_def *def = settings_table_find(bs->subscription_table, name);
+    return def != NULL ? def->default_text : NULL;
 }
 
 static enum err check_topic(const struct broker_settings *bs, config_override_of override_of,
@@ -35,5 +47,13 @@ const struct resource_config *resource_config_of(int type)
                                                  .check_combination = group_settings_check,
                                                  .default_value = group_setting_default,
                                                  .describe = group_configs_describe};
-    return type == TOPIC ? &topic : type == GROUP ? &group : NULL;
+    static const struct resource_config subscription = {.noun = "subscription",
+                                                        .table = subscription_table,
+                                                        .check = subscription_setting_check,
+                                                        .default_value = subscription_default,
+                                                        .describe = subscription_configs_describe};
+    return type == TOPIC            ? &topic
+           : type == GROUP          ? &group
+           : type == CLIENT_METRICS ? &subscription
+                                    : NULL;
 }

@@ -120,6 +120,10 @@ static const char GROUP_INTRO[] =
     "barnabas group alter-config. A group that does not override a setting uses the broker setting "
     "whose name has the prefix group.";
 
+static const char SUBSCRIPTION_INTRO[] =
+    "A subscription asks clients to send their own metrics to the brokers (KIP-714). It is changed "
+    "with barnabas subscription alter-config, and exists while it has a setting.";
+
 void broker_settings_help(const struct broker_settings *bs,
                           void (*line)(void *ctx, const char *line), void *ctx)
 {
@@ -138,6 +142,11 @@ void broker_settings_help(const struct broker_settings *bs,
     wrap(GROUP_INTRO, HELP_INDENT, line, ctx);
     line(ctx, "");
     write_table(bs->group_table, "per-group", &out);
+    line(ctx, "");
+    line(ctx, "SUBSCRIPTION SETTINGS");
+    wrap(SUBSCRIPTION_INTRO, HELP_INDENT, line, ctx);
+    line(ctx, "");
+    write_table(bs->subscription_table, "per-subscription", &out);
 }
 
 void broker_settings_man(const struct broker_settings *bs, struct bytes *to)
@@ -154,4 +163,7 @@ void broker_settings_man(const struct broker_settings *bs, struct bytes *to)
     man_heading(to, "GROUP SETTINGS");
     man_text(to, GROUP_INTRO);
     write_table(bs->group_table, "per-group", &out);
+    man_heading(to, "SUBSCRIPTION SETTINGS");
+    man_text(to, SUBSCRIPTION_INTRO);
+    write_table(bs->subscription_table, "per-subscription", &out);
 }

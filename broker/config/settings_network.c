@@ -149,7 +149,7 @@ const struct setting_def table_server[] = {
     NUMBER("socket.send.buffer.bytes", INT, "102400", 0, 0, "bytes", IGNORED, 0,
            "The size of the send buffer (SO_SNDBUF) of the broker's sockets. A value of -1 selects "
            "the operating system's default."),
-    NUMBER("telemetry.max.bytes", INT, "1048576", 1, INT32_MAX, "bytes", IGNORED, 0,
+    NUMBER("telemetry.max.bytes", INT, "1048576", 1, INT32_MAX, "bytes", IMPLEMENTED, 0,
            "The maximum size of the metrics that a client may send in one PushTelemetry request "
            "(KIP-714)."),
     END_OF_TABLE,

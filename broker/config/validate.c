@@ -9,6 +9,7 @@
 
 #include "broker/config/config_internal.h"
 #include "broker/config/sasl_config.h"
+#include "broker/config/subscription_config.h"
 #include "common/base/assert.h"
 #include "common/base/utf8.h"
 #include "common/sasl/secret_text.h"
@@ -110,8 +111,10 @@ static const struct {
     {"log.retention.hours", is_nonzero, "1 or more, or -1 for no limit"},
     {"log.retention.minutes", is_nonzero, "1 or more, or -1 for no limit"},
     {"log.retention.ms", is_nonzero, "1 or more, or -1 for no limit"},
+    {"match", has_distinct_items, DISTINCT_ITEMS},
     {"max.connections.per.ip.overrides", is_address_limit_list,
      "ADDRESS:COUNT,... with IP addresses, not host names"},
+    {"metrics", has_distinct_items, DISTINCT_ITEMS},
     {"metrics.listener", is_address_or_empty, "HOST:PORT, such as 127.0.0.1:9404"},
     {"share.auto.offset.reset", is_offset_reset,
      "latest, earliest, or by_duration: and an ISO 8601 duration such as PT2H"},
@@ -199,6 +202,24 @@ enum err group_setting_check(const struct broker_settings *bs, const char *name,
 {
     enum err error = check_in_table(bs->group_table, "group", name, value, text);
     return error != ERR_NONE ? error : group_limits_check(bs, name, value, text);
+}
+
+enum err subscription_setting_check(const struct broker_settings *bs, const char *name,
+                                    const char *value, struct err_text *text)
+{
+    static const struct setting_def ANY_INT = {.name = "", .type = SETTING_INT, .unit = ""};
+    const struct setting_def *def = settings_table_find(bs->subscription_table, name);
+    struct setting_value parsed = {0};
+    enum err error = check_in_table(bs->subscription_table, "subscription", name, value, text);
+    if (error == ERR_INVALID && def->type == SETTING_INT &&
+        setting_parse(&ANY_INT, value, &parsed, NULL) == ERR_NONE) {
+        error = ERR_OUT_OF_RANGE;
+    } else if (error == ERR_NONE && strcmp(name, "match") == 0 &&
+               setting_parse(def, value, &parsed, NULL) == ERR_NONE) {
+        error = subscription_match_check(parsed.list, text);
+    }
+    setting_value_free(&parsed);
+    return error;
 }
 
 enum err broker_settings_override_check(const struct broker_settings *bs, const char *name,

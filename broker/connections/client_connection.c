@@ -324,7 +324,8 @@ static struct request *request_new(struct conn *conn, struct buf *frame)
     *request = (struct request){.api = conn->server->api};
     request->context = (struct request_context){.listener = conn->listener->kind,
                                                 .listener_name = conn->listener->name,
-                                                .peer = conn->peer};
+                                                .peer = conn->peer,
+                                                .software = &conn->counted_as.software};
     request->frame = frame;
     /* The API decides when the request starts, and therefore when the rest is decoded. */
     request->header.api_key =

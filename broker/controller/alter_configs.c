@@ -143,7 +143,8 @@ static int16_t check_resource(struct change *change, const struct duplicates *du
         err_set(&change->text, "the request contains this resource more than once");
         return KAFKA_INVALID_REQUEST;
     }
-    if (change->type == IMAGE_RESOURCE_TOPIC || change->type == IMAGE_RESOURCE_GROUP) {
+    if (change->type == IMAGE_RESOURCE_TOPIC || change->type == IMAGE_RESOURCE_GROUP ||
+        change->type == IMAGE_RESOURCE_CLIENT_METRICS) {
         return 0; /* The name is validated later, so that errors have Kafka's precedence. */
     }
     if (change->type == IMAGE_RESOURCE_BROKER) {
@@ -277,10 +278,20 @@ static int16_t apply_entry(struct change *change, struct wire_str key, enum oper
     return 0;
 }
 
+static const char *resource_noun(enum image_resource type)
+{
+    return type == IMAGE_RESOURCE_TOPIC            ? "topic"
+           : type == IMAGE_RESOURCE_BROKER         ? "broker"
+           : type == IMAGE_RESOURCE_GROUP          ? "group"
+           : type == IMAGE_RESOURCE_CLIENT_METRICS ? "subscription"
+                                                   : "resource";
+}
+
 static int16_t check_resource_name(struct change *change)
 {
-    if (change->type == IMAGE_RESOURCE_GROUP && change->resource.size <= 0) {
-        err_set(&change->text, "the group name must not be empty");
+    if ((change->type == IMAGE_RESOURCE_GROUP || change->type == IMAGE_RESOURCE_CLIENT_METRICS) &&
+        change->resource.size <= 0) {
+        err_set(&change->text, "the %s name must not be empty", resource_noun(change->type));
         return KAFKA_INVALID_REQUEST;
     }
     if (change->type != IMAGE_RESOURCE_TOPIC || topic_name_valid(change->resource, &change->text)) {
@@ -350,10 +361,7 @@ static int16_t check_combination(struct change *change)
 
 static void log_result(const struct change *change, int16_t error, bool validate_only)
 {
-    const char *kind = change->type == IMAGE_RESOURCE_TOPIC    ? "topic"
-                       : change->type == IMAGE_RESOURCE_BROKER ? "broker"
-                       : change->type == IMAGE_RESOURCE_GROUP  ? "group"
-                                                               : "resource";
+    const char *kind = resource_noun(change->type);
     if (error != 0) {
         logger_info(controller_logger(change->controller),
                     "controller: rejected a config change for %s \"%s\": %s", kind, change->name,

@@ -274,6 +274,7 @@ struct iterator {
     bool (*configs)(void *ctx, const struct image_configs *configs);
     bool (*feature)(void *ctx, const struct image_feature *feature);
     void *ctx;
+    enum image_resource type; /* Of the configs, or 0 for all. */
 };
 
 static bool visit_name(void *ctx, struct pmap_value *value)
@@ -300,7 +301,9 @@ static bool visit_controller(void *ctx, struct pmap_value *value)
 static bool visit_configs(void *ctx, struct pmap_value *value)
 {
     struct iterator *iterator = ctx;
-    return iterator->configs(iterator->ctx, &NODE_OF(value, configs_node)->pub);
+    const struct image_configs *configs = &NODE_OF(value, configs_node)->pub;
+    return (iterator->type == 0 || configs->type == iterator->type) &&
+           iterator->configs(iterator->ctx, configs);
 }
 
 static bool visit_feature(void *ctx, struct pmap_value *value)
@@ -345,6 +348,15 @@ void image_each_configs(const struct image *image,
 {
     struct iterator iterator = {.configs = each, .ctx = ctx};
     pmap_each(&image->configs, FROM_START, visit_configs, &iterator);
+}
+
+void image_each_configs_of(const struct image *image, enum image_resource type,
+                           bool (*each)(void *ctx, const struct image_configs *configs), void *ctx)
+{
+    struct iterator iterator = {.configs = each, .ctx = ctx, .type = type};
+    struct bytes scratch = {0};
+    pmap_each(&image->configs, configs_key(type, "", 0, &scratch), visit_configs, &iterator);
+    bytes_free(&scratch);
 }
 
 void image_each_feature(const struct image *image,

@@ -195,6 +195,9 @@ void image_each_controller(const struct image *image,
                            void *ctx);
 void image_each_configs(const struct image *image,
                         bool (*each)(void *ctx, const struct image_configs *configs), void *ctx);
+/* Visits the resources of one type, in name order, without examining the others. */
+void image_each_configs_of(const struct image *image, enum image_resource type,
+                           bool (*each)(void *ctx, const struct image_configs *configs), void *ctx);
 void image_each_feature(const struct image *image,
                         bool (*each)(void *ctx, const struct image_feature *feature), void *ctx);
 

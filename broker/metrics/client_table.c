@@ -216,6 +216,34 @@ void client_count_throttle(const struct client_ref *ref, int64_t throttle_ms, in
     }
 }
 
+struct client_report client_report_unknown(void)
+{
+    struct client_report report = {0};
+    for (int i = 0; i < CLIENT_REPORTED_COUNT; i++) {
+        report.values[i] = -1;
+    }
+    return report;
+}
+
+void client_set_report(const struct client_ref *ref, const struct client_report *report,
+                       int32_t interval_ms, int64_t now_ms)
+{
+    struct client_entry *entry = add_weight(ref, 0, now_ms);
+    if (entry == NULL || entry->is_shared) {
+        return;
+    }
+    if (entry->report.expires_ms == 0 || now_ms - entry->report.received_ms >= interval_ms) {
+        entry->report = client_report_unknown();
+        entry->report.received_ms = now_ms;
+    }
+    entry->report.expires_ms = now_ms + INT64_C(3) * interval_ms;
+    for (int i = 0; i < CLIENT_REPORTED_COUNT; i++) {
+        if (report->values[i] > entry->report.values[i]) {
+            entry->report.values[i] = report->values[i];
+        }
+    }
+}
+
 void client_count_transfer(const struct client_ref *ref, const struct uuid *topic_id,
                            int32_t partition, struct client_transfer transfer, int64_t now_ms)
 {

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "broker/metrics/heavy_hitters.h"
+#include "common/wire/statistics.h"
 #include "common/wire/wire.h"
 
 enum {
@@ -39,6 +40,13 @@ struct client_software {
     char version[CLIENT_SOFTWARE_BYTES];
 };
 
+/* The worst values that the client's instances have sent in one push interval. */
+struct client_report {
+    double values[CLIENT_REPORTED_COUNT]; /* Negative if unknown. */
+    int64_t received_ms;                  /* Of the interval's first push. */
+    int64_t expires_ms;                   /* 0 if there is no report. */
+};
+
 struct client_entry {
     struct heavy_hitter base;
     struct client_counters counters;
@@ -54,6 +62,7 @@ struct client_entry {
     char user[CLIENT_NAME_BYTES];
     char host[CLIENT_ADDRESS_BYTES];
     struct client_software software; /* That of the latest connection. */
+    struct client_report report;
 };
 
 /* Record batches that a client has written to a partition or read from it. */
@@ -116,6 +125,10 @@ void client_count_response(const struct client_ref *ref, int64_t bytes, int64_t 
 void client_count_error(const struct client_ref *ref, int16_t api_key, int16_t error,
                         int64_t now_ms);
 void client_count_throttle(const struct client_ref *ref, int64_t throttle_ms, int64_t now_ms);
+struct client_report client_report_unknown(void);
+/* Adds the values of one push. A client without an entry of its own has no report. */
+void client_set_report(const struct client_ref *ref, const struct client_report *report,
+                       int32_t interval_ms, int64_t now_ms);
 /* Another node's partitions are not listed, because it replicates all of them. */
 void client_count_transfer(const struct client_ref *ref, const struct uuid *topic_id,
                            int32_t partition, struct client_transfer transfer, int64_t now_ms);

@@ -371,6 +371,28 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_OFFSETS] = {"kafka_coordinator_group_groupmetadatamanager_numoffsets", "gauge", "",
                         "Committed offsets.", NULL},
 
+    [METRIC_TELEMETRY_GAUGE] =
+        {"barnabas_client_reported", "gauge",
+         "user, host, client_id, client_instance_id, name, topic, partition, node_id, attributes",
+         "The latest value of a client's own metric. Empty labels after the name are omitted.",
+         "Client telemetry"},
+    [METRIC_TELEMETRY_COUNTER] =
+        {"barnabas_client_reported_total", "counter",
+         "user, host, client_id, client_instance_id, name, topic, partition, node_id, attributes",
+         "A client's own counter, since the client began to send its metrics to this broker.",
+         NULL},
+    [METRIC_TELEMETRY_INSTANCES] =
+        {"barnabas_telemetry_instances", "gauge", "",
+         "Client instances that have recently asked for their subscription or sent metrics.", NULL},
+    [METRIC_TELEMETRY_PUSHES] = {"barnabas_telemetry_pushes_total", "counter", "",
+                                 "Accepted PushTelemetry requests.", NULL},
+    [METRIC_TELEMETRY_REJECTED] =
+        {"barnabas_telemetry_rejected_pushes_total", "counter", "",
+         "PushTelemetry requests that were early, outdated, too large or malformed.", NULL},
+    [METRIC_TELEMETRY_DROPPED] =
+        {"barnabas_telemetry_dropped_points_total", "counter", "",
+         "Values that were not kept, because of a limit or an unsupported type or name.", NULL},
+
     [METRIC_TRANSACTIONAL_IDS] = {"barnabas_transactional_ids", "gauge", "",
                                   "Transactional ids that have not expired.",
                                   "Transactions that the broker coordinates"},

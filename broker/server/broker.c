@@ -10,6 +10,7 @@
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/broker_client.h"
 #include "broker/share/share.h"
+#include "broker/telemetry/telemetry.h"
 #include "common/base/mem.h"
 
 static void on_step(struct env_post *post)
@@ -91,6 +92,8 @@ static void free_client_state(struct broker *broker)
     broker->api.quotas = NULL;
     client_table_free(broker->api.clients);
     broker->api.clients = NULL;
+    telemetry_free(broker->api.telemetry);
+    broker->api.telemetry = NULL;
 }
 
 void broker_free(struct broker *broker)

@@ -318,8 +318,10 @@ static int16_t check_config(void *ctx, enum image_resource type, const char *nam
                    : KAFKA_INVALID_REQUEST;
     }
     const struct resource_config *resource = resource_config_of(type);
-    if (resource->check(broker->settings, key, value, text) != ERR_NONE) {
-        return KAFKA_INVALID_CONFIG;
+    enum err error = resource->check(broker->settings, key, value, text);
+    if (error != ERR_NONE) {
+        return type == IMAGE_RESOURCE_CLIENT_METRICS && error != ERR_INVALID ? KAFKA_INVALID_REQUEST
+                                                                             : KAFKA_INVALID_CONFIG;
     }
     if (settings_table_find(resource->table(broker->settings), key)->effect == EFFECT_IGNORED) {
         logger_info(env_logger(broker->env), "settings: %s %s: %s is ignored by Barnabas",

@@ -14,6 +14,7 @@
 #include "broker/server/internal_topics.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
+#include "broker/telemetry/telemetry.h"
 #include "common/base/assert.h"
 #include "common/base/version.h"
 #include "broker/rpc/quorum_client.h"
@@ -405,6 +406,7 @@ static void init_api(struct broker *broker)
     broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
     broker->api.quotas = client_quotas_new(broker->settings->values);
     broker->api.clients = client_table_new();
+    broker->api.telemetry = telemetry_new(broker->env);
     scheduler_set_quota_callback(broker->env, throttling_on_cpu_used, &broker->api);
     socket_server_set_callbacks(&broker->sockets);
     broker->api.fetch_sessions = fetch_sessions_new(

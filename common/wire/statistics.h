@@ -9,4 +9,14 @@ enum statistics_section_bit {
     STATISTICS_CLIENTS = 1 << 3,
 };
 
+/* The positions in a client's `reported` array, which holds what it has measured itself (KIP-714).
+ */
+enum client_reported {
+    CLIENT_REPORTED_LATENCY_AVG_MS, /* Of a producer's requests, or of a consumer's commits. */
+    CLIENT_REPORTED_LATENCY_MAX_MS,
+    CLIENT_REPORTED_RETRY_RATE, /* Records per second. */
+    CLIENT_REPORTED_ERROR_RATE, /* Records per second that the producer has given up on. */
+    CLIENT_REPORTED_COUNT
+};
+
 #endif

@@ -11,6 +11,7 @@
 #include "console/app/prompt_options.h"
 #include "console/app/run_action.h"
 #include "console/app/shell_completion.h"
+#include "console/app/subscription_list.h"
 #include "console/app/token_export.h"
 #include "console/app/topic_consume.h"
 #include "console/app/topic_produce.h"
@@ -27,11 +28,11 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_group_delete, action_group_remove_member, action_log_levels, action_move_dir,
     action_quorum_voter, action_quota_delete, action_quota_set, action_reassign, action_reset,
     action_restore, action_resume, action_set_leader, action_skip_damage, action_spread,
-    action_throttle, action_token_create, action_token_expire, action_token_renew,
-    action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
-    action_topic_replicas, action_topic_truncate, action_unclean, action_uncordon, action_undo,
-    action_unregister, action_upgrade_feature, action_user_create, action_user_delete,
-    action_user_set_password;
+    action_subscription_config, action_throttle, action_token_create, action_token_expire,
+    action_token_renew, action_topic_config, action_topic_create, action_topic_delete,
+    action_topic_grow, action_topic_replicas, action_topic_truncate, action_unclean,
+    action_uncordon, action_undo, action_unregister, action_upgrade_feature, action_user_create,
+    action_user_delete, action_user_set_password;
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
@@ -48,6 +49,7 @@ static const struct command_noun nouns[] = {
     {"partition", "leaders, replicas and damaged data"},
     {"group", "consumer, share and streams groups, their lag and offsets"},
     {"client", "producers and consumers, and their traffic"},
+    {"subscription", "the metrics that clients send to the brokers"},
     {"transaction", "open and hanging transactions"},
     {"quorum", "the controllers that keep the cluster's metadata"},
     {"user", "SCRAM credentials"},
@@ -260,6 +262,14 @@ static const struct command commands[] = {
 
     {"client list", "", "list the clients with their traffic, the busiest first",
      .view = &view_clients},
+
+    {"subscription list", "", "list the subscriptions to clients' own metrics",
+     .run = subscription_list_run},
+    {"subscription alter-config", "NAME KEY[=VALUE]...",
+     "create or change a subscription. KEY is metrics, interval.ms or match; without a value it is "
+     "removed, and the subscription ends with its last setting",
+     .action = &action_subscription_config,
+     .example = "producers metrics=org.apache.kafka.producer. interval.ms=30s"},
 
     {"transaction list", "", "list the transactions and find hanging ones",
      .view = &view_transactions},

@@ -17,13 +17,30 @@ static json_t *number_of(int64_t value)
 }
 
 /* Returns the measures from `first` to `last`. */
+static json_t *from_thousandths(int64_t milli)
+{
+    return model_known(milli) ? json_real((double)milli / 1000) : json_null();
+}
+
 static json_t *rates_of(const struct client_rates *rates, int first, int last)
 {
     json_t *o = json_object();
     for (int i = first; i <= last; i++) {
-        json_object_set_new(o, measure_names[i],
-                            model_known(rates->milli[i]) ? json_real((double)rates->milli[i] / 1000)
-                                                         : json_null());
+        json_object_set_new(o, measure_names[i], from_thousandths(rates->milli[i]));
+    }
+    return o;
+}
+
+static json_t *report_of(const struct model_client *c)
+{
+    static const char *const NAMES[CLIENT_REPORTED_COUNT] = {
+        "latency_avg_ms", "latency_max_ms", "retries_per_second", "errors_per_second"};
+    if (c->reported_ms == 0) {
+        return json_null();
+    }
+    json_t *o = json_pack("{so}", "at_ms", number_of(c->reported_ms));
+    for (int i = 0; i < CLIENT_REPORTED_COUNT; i++) {
+        json_object_set_new(o, NAMES[i], from_thousandths(c->reported_milli[i]));
     }
     return o;
 }
@@ -46,7 +63,7 @@ static json_t *client_of(const struct model *m, const struct model_client *c)
                                      : json_pack("{so so so}", "error", json_text_encode(c->error),
                                                  "api", json_text_encode(c->error_api), "at_ms",
                                                  number_of(c->error_ms));
-    return json_pack("{so so so ss so so sb sb so so so so so so}", "client_id",
+    return json_pack("{so so so ss so so sb sb so so so so so so so}", "client_id",
                      json_text_encode(c->client_id), "user", json_text_encode(c->user), "host",
                      json_text_encode(c->host), "kind", client_kind_name(c->kind), "library",
                      json_text_encode(c->software), "group", json_text_encode(c->group),
@@ -54,7 +71,7 @@ static json_t *client_of(const struct model *m, const struct model_client *c)
                      "connections", number_of(c->connections), "active_ms",
                      c->active_ms == 0 ? json_null() : number_of(c->active_ms), "per_second",
                      rates_of(&c->rates, 0, CLIENT_MEASURES - 1), "totals", totals, "last_error",
-                     error, "partitions", partitions);
+                     error, "reported", report_of(c), "partitions", partitions);
 }
 
 json_t *json_clients_document(const struct model *m, const struct view_target *target)

@@ -24,7 +24,7 @@ void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_ta
     if (view->id == VIEW_LOGGERS) {
         poll_scope_add_loggers(scope, view->broker);
     } else if (view->id == VIEW_CONFIGS && view->group != NULL) {
-        poll_scope_add_group_settings(scope, view->group);
+        poll_scope_add_named_settings(scope, CONFIG_RESOURCE_GROUP, view->group);
     } else if (view->id == VIEW_CONFIGS) {
         poll_scope_add_settings(scope, view->topic, view->broker);
     }

@@ -195,14 +195,14 @@ static void send_topic_settings(struct poll *p)
     }
 }
 
-/* Requests the configs of a group, or the log levels of a broker. */
+/* Requests the configs of a group or a subscription, or the log levels of a broker. */
 static void send_other_settings(struct poll *p, const struct poll_name *n)
 {
-    bool is_group = n->number == MODEL_NO_BROKER;
-    struct call *c = poll_call_new(p, is_group ? ANY_BROKER : (int32_t)n->number,
+    bool is_named = n->number < 0;
+    struct call *c = poll_call_new(p, is_named ? ANY_BROKER : (int32_t)n->number,
                                    WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
-    add_resource(c, new_settings(c, 1), is_group ? CONFIG_RESOURCE_GROUP : CONFIG_RESOURCE_LOGGERS,
-                 is_group ? n->name : arena_printf(&c->arena, "%d", (int)n->number));
+    add_resource(c, new_settings(c, 1), (int8_t)(is_named ? -n->number : CONFIG_RESOURCE_LOGGERS),
+                 is_named ? n->name : arena_printf(&c->arena, "%d", (int)n->number));
     poll_call_send(c, 1);
 }
 

@@ -36,9 +36,11 @@ void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t br
     add_name(&w->settings, &w->setting_count, name, broker);
 }
 
-void poll_scope_add_group_settings(struct poll_scope *w, const char *group)
+void poll_scope_add_named_settings(struct poll_scope *w, enum config_resource type,
+                                   const char *name)
 {
-    add_name(&w->other_settings, &w->other_setting_count, group, MODEL_NO_BROKER);
+    /* The number is the negated type, where that of a broker's loggers is its id. */
+    add_name(&w->other_settings, &w->other_setting_count, name, -(int)type);
 }
 
 void poll_scope_add_loggers(struct poll_scope *w, int32_t broker)

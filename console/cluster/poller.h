@@ -118,7 +118,8 @@ enum { POLL_ALL_PARTITIONS = -1 }; /* As a partition index, it names the whole t
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);
 void poll_scope_add_group(struct poll_scope *w, const char *group);
 void poll_scope_add_settings(struct poll_scope *w, const char *topic, int32_t broker);
-void poll_scope_add_group_settings(struct poll_scope *w, const char *group);
+void poll_scope_add_named_settings(struct poll_scope *w, enum config_resource type,
+                                   const char *name);
 void poll_scope_add_loggers(struct poll_scope *w, int32_t broker);
 void poll_scope_free(struct poll_scope *w);
 

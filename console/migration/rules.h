@@ -7,12 +7,7 @@
 #include "console/migration/report.h"
 
 /* Kafka's ConfigResource.Type. */
-enum migration_resource {
-    MIGRATION_TOPIC = 2,
-    MIGRATION_NODE = 4,
-    MIGRATION_CLIENT_METRICS = 16,
-    MIGRATION_GROUP = 32
-};
+enum migration_resource { MIGRATION_TOPIC = 2, MIGRATION_NODE = 4, MIGRATION_GROUP = 32 };
 
 void migration_check_feature(struct migration_report *report, const char *name, int level);
 /* Checks the described configs of a node, topic or group, which findings call `object`. */

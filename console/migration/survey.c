@@ -143,12 +143,12 @@ static void check_controllers(const struct survey *s,
     }
 }
 
-/* Checks client metrics subscriptions and, from Kafka 4.1 on, group configs (KIP-1142). */
+/* Checks group configs, which Kafka lists from 4.1 on (KIP-1142). */
 static void check_config_resources(const struct survey *s)
 {
     struct list_config_resources_request body = {0};
     struct list_config_resources_response response;
-    struct survey_request r = {"cluster", "group and client metrics configs", -1,
+    struct survey_request r = {"cluster", "group configs", -1,
                                API(LIST_CONFIG_RESOURCES, list_config_resources, &body)};
     if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
         return;
@@ -162,11 +162,6 @@ static void check_config_resources(const struct survey *s)
                 (struct describe_configs_request_resource){.resource_type = MIGRATION_GROUP,
                                                            .resource_name = resource->resource_name,
                                                            .configuration_keys.count = -1};
-        } else if (resource->resource_type == MIGRATION_CLIENT_METRICS) {
-            migration_report_add(s->report, MIGRATION_WARNING,
-                                 survey_name(s, "subscription", resource->resource_name),
-                                 "Collect the metrics from the clients themselves.",
-                                 "Client metrics (KIP-714) will not be collected.");
         }
     }
     survey_configs(s, "group", groups, count);

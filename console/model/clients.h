@@ -5,6 +5,7 @@
 #ifndef CONSOLE_MODEL_CLIENTS_H
 #define CONSOLE_MODEL_CLIENTS_H
 
+#include "common/wire/statistics.h"
 #include "console/model/causes.h"
 
 enum {
@@ -68,8 +69,12 @@ struct model_client {
     const char *error; /* The name of the latest error, or NULL, with its API and time. */
     const char *error_api;
     int64_t error_ms;
-    struct client_rates rates;           /* The bytes are those of whole requests and responses. */
-    int64_t totals[CLIENT_MEASURES];     /* Since each broker began to count the client. */
+    struct client_rates rates;       /* The bytes are those of whole requests and responses. */
+    int64_t totals[CLIENT_MEASURES]; /* Since each broker began to count the client. */
+    /* What the client has measured itself (KIP-714), in thousandths. Valid unless reported_ms is 0.
+     */
+    int64_t reported_milli[CLIENT_REPORTED_COUNT];
+    int64_t reported_ms;
     struct client_partition *partitions; /* The busiest first. */
     int partition_count;
 };

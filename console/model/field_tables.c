@@ -172,6 +172,7 @@ static struct field_table setting_list_fields = TABLE(
     {0, AT(topic), FIELD_TEXT},
     {0, AT(group), FIELD_TEXT},
     {0, AT(loggers), FIELD_FLAG},
+    {0, AT(subscription), FIELD_FLAG},
     {0, AT(broker), FIELD_NUMBER},
     {0, AT(error), FIELD_TEXT},
     {0, AT(read_ms), FIELD_TIME},
@@ -562,6 +563,8 @@ static struct field_table client_fields = TABLE(
     {12, AT(rates), FIELD_STRUCT, .of = &rate_fields},
     {13, ARRAY(totals), FIELD_NUMBER},
     {14, LIST(partitions, partition_count), .of = &client_partition_fields},
+    {15, ARRAY(reported_milli), FIELD_NUMBER},
+    {16, AT(reported_ms), FIELD_TIME},
     {0, AT(key), FIELD_TEXT},
     {0, AT(group), FIELD_TEXT},
 );

@@ -345,7 +345,7 @@ struct model_settings *model_find_settings_of(const struct model *m,
     for (int i = 0; i < m->settings_count; i++) {
         struct model_settings *s = &m->settings[i];
         if (same_name(s->topic, key->topic) && same_name(s->group, key->group) &&
-            s->loggers == key->loggers &&
+            s->loggers == key->loggers && s->subscription == key->subscription &&
             (key->topic != NULL || key->group != NULL || s->broker == key->broker)) {
             return s;
         }

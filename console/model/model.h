@@ -448,6 +448,7 @@ enum config_resource {
     CONFIG_RESOURCE_TOPIC = 2,
     CONFIG_RESOURCE_BROKER = 4,
     CONFIG_RESOURCE_LOGGERS = 8,
+    CONFIG_RESOURCE_SUBSCRIPTION = 16, /* To client metrics (KIP-714). */
     CONFIG_RESOURCE_GROUP = 32
 };
 
@@ -469,6 +470,7 @@ struct model_settings {
     const char *group; /* NULL unless these are a group's configs. */
     int32_t broker;    /* MODEL_NO_BROKER for a topic or a group. */
     bool loggers;      /* These are the broker's log levels (KIP-412) instead of its configs. */
+    bool subscription; /* `group` names a client metrics subscription instead of a group. */
     const char *error; /* Why the configs could not be read, or NULL. */
     int64_t read_ms;
     struct model_setting *settings; /* Sorted by name. */

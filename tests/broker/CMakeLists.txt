@@ -4,6 +4,7 @@ unit_test(test_audit SOURCES test_audit.c sample_requests.c three_broker_fixture
 unit_test(test_broker_client SOURCES test_broker_client.c USES rpc simenv)
 unit_test(test_client_quotas SOURCES test_client_quotas.c single_broker_fixture.c USES server simenv)
 unit_test(test_client_statistics SOURCES test_client_statistics.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_client_telemetry SOURCES test_client_telemetry.c single_broker_fixture.c USES server simenv)
 unit_test(test_consumer_groups SOURCES test_consumer_groups.c consumer_group_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_share_groups SOURCES test_share_groups.c consumer_group_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_streams_groups SOURCES test_streams_groups.c consumer_group_fixture.c single_broker_fixture.c USES server simenv)

@@ -49,9 +49,10 @@ static void test_every_api_declares_its_rule(void **state)
         if (kind == ACCESS_UNDECLARED || kind == ACCESS_RESPONSE) {
             fail_msg("%s has no authorization rule in api_table.c", api->name);
         }
-        assert_int_equal(kind == ACCESS_PUBLIC, row->key == WIRE_API_VERSIONS ||
-                                                    row->key == WIRE_SASL_HANDSHAKE ||
-                                                    row->key == WIRE_SASL_AUTHENTICATE);
+        assert_int_equal(kind == ACCESS_PUBLIC,
+                         row->key == WIRE_API_VERSIONS || row->key == WIRE_SASL_HANDSHAKE ||
+                             row->key == WIRE_GET_TELEMETRY_SUBSCRIPTIONS ||
+                             row->key == WIRE_PUSH_TELEMETRY || row->key == WIRE_SASL_AUTHENTICATE);
         for (int i = 0; i < ACCESS_CHECKS_MAX; i++) {
             expect_field(api->request, row->access[i].field);
             expect_field(api->response, row->access[i].results);

@@ -220,6 +220,7 @@ long_tests() {
     TIME_LIMIT=1800 try console-commands-vs-tools python3 -B $HERE/compare_commands_with_kafka_tools.py
     try console-group-types python3 -B $HERE/console_group_types.py barnabas
     try console-kafka-group-types python3 -B $HERE/console_group_types.py kafka
+    try client-telemetry "$CACHE/python/bin/python" -B $HERE/client_telemetry.py
     try migration-check python3 -B $HERE/migration_check.py
     try share-state-files "$CACHE/python/bin/python" -B -m tests.interop.differential.share_state_files
     console_transaction_tests console-kafka "$JARS"

@@ -3,7 +3,7 @@
 #include "broker/api/statistics/sections.h"
 #include "common/base/mem.h"
 
-struct client_report {
+struct client_listing {
     struct request *request;
     const struct client_table *table;
     int64_t started_ms; /* The time at which uptime_ms is 0. */
@@ -11,7 +11,7 @@ struct client_report {
 };
 
 /* Returns the next entry that has changed, or NULL. */
-static const void *next_changed(const struct client_report *r, const struct heavy_hitters *table,
+static const void *next_changed(const struct client_listing *r, const struct heavy_hitters *table,
                                 uint32_t *position)
 {
     const struct heavy_hitter *entry = NULL;
@@ -21,7 +21,7 @@ static const void *next_changed(const struct client_report *r, const struct heav
     return entry;
 }
 
-static int32_t count_changed(const struct client_report *r, const struct heavy_hitters *table)
+static int32_t count_changed(const struct client_listing *r, const struct heavy_hitters *table)
 {
     int32_t count = 0;
     for (uint32_t position = 0; next_changed(r, table, &position) != NULL;) {
@@ -43,12 +43,23 @@ static struct describe_statistics_response_client_counters counters_of(struct cl
                                                                      from.connections_opened};
 }
 
-static struct wire_str copy_text(const struct client_report *r, const char *text)
+static struct wire_str copy_text(const struct client_listing *r, const char *text)
 {
     return wire_str(arena_strdup(&r->request->arena, text));
 }
 
-static void add_clients(const struct client_report *r,
+static void add_report(const struct client_listing *r, const struct client_report *report,
+                       struct describe_statistics_response_client *out)
+{
+    if (report->expires_ms != 0) {
+        out->reported.items = arena_dup(&r->request->arena, report->values, sizeof report->values);
+        out->reported.count = CLIENT_REPORTED_COUNT;
+        out->reported_ms = report->received_ms - r->started_ms;
+        out->report_expires_ms = report->expires_ms - r->started_ms;
+    }
+}
+
+static void add_clients(const struct client_listing *r,
                         struct describe_statistics_response_client_section *out)
 {
     int32_t count = count_changed(r, &r->table->clients);
@@ -74,10 +85,11 @@ static void add_clients(const struct client_report *r,
             .last_error = c->error,
             .last_error_api_key = c->error_api_key,
             .last_error_ms = c->error == KAFKA_NONE ? 0 : c->error_ms - r->started_ms};
+        add_report(r, &c->report, &out->clients.items[i - 1]);
     }
 }
 
-static void add_partitions(const struct client_report *r,
+static void add_partitions(const struct client_listing *r,
                            struct describe_statistics_response_client_section *out)
 {
     int32_t count = count_changed(r, &r->table->partitions);
@@ -116,8 +128,8 @@ void statistics_begin_clients(struct statistics_call *call)
         call->response->denied_sections |= STATISTICS_CLIENTS;
         return;
     }
-    struct client_report report = {request, request->api->clients,
-                                   request->api->statistics.started_ms, body->clients_since_ms};
+    struct client_listing report = {request, request->api->clients,
+                                    request->api->statistics.started_ms, body->clients_since_ms};
     struct describe_statistics_response_client_section *out =
         arena_alloc(&request->arena, sizeof *out);
     out->uptime_ms = env_now_ms(request->api->env) - report.started_ms;

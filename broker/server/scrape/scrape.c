@@ -12,7 +12,8 @@ static const struct {
 } stages[] = {
     {scrape_node, false},        {scrape_requests, false},   {scrape_partitions, false},
     {scrape_transactions, true}, {scrape_share_state, true}, {scrape_groups, true},
-    {scrape_watermarks, true},   {scrape_group_lag, true},
+    {scrape_watermarks, true},   {scrape_group_lag, true},   {scrape_telemetry_totals, true},
+    {scrape_telemetry, true},
 };
 
 enum { STAGES = sizeof stages / sizeof stages[0] };

@@ -68,6 +68,8 @@ bool scrape_share_state(struct scrape *scrape);
 bool scrape_groups(struct scrape *scrape);
 bool scrape_watermarks(struct scrape *scrape);
 bool scrape_group_lag(struct scrape *scrape);
+bool scrape_telemetry_totals(struct scrape *scrape);
+bool scrape_telemetry(struct scrape *scrape);
 
 /* Adds the running totals of the metrics from `first` to `last`. */
 void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric last);

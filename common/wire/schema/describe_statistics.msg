@@ -148,6 +148,10 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       last_error int16 0-  # 0 if there was none.
       last_error_api_key int16 0-
       last_error_ms int64 0-
+      # What the client has measured itself (KIP-714), by enum client_reported. Negative if unknown.
+      reported []float64 0- tag 0 0-
+      reported_ms int64 0- tag 1 0-
+      report_expires_ms int64 0- tag 2 0-
     partitions []client_partition 0-  # Likewise; only of topics that the caller may DESCRIBE.
       slot int32 0-
       entry_id int64 0-

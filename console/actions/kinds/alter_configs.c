@@ -1,5 +1,6 @@
 /* Alters configs with IncrementalAlterConfigs (KIP-339): those of a topic, of all topics that match
- * a pattern, of a group, of a broker or of the cluster, and a broker's log levels (KIP-412).
+ * a pattern, of a group, of a client metrics subscription, of a broker or of the cluster, and a
+ * broker's log levels (KIP-412).
  *
  * A row is named after its config, or "TOPIC CONFIG" if the spec has a pattern. A sensitive value
  * is only in the row's data, so that it reaches neither the screen nor the journal. */
@@ -34,7 +35,7 @@ struct config_row {
 };
 
 static const struct action_ops alter_configs;
-extern const struct action_ops action_cordon, action_log_levels;
+extern const struct action_ops action_cordon, action_log_levels, action_subscription_config;
 
 static enum err parse_changes(struct action_spec *spec, const char *const args[], int count,
                               struct err_text *text)
@@ -62,6 +63,17 @@ static enum err parse_group(struct action_spec *spec, const char *const args[], 
 {
     enum err e = action_spec_set_group(spec, args[0], text);
     return e != ERR_NONE ? e : parse_changes(spec, args + 1, count - 1, text);
+}
+
+/* The subscription's name is in spec->group, which the journal keeps. */
+static enum err parse_subscription(struct action_spec *spec, const char *const args[], int count,
+                                   struct err_text *text)
+{
+    struct config_spec *c = spec->data;
+    enum err e = action_spec_set_group(spec, args[0], text);
+    return e != ERR_NONE
+               ? e
+               : config_list_parse(&c->changes, &spec->arena, args + 1, count - 1, true, text);
 }
 
 static enum err parse_levels(struct action_spec *spec, const char *const args[], int count,
@@ -103,10 +115,11 @@ static enum err parse_cordon(struct action_spec *spec, const char *const args[],
 
 static enum config_resource resource_of(const struct action_spec *spec)
 {
-    return spec->ops == &action_log_levels ? CONFIG_RESOURCE_LOGGERS
-           : spec->topic[0] != '\0'        ? CONFIG_RESOURCE_TOPIC
-           : spec->group[0] != '\0'        ? CONFIG_RESOURCE_GROUP
-                                           : CONFIG_RESOURCE_BROKER;
+    return spec->ops == &action_log_levels            ? CONFIG_RESOURCE_LOGGERS
+           : spec->ops == &action_subscription_config ? CONFIG_RESOURCE_SUBSCRIPTION
+           : spec->topic[0] != '\0'                   ? CONFIG_RESOURCE_TOPIC
+           : spec->group[0] != '\0'                   ? CONFIG_RESOURCE_GROUP
+                                                      : CONFIG_RESOURCE_BROKER;
 }
 
 /* Topic names cannot contain these characters. */
@@ -135,8 +148,8 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     scope->parts |= 1u << MODEL_SETTINGS;
     if (resource_of(spec) == CONFIG_RESOURCE_LOGGERS) {
         poll_scope_add_loggers(scope, spec->broker);
-    } else if (resource_of(spec) == CONFIG_RESOURCE_GROUP) {
-        poll_scope_add_group_settings(scope, spec->group);
+    } else if (spec->group[0] != '\0') {
+        poll_scope_add_named_settings(scope, resource_of(spec), spec->group);
     } else {
         poll_scope_add_settings(scope, spec->topic, spec->broker);
     }
@@ -157,7 +170,8 @@ static const struct model_settings *find_settings(const struct action_spec *spec
                                                   const struct model *m)
 {
     struct model_settings key = {topic, spec->group[0] != '\0' ? spec->group : NULL, spec->broker,
-                                 .loggers = resource_of(spec) == CONFIG_RESOURCE_LOGGERS};
+                                 .loggers = resource_of(spec) == CONFIG_RESOURCE_LOGGERS,
+                                 .subscription = resource_of(spec) == CONFIG_RESOURCE_SUBSCRIPTION};
     for (int i = 0; is_cluster_wide(spec) && key.broker == MODEL_NO_BROKER && i < m->broker_count;
          i++) {
         key.broker = m->brokers[i].alive ? m->brokers[i].id : MODEL_NO_BROKER;
@@ -450,11 +464,12 @@ static const char *name_resource(struct planner *pl, int *count, struct err_text
                            : arena_printf(&pl->plan->arena, "%d", (int)spec->broker);
     text_add(pl->plan->title, "%s of %s %s",
              resource_of(spec) == CONFIG_RESOURCE_LOGGERS ? "Set log levels" : "Alter configs",
-             has_pattern(spec)        ? "the topics that match"
-             : spec->topic[0] != '\0' ? "topic"
-             : spec->group[0] != '\0' ? "group"
-             : is_cluster_wide(spec)  ? "the"
-                                      : "broker",
+             has_pattern(spec)                                   ? "the topics that match"
+             : spec->topic[0] != '\0'                            ? "topic"
+             : resource_of(spec) == CONFIG_RESOURCE_SUBSCRIPTION ? "subscription"
+             : spec->group[0] != '\0'                            ? "group"
+             : is_cluster_wide(spec)                             ? "the"
+                                                                 : "broker",
              text_sanitize(name, safe));
     return name;
 }
@@ -690,10 +705,11 @@ static void kafka_command(const struct action *a, struct bytes *out)
         }
         kafka_command_begin(out, a, "kafka-configs.sh");
         kafka_command_option(out, "--alter --entity-type",
-                             type == CONFIG_RESOURCE_TOPIC     ? "topics"
-                             : type == CONFIG_RESOURCE_GROUP   ? "groups"
-                             : type == CONFIG_RESOURCE_LOGGERS ? "broker-loggers"
-                                                               : "brokers");
+                             type == CONFIG_RESOURCE_TOPIC          ? "topics"
+                             : type == CONFIG_RESOURCE_GROUP        ? "groups"
+                             : type == CONFIG_RESOURCE_SUBSCRIPTION ? "client-metrics"
+                             : type == CONFIG_RESOURCE_LOGGERS      ? "broker-loggers"
+                                                                    : "brokers");
         if (is_cluster_wide(&a->spec)) {
             bytes_printf(out, " --entity-default");
         } else {
@@ -770,6 +786,9 @@ ACTION_REGISTER(alter_configs);
 const struct action_ops action_log_levels = {
     .name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
 ACTION_REGISTER(action_log_levels);
+const struct action_ops action_subscription_config = {
+    .name = "subscription-config", .parse = parse_subscription, SHARED_OPERATIONS};
+ACTION_REGISTER(action_subscription_config);
 
 const struct action_ops action_group_config = {.parse = parse_group};
 const struct action_ops action_cluster_config = {.parse = parse_changes};

@@ -26,6 +26,7 @@ struct tracked_client {
     /* The times are on the broker's clock. The rates, totals and partitions are not set. */
     struct model_client client;
     struct counter_window counters;
+    int64_t report_expires_ms;
     struct model_client *listed; /* Valid during list_clients(), or NULL. */
     char software[SOFTWARE_MAX_BYTES];
     char names[];
@@ -178,6 +179,19 @@ static void set_software(struct tracked_client *c,
                          : CLIENT_APPLICATION;
 }
 
+static void set_report(struct tracked_client *c,
+                       const struct describe_statistics_response_client *from)
+{
+    c->report_expires_ms = 0;
+    c->client.reported_ms = clamp_ms(from->reported_ms);
+    for (int i = 0; i < CLIENT_REPORTED_COUNT; i++) {
+        bool is_known = i < from->reported.count && from->reported.items[i] >= 0;
+        c->client.reported_milli[i] =
+            is_known ? model_from_double(from->reported.items[i] * 1000) : MODEL_UNKNOWN;
+        c->report_expires_ms = is_known ? from->report_expires_ms : c->report_expires_ms;
+    }
+}
+
 static void apply_client(struct tracked_broker *b,
                          const struct describe_statistics_response_client *from)
 {
@@ -193,6 +207,7 @@ static void apply_client(struct tracked_broker *b,
     struct model_client *c = &(*slot)->client;
     const struct wire_api *api = wire_api_of(from->last_error_api_key);
     set_software(*slot, from);
+    set_report(*slot, from);
     c->connections = from->connections > 0 ? from->connections : 0;
     c->active_ms = clamp_ms(from->active_ms);
     c->error = from->last_error == KAFKA_NONE ? NULL : kafka_error_name(from->last_error);
@@ -422,6 +437,7 @@ static void list_clients(struct merge *m, const struct tracked_broker *b)
         *c = from->client;
         c->active_ms = unix_ms_of(b, c->active_ms);
         c->error_ms = c->error == NULL ? 0 : unix_ms_of(b, c->error_ms);
+        c->reported_ms = from->report_expires_ms > b->latest_ms ? unix_ms_of(b, c->reported_ms) : 0;
         c->rates = rates_of(b, &from->counters);
         for (int k = 0; k < CLIENT_MEASURES; k++) {
             int64_t increase = increase_of(&from->counters, k);
@@ -444,6 +460,11 @@ static void merge_client(struct model_client *to, const struct model_client *fro
         to->error = from->error;
         to->error_api = from->error_api;
         to->error_ms = from->error_ms;
+    }
+    /* A client sends its metrics to one broker at a time. */
+    if (from->reported_ms > to->reported_ms) {
+        to->reported_ms = from->reported_ms;
+        memcpy(to->reported_milli, from->reported_milli, sizeof to->reported_milli);
     }
     client_rates_add(&to->rates, &from->rates);
     for (int k = 0; k < CLIENT_MEASURES; k++) {

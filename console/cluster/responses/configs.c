@@ -132,8 +132,8 @@ static void read_setting(struct model *draft, struct model_setting *to, bool is_
     to->source = source_name(from->config_source);
     to->set = is_broker
                   ? from->config_source >= SOURCE_BROKER && from->config_source <= SOURCE_FILE
-                  : from->config_source == SOURCE_TOPIC || from->config_source == SOURCE_GROUP ||
-                        from->config_source == SOURCE_LOGGER;
+                  : from->config_source == SOURCE_TOPIC || (from->config_source >= SOURCE_LOGGER &&
+                                                            from->config_source <= SOURCE_GROUP);
     to->sensitive = from->is_sensitive;
     to->read_only = from->read_only;
     for (int32_t i = 0; is_broker && i < from->synonyms.count; i++) {
@@ -178,14 +178,16 @@ static void read_resource(struct model *draft, const struct describe_configs_res
 {
     const char *name = wire_str_dup(&draft->arena, from->resource_name);
     struct model_settings key = {.broker = MODEL_NO_BROKER,
-                                 .loggers = from->resource_type == CONFIG_RESOURCE_LOGGERS};
+                                 .loggers = from->resource_type == CONFIG_RESOURCE_LOGGERS,
+                                 .subscription =
+                                     from->resource_type == CONFIG_RESOURCE_SUBSCRIPTION};
     bool is_broker = from->resource_type == CONFIG_RESOURCE_BROKER;
     if (name == NULL) {
         return;
     }
     if (from->resource_type == CONFIG_RESOURCE_TOPIC) {
         key.topic = name;
-    } else if (from->resource_type == CONFIG_RESOURCE_GROUP) {
+    } else if (from->resource_type == CONFIG_RESOURCE_GROUP || key.subscription) {
         key.group = name;
     } else if (is_broker || key.loggers) {
         key.broker = (int32_t)strtol(name, NULL, 10);

@@ -83,6 +83,21 @@ static void errors_value(const struct row *row, struct cell *c)
     client_count_rate(c, rate_of(row, CLIENT_ERRORS));
 }
 
+static int64_t reported_of(const struct model_client *client, enum client_reported measure)
+{
+    return client->reported_ms == 0 ? MODEL_UNKNOWN : client->reported_milli[measure];
+}
+
+static void latency_value(const struct row *row, struct cell *c)
+{
+    cell_rate(c, reported_of(row->item, CLIENT_REPORTED_LATENCY_AVG_MS));
+}
+
+static void retries_value(const struct row *row, struct cell *c)
+{
+    client_count_rate(c, reported_of(row->item, CLIENT_REPORTED_RETRY_RATE));
+}
+
 static void connections_value(const struct row *row, struct cell *c)
 {
     cell_number(c, ((const struct model_client *)row->item)->connections);
@@ -112,6 +127,8 @@ static void partition_name_value(const struct row *row, struct cell *c)
 static bool has_problem(const struct row *row)
 {
     return rate_of(row, CLIENT_ERRORS) > 0 || rate_of(row, CLIENT_THROTTLE_MS) > 0 ||
+           reported_of(row->item, CLIENT_REPORTED_ERROR_RATE) > 0 ||
+           reported_of(row->item, CLIENT_REPORTED_RETRY_RATE) > 0 ||
            client_is_flooding(row->owner, row->item);
 }
 
@@ -124,6 +141,10 @@ static void state_value(const struct row *row, struct cell *c)
         cell_text(c, "flooding");
     } else if (rate_of(row, CLIENT_ERRORS) > 0) {
         cell_text(c, client->error);
+    } else if (reported_of(client, CLIENT_REPORTED_ERROR_RATE) > 0) {
+        cell_text(c, "sends fail");
+    } else if (reported_of(client, CLIENT_REPORTED_RETRY_RATE) > 0) {
+        cell_text(c, "retrying");
     } else {
         cell_text(c,
                   client->user == NULL       ? NULL
@@ -150,9 +171,12 @@ static const struct column list_columns[] = {
     {"library", 7, 32, TEXT_LEFT, 10, software_value},
     {"top partition", 13, 0, TEXT_NAME, 12, partition_name_value},
     {"state", 9, 28, TEXT_LEFT, 2, state_value},
+    /* These two are shown only if a client has reported its own metrics. */
+    {"latency ms", 10, 0, TEXT_RIGHT, 4, latency_value},
+    {"retry/s", 7, 0, TEXT_RIGHT, 8, retries_value},
 };
 
-enum { LIST_COLUMNS = sizeof list_columns / sizeof *list_columns };
+enum { LIST_COLUMNS = sizeof list_columns / sizeof *list_columns, REPORTED_COLUMNS = 2 };
 
 /* Returns the same columns, but those that a group member can fill are hidden last. */
 static const struct column *member_columns(void)
@@ -175,6 +199,12 @@ static void load_list(struct view *v)
 {
     const struct model_clients *all = clients_or_members(&v->arena, v->model);
     v->table.columns = all->brokers > 0 ? list_columns : member_columns();
+    bool is_sorted_by_report = v->table.sort_column >= LIST_COLUMNS - REPORTED_COLUMNS;
+    v->table.column_count = LIST_COLUMNS - (is_sorted_by_report ? 0 : REPORTED_COLUMNS);
+    for (int i = 0; i < all->count; i++) {
+        v->table.column_count =
+            all->items[i].reported_ms != 0 ? LIST_COLUMNS : v->table.column_count;
+    }
     for (int internal = 0; internal <= !v->hide_internal; internal++) {
         for (int i = 0; i < all->count; i++) {
             const struct model_client *c = &all->items[i];
@@ -455,11 +485,28 @@ static void describe_problems(const struct model *m, const struct model_client *
     }
 }
 
+static void describe_report(const struct model *m, const struct model_client *c, char out[TEXT_MAX])
+{
+    static const char *const LABELS[CLIENT_REPORTED_COUNT][2] = {
+        {"latency ", " ms"}, {"at most ", " ms"}, {"", " retries/s"}, {"", " failed/s"}};
+    char text[TEXT_MAX];
+    const char *separator = ": ";
+    text_add(out, "its own metrics, %s ago", text_age(model_age_ms(m, c->reported_ms), text));
+    for (int i = 0; i < CLIENT_REPORTED_COUNT; i++) {
+        if (model_known(c->reported_milli[i])) {
+            text_add(out, "%s%s%s%s", separator, LABELS[i][0],
+                     text_group_digits(text_rate(c->reported_milli[i], text)), LABELS[i][1]);
+            separator = ", ";
+        }
+    }
+}
+
 static bool detail_header(const struct view *v, int index, struct cell *line)
 {
     const struct model_client *c = detailed_client(v);
     char label[TEXT_MAX];
-    if (index > 1 || (index > 0 && c == NULL)) {
+    bool has_report = c != NULL && c->reported_ms != 0;
+    if (index > 1 + has_report || (index > 0 && c == NULL)) {
         return false;
     }
     if (c == NULL) {
@@ -469,6 +516,8 @@ static bool detail_header(const struct view *v, int index, struct cell *line)
                  client_label(c->client_id, label), c->host);
     } else if (index == 0) {
         describe_connections(c, line->text);
+    } else if (index == 1 && has_report) {
+        describe_report(v->model, c, line->text);
     } else {
         describe_problems(v->model, c, line->text);
         bool is_current =

@@ -63,6 +63,7 @@ def run_scenarios(arguments, nodes, report):
     crash.
     """
     advertised = advertised_versions(nodes[1].apis, nodes[1].call('ApiVersions', 0))
+    advertised.update(GetTelemetrySubscriptions=range(1), PushTelemetry=range(1))  # Only while a subscription exists.
     started = reported = time.monotonic()
     completed = []
     for name in arguments.scenario or scenario_names(arguments, report):

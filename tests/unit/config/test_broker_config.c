@@ -266,7 +266,8 @@ static void help_lists_the_table(void **state)
     broker_settings_help(bs, count_entry, &entries);
     assert_int_equal(entries, settings_table_count(bs->broker_table) +
                                   settings_table_count(bs->topic_table) +
-                                  settings_table_count(bs->group_table));
+                                  settings_table_count(bs->group_table) +
+                                  settings_table_count(bs->subscription_table));
     broker_settings_free(bs);
 }
 

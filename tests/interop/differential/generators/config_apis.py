@@ -33,6 +33,20 @@ GROUP_CONFIGS = {
     'consumer.session.timeout.ms': ([45000, 600000], [44999, 600001, ' 50000']),
     'consumer.heartbeat.interval.ms': ([5000, 15000], [4999, 15001]),
     'consumer.assignment.interval.ms': ([0, 15000], [-1, 15001]),
+    'share.auto.offset.reset': (['earliest', 'by_duration:PT1H'], ['none', 'by_duration:-PT1H', 'by_duration:1h']),
+    'share.delivery.count.limit': ([2, 10], [1, 11]),
+    'share.isolation.level': (['read_committed'], ['READ_COMMITTED']),
+    'share.partition.max.record.locks': ([100, 4000], [99, 4001]),
+    'share.renew.acknowledge.enable': (['false'], ['no']),
+    'errors.deadletterqueue.topic.name': (['dlq.a', 'a'], ['__a']),
+    'streams.assignor.name': (['sticky'], ['uniform']),
+    'streams.num.standby.replicas': ([0, 2], [-1, 3]),
+    'streams.rack.aware.assignment.tags': (['a', 'a,b'], ['a,a', 'a,']),
+}
+SUBSCRIPTION_CONFIGS = {
+    'interval.ms': ([100, 3600000], [99, 3600001]),
+    'match': (['client_id=a.*', 'client_id=a,client_source_port=1'], ['client=a', 'client_id=(', 'client_id=a=b']),
+    'metrics': (['*', 'a,b'], ['a,a']),
 }
 BROKER_CONFIGS = {
     'log.retention.bytes': ([-1, 10 ** 12], ['1g']),
@@ -50,7 +64,8 @@ def configs(s):
         dict(ResourceType=BROKER, ResourceName=broker, Configs=[
             dict(Name=name, ConfigOperation=DELETE, Value=None) for name in BROKER_CONFIGS if name != 'auto.create.topics.enable'])
         for broker in ('', str(NODE_ID))]))
-    s.cleanups.append(lambda node: node.call('AlterConfigs', 2, Resources=[dict(ResourceType=GROUP, ResourceName=s.prefix + 'g')]))
+    s.cleanups.append(lambda node: node.call('AlterConfigs', 2, Resources=[
+        dict(ResourceType=GROUP, ResourceName=s.prefix + 'g'), dict(ResourceType=CLIENT_METRICS, ResourceName=s.prefix + 's')]))
     create_topic(s, 'a', 1)
     create_topic(s, 'b', 1, {'cleanup.policy': 'compact'})
 
@@ -71,6 +86,8 @@ def pick_resources(s):
     def resource():
         if s.chance(0.2):
             return dict(ResourceType=GROUP, ResourceName=s.usually(s.prefix + 'g', '')), GROUP_CONFIGS
+        if s.chance(0.1):
+            return dict(ResourceType=CLIENT_METRICS, ResourceName=s.usually(s.prefix + 's', '')), SUBSCRIPTION_CONFIGS
         if s.chance(0.7):
             return dict(ResourceType=TOPIC, ResourceName=pick_topic(s).name), TOPIC_CONFIGS
         return dict(ResourceType=BROKER, ResourceName=s.usually(s.pick('', str(NODE_ID)), '7', 'abc')), BROKER_CONFIGS

@@ -1,0 +1,100 @@
+#include "broker/telemetry/subscription.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/crc32c.h"
+#include "common/base/mem.h"
+
+static bool note_existence(void *ctx, const struct image_configs *configs)
+{
+    (void)configs;
+    *(bool *)ctx = true;
+    return false;
+}
+
+bool telemetry_subscriptions_exist(const struct image *image)
+{
+    bool exists = false;
+    image_each_configs_of(image, IMAGE_RESOURCE_CLIENT_METRICS, note_existence, &exists);
+    return exists;
+}
+
+struct combination {
+    const char *const *client;
+    struct arena *arena;
+    const struct image_configs *configs;
+    int32_t interval_ms;
+    bool has_all;
+    const char **prefixes;
+    size_t count;
+    size_t capacity;
+};
+
+static const char *override_of(void *ctx, const char *name)
+{
+    return image_configs_value(((const struct combination *)ctx)->configs, name);
+}
+
+static bool add_subscription(void *ctx, const struct image_configs *configs)
+{
+    struct combination *all = ctx;
+    struct subscription_settings one;
+    all->configs = configs;
+    if (subscription_settings_resolve(override_of, all, all->client, all->arena, &one)) {
+        all->interval_ms = one.interval_ms < all->interval_ms ? one.interval_ms : all->interval_ms;
+        for (size_t i = 0; i < one.metrics.count; i++) {
+            *MEM_PUSH(all->prefixes, all->count, all->capacity) = one.metrics.items[i];
+            all->has_all |= strcmp(one.metrics.items[i], "*") == 0;
+        }
+    }
+    return true;
+}
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Equals Kafka's id, unless Kafka's hash set lists several prefixes in another order. */
+static int32_t id_of(const struct telemetry_subscription *subscription,
+                     const struct uuid *instance_id)
+{
+    struct bytes text = {0};
+    bytes_printf(&text, "[");
+    for (size_t i = 0; i < subscription->metrics.count; i++) {
+        bytes_printf(&text, "%s%s", i > 0 ? ", " : "", subscription->metrics.items[i]);
+    }
+    bytes_printf(&text, "]%d", (int)subscription->interval_ms);
+    uint32_t id = crc32c(text.data, text.size);
+    for (size_t i = 0; i < sizeof instance_id->bytes; i++) {
+        id ^= (uint32_t)instance_id->bytes[i] << (24 - 8 * (i % 4));
+    }
+    bytes_free(&text);
+    return (int32_t)id;
+}
+
+struct telemetry_subscription telemetry_subscription_of(const struct image *image,
+                                                        const struct uuid *instance_id,
+                                                        const char *const client[CLIENT_SELECTORS],
+                                                        struct arena *arena)
+{
+    struct combination all = {client, arena, .interval_ms = SUBSCRIPTION_DEFAULT_INTERVAL_MS};
+    image_each_configs_of(image, IMAGE_RESOURCE_CLIENT_METRICS, add_subscription, &all);
+    const char **metrics = arena_array(arena, all.count + 1, sizeof *metrics);
+    size_t count = 0;
+    if (all.has_all) {
+        metrics[count++] = "*";
+    } else if (all.count > 0) {
+        qsort(all.prefixes, all.count, sizeof *all.prefixes, by_text);
+        for (size_t i = 0; i < all.count; i++) {
+            if (i == 0 || strcmp(all.prefixes[i - 1], all.prefixes[i]) != 0) {
+                metrics[count++] = all.prefixes[i];
+            }
+        }
+    }
+    mem_free(all.prefixes);
+    struct telemetry_subscription result = {0, all.interval_ms, {metrics, count}};
+    result.id = id_of(&result, instance_id);
+    return result;
+}

@@ -1,0 +1,134 @@
+#include "console/app/subscription_list.h"
+
+#include <uv.h>
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/messages.h"
+#include "console/cluster/admin_client.h"
+#include "console/model/json_strings.h"
+#include "console/model/text_format.h"
+
+enum { REFUSED = 1, USAGE = 2, UNREACHABLE = 3 };
+
+struct listing {
+    const struct options *options;
+    uv_loop_t loop;
+    struct admin_client *client;
+    struct arena arena;
+    json_t *subscriptions;
+    int status;
+    struct err_text error;
+};
+
+static void fail(struct listing *l, int status, const char *cause)
+{
+    l->status = status;
+    err_set(&l->error, "cannot list the subscriptions: %s", cause);
+}
+
+static void on_configs(void *ctx, const struct client_result *result)
+{
+    struct listing *l = ctx;
+    const struct describe_configs_response *response = result->response;
+    uv_stop(&l->loop);
+    if (response == NULL) {
+        fail(l, UNREACHABLE, result->error_message);
+        return;
+    }
+    for (int32_t i = 0; i < response->results.count; i++) {
+        const struct describe_configs_response_result *from = &response->results.items[i];
+        json_t *settings = json_object();
+        for (int32_t k = 0; k < from->configs.count; k++) {
+            json_object_set_new(
+                settings, wire_str_dup(&l->arena, from->configs.items[k].name),
+                json_text_encode(wire_str_dup(&l->arena, from->configs.items[k].value)));
+        }
+        json_array_append_new(
+            l->subscriptions,
+            json_pack("{so so}", "name",
+                      json_text_encode(wire_str_dup(&l->arena, from->resource_name)), "settings",
+                      settings));
+        if (from->error_code != KAFKA_NONE) {
+            fail(l, REFUSED, kafka_error_name(from->error_code));
+        }
+    }
+}
+
+static void on_names(void *ctx, const struct client_result *result)
+{
+    struct listing *l = ctx;
+    const struct list_config_resources_response *response = result->response;
+    if (response == NULL) {
+        fail(l, UNREACHABLE, result->error_message);
+    } else if (response->error_code != KAFKA_NONE) {
+        fail(l, REFUSED, kafka_error_name(response->error_code));
+    }
+    if (response == NULL || l->status != 0 || response->config_resources.count <= 0) {
+        uv_stop(&l->loop);
+        return;
+    }
+    struct describe_configs_request *body = arena_alloc(&l->arena, sizeof *body);
+    body->resources.count = response->config_resources.count;
+    body->resources.items =
+        arena_array(&l->arena, (size_t)body->resources.count, sizeof *body->resources.items);
+    for (int32_t i = 0; i < body->resources.count; i++) {
+        body->resources.items[i] = (struct describe_configs_request_resource){
+            CONFIG_RESOURCE_SUBSCRIPTION,
+            wire_str(wire_str_dup(&l->arena, response->config_resources.items[i].resource_name)),
+            .configuration_keys.count = -1};
+    }
+    struct client_request request =
+        client_request_of(WIRE_DESCRIBE_CONFIGS, body, l->options->timeout_ms, on_configs, l);
+    admin_client_send(l->client, cluster_any(), &request);
+}
+
+static void print_text(const json_t *subscriptions)
+{
+    static const char *const SETTINGS[][2] = {
+        {"metrics", "(none)"}, {"interval.ms", ""}, {"match", "(all clients)"}};
+    char safe[TEXT_MAX];
+    if (json_array_size(subscriptions) == 0) {
+        puts("There are no subscriptions. Create one with `barnabas subscription alter-config`.");
+    }
+    for (size_t i = 0; i < json_array_size(subscriptions); i++) {
+        const json_t *one = json_array_get(subscriptions, i);
+        const char *name = json_string_value(json_object_get(one, "name"));
+        puts(text_sanitize(name != NULL ? name : "", safe));
+        for (size_t k = 0; k < sizeof SETTINGS / sizeof *SETTINGS; k++) {
+            const char *value = json_string_value(
+                json_object_get(json_object_get(one, "settings"), SETTINGS[k][0]));
+            printf("  %-12s %s\n", SETTINGS[k][0],
+                   value == NULL || value[0] == '\0' ? SETTINGS[k][1] : text_sanitize(value, safe));
+        }
+    }
+}
+
+int subscription_list_run(const struct options *o)
+{
+    struct listing l = {o, .subscriptions = json_array(), .status = USAGE};
+    uv_loop_init(&l.loop);
+    if (admin_client_new(&l.loop, o->target.bootstrap, o->target.connection, &l.client, &l.error) ==
+        ERR_NONE) {
+        struct list_config_resources_request body = {0};
+        struct client_request request =
+            client_request_of(WIRE_LIST_CONFIG_RESOURCES, &body, o->timeout_ms, on_names, &l);
+        request.max_version = 0; /* This version lists only subscriptions. */
+        l.status = 0;
+        admin_client_send(l.client, cluster_any(), &request);
+        uv_run(&l.loop, UV_RUN_DEFAULT);
+        admin_client_free(l.client);
+        uv_run(&l.loop, UV_RUN_DEFAULT);
+    }
+    uv_loop_close(&l.loop);
+    char safe[TEXT_MAX];
+    if (l.status != 0) {
+        fprintf(stderr, "barnabas: %s\n", text_sanitize(l.error.text, safe));
+    } else if (o->format == FORMAT_JSON) {
+        json_text_print(l.subscriptions, stdout);
+    } else {
+        print_text(l.subscriptions);
+    }
+    json_decref(l.subscriptions);
+    arena_free(&l.arena);
+    return fflush(stdout) == 0 ? l.status : REFUSED;
+}
