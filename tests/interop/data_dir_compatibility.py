@@ -2,7 +2,7 @@
 """Runs barnabasd and Apache Kafka alternately on the same data directory, including the metadata log.
 
 Each broker must serve everything that the other wrote, after a clean shutdown and after kill -9: a plain topic,
-a compacted topic, and transactional records and offset commits.
+a compacted topic, transactional records and offset commits, and streams groups.
 
 It needs the same environment variables as three_broker_compatibility.py.
 """
@@ -19,6 +19,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import three_broker_compatibility  # noqa: E402
 from kafka_client import Conn, text  # noqa: E402
 from three_broker_compatibility import cluster_fixture, create  # noqa: E402
+import streams_group_records  # noqa: E402
 
 KEYS = 60
 IN_TRANSACTION = 50  # Records per transaction in python/transactional_producer.py.
@@ -200,11 +201,13 @@ def wait_for_compaction(broker, size):
 
 
 def main():
-    servers = cluster_fixture.Cluster(1, *COMMON).start()
+    servers = cluster_fixture.Cluster(1, *COMMON, *streams_group_records.SETTINGS).start()
     broker = servers.brokers[0]
     assert create(broker, 'plain', configs=PLAIN) == 0
     assert create(broker, 'compact', configs=COMPACT) == 0
     assert create(broker, 'transacted', configs=PLAIN) == 0
+    streams_groups = streams_group_records.StreamsGroups(broker)
+    streams_groups.write()
     workload = Workload(broker)
     workload.write(4000, 20000)
     wait_for_compaction(broker, 2000000)
@@ -215,6 +218,8 @@ def main():
     offsets = TransactionalOffsets(broker)
     for end in ('clean', 'killed'):
         kafka.start()
+        streams_groups.check()
+        streams_groups.write()
         assert workload.read() == before
         workload.write(2000, 20000)
         if end == 'clean':
@@ -236,6 +241,7 @@ def main():
         errors = [line for line in kafka.log().splitlines() if '] ERROR ' in line and not harmless.search(line)]
         assert not errors, '\n'.join(errors[:20])
         broker.start()
+        streams_groups.check()
         offsets.check()
         workload.transact(50)
         assert workload.read() == before

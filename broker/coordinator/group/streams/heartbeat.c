@@ -73,12 +73,6 @@ static int16_t read_request(struct heartbeat *h)
     if (problem != NULL) {
         return reject(h, KAFKA_INVALID_REQUEST, problem);
     }
-    if (!task_offsets_read(r->task_offsets.items, r->task_offsets.count, h->arena,
-                           &h->offsets[OFFSETS_REACHED]) ||
-        !task_offsets_read(r->task_end_offsets.items, r->task_end_offsets.count, h->arena,
-                           &h->offsets[OFFSETS_END])) {
-        return reject(h, KAFKA_INVALID_REQUEST, "the task offsets list a task more than once");
-    }
     if (r->topology == NULL) {
         return KAFKA_NONE;
     }
@@ -454,6 +448,12 @@ static int16_t execute(struct heartbeat *h)
     error = error == KAFKA_NONE ? check_topology(h) : error;
     if (error != KAFKA_NONE) {
         return error;
+    }
+    if (!task_offsets_read(r->task_offsets.items, r->task_offsets.count, h->arena,
+                           &h->offsets[OFFSETS_REACHED]) ||
+        !task_offsets_read(r->task_end_offsets.items, r->task_end_offsets.count, h->arena,
+                           &h->offsets[OFFSETS_END])) {
+        return reject(h, KAFKA_INVALID_REQUEST, "the task offsets list a task more than once");
     }
     h->settings =
         config->streams.settings_of(config->ctx, wire_str_dup(h->arena, r->group_id), h->arena);
