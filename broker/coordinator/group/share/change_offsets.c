@@ -4,7 +4,7 @@
 #include "broker/coordinator/runtime/coordinator_audit.h"
 
 #define UNKNOWN_PARTITION_MESSAGE "the topic or partition does not exist"
-#define FAILURE_MESSAGE           "the share coordinator did not confirm the change; repeat the request"
+#define FAILURE_MESSAGE           "the share coordinator did not confirm the change; retry"
 
 /* The state of either request. */
 struct offsets_change {

@@ -41,13 +41,6 @@ static int16_t check_commit(struct group *base, const struct committer *committe
     return check_offset_delete(base);
 }
 
-static int16_t check_fetch(struct group *base, struct wire_str member_id, int32_t member_epoch)
-{
-    (void)member_id;
-    (void)member_epoch;
-    return check_offset_delete(base);
-}
-
 static struct modern_settings settings(const struct modern_group *group)
 {
     return modern_group_settings(group, HEARTBEAT_PROTOCOL_SHARE,
@@ -113,7 +106,6 @@ const struct modern_protocol share_protocol = {
              .add_tombstones = modern_group_add_tombstones,
              .replay = modern_record_replay,
              .check_offset_delete = check_offset_delete,
-             .check_fetch = check_fetch,
              .prepare_deletion = share_group_prepare_deletion,
              .drop_deleted_topics = share_group_drop_deleted_topics,
              .loaded = modern_group_start_timers,

@@ -67,7 +67,7 @@ struct share_change_request {
     int16_t api_key; /* WIRE_INITIALIZE_SHARE_GROUP_STATE or WIRE_DELETE_SHARE_GROUP_STATE. */
     /* Not empty. A deletion lists whole topics. The change takes the set over. */
     struct partition_set partitions;
-    const int64_t *start_offsets; /* One for each partition. NULL gives -1 for all. */
+    const int64_t *start_offsets; /* One for each partition. NULL selects the defaults. */
     /* Resumed with the first error. Its result is the struct share_change, unless the group could
      * not store the outcome. May be NULL. */
     struct group_wait *wait;

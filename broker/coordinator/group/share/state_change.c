@@ -14,7 +14,9 @@
 #include "broker/coordinator/share/persister.h"
 #include "common/base/assert.h"
 
-enum { PARTITIONS_PER_INITIALIZATION = 10000, WARNING_INTERVAL_MS = 10000 };
+/* Further topics wait for the next heartbeat. */
+enum { PARTITIONS_PER_INITIALIZATION = 10000 };
+enum { WARNING_INTERVAL_MS = 10000 };
 
 struct share_change {
     struct share_group *group;
@@ -178,10 +180,27 @@ static void check_results(struct share_change *change)
     }
 }
 
+/* A topic's first initialization succeeds or fails as a whole, because the partitions that remain
+ * would otherwise count as added later (see first_offset). */
+static void fail_whole_topics(struct share_change *change)
+{
+    int16_t error = KAFKA_NONE;
+    for (size_t i = 0; i < change->partitions.count; i++) {
+        if (partition_set_starts_topic(&change->partitions, i)) {
+            error = share_change_error(
+                change, (struct partition_id){change->partitions.items[i].id.topic_id, -1});
+        }
+        change->call.partitions[i].error = error;
+    }
+}
+
 static void on_persisted(struct persister_call *call)
 {
     struct share_change *change = call->ctx;
     check_results(change);
+    if (!change->is_requested) {
+        fail_whole_topics(change);
+    }
     int16_t error = store_result(change);
     if (error != KAFKA_NONE) {
         end_change(change, error);
@@ -199,6 +218,21 @@ static void on_plan_committed(struct coordinator_wait *wait, int16_t error)
     } else {
         persister_submit(change->group->base.service->config.share.persister, &change->call);
     }
+}
+
+/* Partitions that are added to a topic of the group start at offset 0, as in Kafka 4.4.0, so that
+ * their first records are not skipped. In a new topic, share.auto.offset.reset applies. */
+static int64_t first_offset(const struct share_group *group, const struct uuid *topic_id)
+{
+    size_t first;
+    size_t count = partition_entries_of_topic(group->partitions.items, group->partitions.count,
+                                              topic_id, &first);
+    for (size_t i = first; i < first + count; i++) {
+        if (group->partitions.items[i].epoch == SHARE_INITIALIZED) {
+            return 0;
+        }
+    }
+    return -1;
 }
 
 static int16_t store_plan(struct modern_batch *batch, const struct share_change_request *request)
@@ -252,13 +286,18 @@ int16_t share_change_start(struct modern_batch *batch, struct share_change_reque
                  .ctx = change},
         .commit.done = on_plan_committed,
         .is_requested = request->wait != NULL};
+    int64_t offset = -1;
     for (size_t i = 0; i < count; i++) {
         struct partition_id id = change->partitions.items[i].id;
-        change->call.partitions[i] = (struct share_state){
-            .topic_id = id.topic_id,
-            .partition = id.partition,
-            .state_epoch = group->base.epoch,
-            .start_offset = request->start_offsets != NULL ? request->start_offsets[i] : -1};
+        if (request->start_offsets != NULL) {
+            offset = request->start_offsets[i];
+        } else if (partition_set_starts_topic(&change->partitions, i)) {
+            offset = first_offset(group, &id.topic_id);
+        }
+        change->call.partitions[i] = (struct share_state){.topic_id = id.topic_id,
+                                                          .partition = id.partition,
+                                                          .state_epoch = group->base.epoch,
+                                                          .start_offset = offset};
     }
     list_init(&change->owner);
     list_init(&change->deferred);
@@ -296,11 +335,10 @@ int16_t share_group_initialize_partitions(struct modern_group *group,
     }
     struct share_change_request request = {.api_key = WIRE_INITIALIZE_SHARE_GROUP_STATE};
     struct partition_set *missing = &request.partitions;
-    for (const struct multiset *name = group->topics; name != NULL; name = name->hh.next) {
+    for (const struct multiset *name = group->topics;
+         name != NULL && missing->count < PARTITIONS_PER_INITIALIZATION; name = name->hh.next) {
         const struct image_topic *topic = groups_find_topic(group->service, wire_str(name->key));
-        for (int32_t i = 0; topic != NULL && i < topic->partition_count &&
-                            missing->count < PARTITIONS_PER_INITIALIZATION;
-             i++) {
+        for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
             struct partition_id id = {topic->id, i};
             const struct partition_entry *entry = partition_set_find(&share->partitions, id);
             if (entry == NULL || entry->epoch != SHARE_INITIALIZED) {

@@ -46,8 +46,8 @@ def share_group_heartbeat(s):
     body = dict(GroupId=s.state.id, MemberId=name, MemberEpoch=epoch)
     if epoch == 0 or s.chance(0.2):
         body.update(SubscribedTopicNames=[s.prefix + topic for topic in s.pick(name, name, name * 2, name + 'z')], RackId=s.pick(None, 'rack'))
-    if epoch > 0 and s.chance(0.6):
-        body.update(MemberEpoch=s.pick(-1, -1, -1, epoch + 1, max(1, epoch - 1)))
+    if epoch > 0 and s.chance(0.25):
+        body.update(MemberEpoch=s.pick(-1, epoch + 1, max(1, epoch - 1)))
     body.update(s.usually({}, dict(GroupId=s.pick('', ' ', s.prefix + 'other')), dict(MemberId=s.pick('', 'stranger', 'x' * 37), MemberEpoch=1),
                           dict(MemberEpoch=-2), dict(RackId=''), dict(SubscribedTopicNames=s.pick(None, []), MemberEpoch=0)))
     response = s.send(**body)
@@ -67,8 +67,16 @@ def describe_share_group_offsets(s):
     s.send(Groups=[dict(GroupId=pick_group(s) or s.state.id, Topics=s.pick(None, topics))])
 
 
-@generator('AlterShareGroupOffsets', Changes.GROUPS, share_groups=4)
+def usually_empty_group(s):
+    for name, epoch in s.state.epochs.items():
+        if epoch > 0 and s.chance(0.8):
+            s.request('ShareGroupHeartbeat', 1, dict(GroupId=s.state.id, MemberId=name, MemberEpoch=-1))
+            s.state.epochs[name] = 0
+
+
+@generator('AlterShareGroupOffsets', Changes.GROUPS, share_groups=3)
 def alter_share_group_offsets(s):
+    usually_empty_group(s)
     s.send(GroupId=pick_group(s), Topics=[dict(TopicName=topic.name, Partitions=[
         dict(PartitionIndex=i, StartOffset=s.pick(0, 0, 5)) for i in [i for i in pick_partitions(s, topic) if i >= 0] or [0]]) for topic in pick_topics(s)])
     for node in s.nodes:  # Kafka responds before it has recorded the partitions as initialized.
@@ -77,11 +85,13 @@ def alter_share_group_offsets(s):
 
 @generator('DeleteShareGroupOffsets', Changes.GROUPS, share_groups=2)
 def delete_share_group_offsets(s):
+    usually_empty_group(s)
     s.send(GroupId=pick_group(s), Topics=[dict(TopicName=topic.name) for topic in pick_topics(s)])
 
 
 @generator('DeleteGroups', Changes.GROUPS, share_groups=1)
 def delete_groups(s):
+    usually_empty_group(s)
     s.send(GroupsNames=[s.state.id])
 
 
