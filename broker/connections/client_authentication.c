@@ -154,7 +154,9 @@ static void respond(struct authentication *auth)
     if (auth->state == AUTHENTICATED && auth->session_end_ms != INT64_MAX) {
         response.session_lifetime_ms = auth->session_end_ms - env_now_ms(request->api->env);
     }
-    if (auth->raw) {
+    if (auth->raw && exchange->lacks_reply) {
+        request_finish(request);
+    } else if (auth->raw) {
         respond_raw(request, &response);
     } else {
         request_respond(request, &response);

@@ -98,6 +98,7 @@ static enum sasl_outcome gssapi_step(struct sasl_exchange *exchange,
         bytes_append(&exchange->reply, state->reply.data, state->reply.size);
         return SASL_CONTINUE;
     case KERBEROS_DONE:
+        exchange->lacks_reply = true;
         return SASL_SUCCESS;
     case KERBEROS_FAILED_FOR_NOW:
         return SASL_TRANSIENT_FAILURE;

@@ -24,6 +24,7 @@ struct sasl_context {
 struct sasl_exchange {
     enum sasl_mechanism mechanism;
     struct bytes reply;  /* the message for the client, which may be empty */
+    bool lacks_reply;    /* There is no last message, not even an empty one. */
     char *user;          /* the user name, or NULL; it is proven only by SASL_SUCCESS */
     int64_t lifetime_ms; /* the time until the credential expires, or 0 if it does not */
     bool is_from_token;  /* The credential was a delegation token of `user`. */

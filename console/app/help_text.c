@@ -160,7 +160,7 @@ static void print_program_help(FILE *to)
                 "  -b, --bootstrap-server HOST:PORT   the cluster (default: 127.0.0.1:9092)\n"
                 "  -c, --context NAME                 a cluster in ~/.config/barnabas/console.ini\n"
                 "      --command-config FILE          Kafka client properties, for TLS and SASL\n"
-                "      --format json, --dry-run       output for scripts; preview a change\n\n"
+                "      --format json, --dry-run       output for scripts; preview a change\n"
                 "More: barnabas NOUN --help, barnabas help options, man barnabas\n"
                 "Tab completion: source <(barnabas completion bash)\n");
 }

@@ -2,6 +2,7 @@
 import json
 import os
 import socket
+import struct
 import subprocess
 import tempfile
 import unittest
@@ -92,22 +93,46 @@ class OneBroker(unittest.TestCase):
             with SaslConn(self.broker.address, 'GSSAPI') as conn:
                 self.assertRaises(PermissionError, conn.authenticate, message)
 
+    def intercept_console(self):
+        """Returns the connection of a console, its first two requests and a connection on which the broker has answered them."""
+        proxy, file = self.enterContext(socket.create_server(('127.0.0.1', 0))), self.enterContext(tempfile.NamedTemporaryFile('w'))
+        file.write('\n'.join(['security.protocol=SASL_PLAINTEXT', *login_of('ann')]))
+        file.flush()
+        proxy.settimeout(60)
+        client = subprocess.Popen([BARNABAS, '-b', '127.0.0.1:%d' % proxy.getsockname()[1], '--command-config', file.name, 'topic', 'list',
+                                   '--timeout', '60'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(client.wait)
+        self.addCleanup(client.kill)
+        near, far = self.enterContext(proxy.accept()[0]), self.enterContext(socket.create_connection(('127.0.0.1', self.broker.port)))
+        requests = []
+        for _ in 'ApiVersions', 'SaslHandshake':
+            requests.append(read_frame(near))
+            far.sendall(requests[-1])
+            near.sendall(read_frame(far))
+        return near, requests, far
+
+    def test_handshake_version_0(self):
+        """Messages have no headers, and Kafka 4.3.1's SaslServerAuthenticator does not answer the last one."""
+        near = self.intercept_console()[0]
+        with SaslConn(self.broker.address, 'GSSAPI', 0) as raw:
+            for is_last in False, False, True:
+                request = read_frame(near)
+                body = request[15 + len('barnabas'):-1]  # SaslAuthenticate version 2, which starts with a varint.
+                message = body[2 if body[0] & 0x80 else 1:]
+                if is_last:
+                    raw.sock.sendall(struct.pack('>i', len(message)) + message)
+                else:
+                    reply = raw.authenticate_raw(message)
+                    size = len(reply) + 1
+                    response = request[8:12] + bytes(4) + bytes([size] if size < 128 else [size & 127 | 128, size >> 7]) + reply + bytes(9)
+                    near.sendall(struct.pack('>i', len(response)) + response)
+            self.assertEqual(raw.leaders(), {})
+
     def test_a_ticket_is_accepted_once(self):
-        """The console's first message is recorded by a proxy, and then sent again."""
-        with socket.create_server(('127.0.0.1', 0)) as proxy, tempfile.NamedTemporaryFile('w') as file:
-            file.write('\n'.join(['security.protocol=SASL_PLAINTEXT', *login_of('ann')]))
-            file.flush()
-            proxy.settimeout(60)
-            client = subprocess.Popen([BARNABAS, '-b', '127.0.0.1:%d' % proxy.getsockname()[1], '--command-config', file.name, 'topic', 'list',
-                                       '--timeout', '60'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-            self.addCleanup(client.wait)
-            self.addCleanup(client.kill)
-            requests = []
-            with proxy.accept()[0] as near, socket.create_connection(('127.0.0.1', self.broker.port)) as far:
-                for _ in 'ApiVersions', 'SaslHandshake', 'SaslAuthenticate':
-                    requests.append(read_frame(near))
-                    far.sendall(requests[-1])
-                    near.sendall(read_frame(far))
+        near, requests, far = self.intercept_console()
+        requests.append(read_frame(near))
+        far.sendall(requests[-1])
+        read_frame(far)
         with socket.create_connection(('127.0.0.1', self.broker.port)) as again:
             again.sendall(b''.join(requests))
             # As in Kafka 4.3.1's KerberosError, the connection closes without an error, so that an honest client retries.
