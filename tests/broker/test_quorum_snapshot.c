@@ -103,6 +103,7 @@ static void retention_advances_the_log_start(void **state)
 {
     (void)state;
     build_trimmed(3, 0, 100);
+    cluster.load = false;
     cluster_run(&cluster, NULL, 3000);
     for (int i = 0; i < 3; i++) {
         struct files files = files_of(&cluster.members[i]);

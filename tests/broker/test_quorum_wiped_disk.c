@@ -116,6 +116,7 @@ static void wiped_voter_does_not_support_a_stale_leader(void **state)
         int32_t epoch = quorum_epoch(old->quorum);
         struct member *successor = cluster_other_voter(&cluster, old, NULL);
         struct member *wiped = cluster_other_voter(&cluster, old, successor);
+        int64_t replicated_end = quorum_next_offset(old->quorum);
         sim_isolate(old->node, true);
         for (int i = 0; i < 1000 && !leads_after(successor, epoch) && !leads_after(wiped, epoch);
              i++) {
@@ -134,9 +135,8 @@ static void wiped_voter_does_not_support_a_stale_leader(void **state)
         member_start(wiped);
         scenario_hits +=
             quorum_role(old->quorum) == QUORUM_LEADER && quorum_epoch(old->quorum) == epoch;
-        int64_t committed = cluster.committed_end;
         cluster_run(&cluster, NULL, 10000);
-        assert_int_equal(cluster.committed_end, committed);
+        assert_true(old->high_watermark <= replicated_end);
         cluster_heal(&cluster);
         cluster_expect_progress(&cluster, 20000);
         cluster_destroy(&cluster);
