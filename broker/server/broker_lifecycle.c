@@ -535,7 +535,7 @@ void broker_lifecycle_image_changed(struct broker *broker)
     }
     if (self->phase == REGISTRATION_FENCED && !registered->fenced) {
         self->phase = REGISTRATION_LIVE;
-        start_serving(broker);
+        server_begin_serving(broker);
     } else if (self->phase == REGISTRATION_LIVE && registered->fenced && !self->shutting_down) {
         logger_line(env_logger(broker->env),
                     warning_limit_level(broker->env, &broker->fenced_warning, KAFKA_NONE),

@@ -249,7 +249,8 @@ static bool check_shutdown(struct hung_disks *self)
                         " ms. Check the disk; the next start recovers the logs",
                         log_dir_path(broker->dirs[i]), disk_operation_name(dir->stall.operation),
                         dir->stall.age_ms);
-            stop_abandon(broker);
+            broker->has_abandoned_jobs = true;
+            server_report_stopped(broker);
             return true;
         }
     }

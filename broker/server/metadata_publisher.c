@@ -342,7 +342,7 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
         env_timer_after(broker->env, &broker->no_leader_warning, PEERS_WARNING_DELAY_MS);
     }
     if (leader_id >= 0 && !(broker->settings->roles & BROKER_ROLE_BROKER)) {
-        start_serving(broker); /* A controller-only node does not register as a broker. */
+        server_begin_serving(broker); /* A controller-only node does not register as a broker. */
     } else if (leader_id >= 0) {
         broker_lifecycle_register(broker);
     }

@@ -196,6 +196,8 @@ struct broker {
 void server_schedule_step(struct broker *broker, void (*step)(struct broker *broker));
 /* Begins a shutdown from the event loop, unless one has begun. */
 void server_request_stop(struct broker *broker);
+/* Ends the shutdown, and runs the `stopped` callback now. */
+void server_report_stopped(struct broker *broker);
 /* Begins a shutdown because of a fatal error. Only the first error is reported. */
 void server_fail(struct broker *broker, enum broker_exit code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
@@ -203,9 +205,12 @@ void server_fail(struct broker *broker, enum broker_exit code, const char *fmt, 
 /* Begins startup by checking and opening the log directories. */
 void start_open_dirs(struct broker *broker);
 /* Completes startup: starts serving clients and runs the `ready` callback. */
-void start_serving(struct broker *broker);
+void server_begin_serving(struct broker *broker);
 
-struct log_dir *server_metadata_dir(const struct broker *broker);
+static inline struct log_dir *server_metadata_dir(const struct broker *broker)
+{
+    return broker->dirs[broker->settings->metadata_dir_index];
+}
 
 /* Validates the format options and determines the initial voters. On error, stops the node and
  * returns false. */
@@ -224,8 +229,6 @@ const char *format_add_scram(struct env *env, const char *argument, struct recor
 
 /* Begins shutdown. The phase must already be BROKER_STOPPING. */
 void stop_begin(struct broker *broker);
-/* Ends a shutdown whose disk jobs do not return, by calling the `stopped` callback now. */
-void stop_abandon(struct broker *broker);
 /* Cancels the probes and the requests to other nodes. May be called more than once. */
 void stop_cancel_tasks(struct broker *broker);
 /* Closes the log directories, after waiting for any that are being opened or formatted. */

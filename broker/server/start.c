@@ -24,11 +24,6 @@ static bool listen_all(struct broker *broker);
 static void init_api(struct broker *broker);
 static void open_quorum(struct broker *broker);
 
-struct log_dir *server_metadata_dir(const struct broker *broker)
-{
-    return broker->dirs[broker->settings->metadata_dir_index];
-}
-
 /* Sets broker->cluster_id from the log directories or the cluster.id setting, or to "" if neither
  * has one. Stops the node and returns false if node ids or cluster ids conflict. */
 static bool load_cluster_id(struct broker *broker)
@@ -576,38 +571,4 @@ static void open_quorum(struct broker *broker)
     broker->api.replicas = broker->replicas;
     broker->api.groups = broker->groups;
     broker->api.transactions = broker->transactions;
-}
-
-static void log_ready(const struct broker *broker)
-{
-    struct bytes listeners = {0};
-    bytes_printf(&listeners, "listening on");
-    for (int i = 0; i < broker->sockets.listener_count; i++) {
-        const struct node_listener *listener = &broker->sockets.listeners[i];
-        bytes_printf(&listeners, "%s %s://%s:%u", i > 0 ? "," : "", listener->name, listener->host,
-                     listener->env.bound_port);
-        if (endpoints_find(&broker->settings->advertised, listener->name) != NULL) {
-            bytes_printf(&listeners, " (advertised as %s:%u)", listener->advertised_host,
-                         listener->advertised_port);
-        }
-    }
-    logger_info(env_logger(broker->env), "node %d of cluster %s is ready, %s", broker->node_id,
-                broker->cluster_id, (const char *)listeners.data);
-    bytes_free(&listeners);
-}
-
-void start_serving(struct broker *broker)
-{
-    if (broker->phase != BROKER_STARTING) {
-        return;
-    }
-    broker->phase = BROKER_RUNNING;
-    log_ready(broker);
-    for (int i = 0; i < broker->all_dir_count; i++) {
-        module_config_apply_log_dir(broker, broker->dirs[i]); /* This starts the scrubber. */
-    }
-    socket_server_serve(&broker->sockets);
-    if (broker->callbacks.ready != NULL) {
-        broker->callbacks.ready(broker->callbacks.ctx, broker);
-    }
 }

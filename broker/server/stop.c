@@ -13,17 +13,6 @@
 
 static void finish_shutdown(struct broker *broker);
 
-static void report_stopped(struct broker *broker)
-{
-    broker->phase = BROKER_STOPPED;
-    if (broker->exit_code == BROKER_EXIT_OK && !broker->format_only) {
-        logger_info(env_logger(broker->env), "node %d has stopped", broker->node_id);
-    }
-    if (broker->callbacks.stopped != NULL) {
-        broker->callbacks.stopped(broker->callbacks.ctx, broker, broker->exit_code, broker->why);
-    }
-}
-
 static void on_jobs_drained(void *ctx)
 {
     server_schedule_step(ctx, finish_shutdown);
@@ -41,13 +30,7 @@ static void finish_shutdown(struct broker *broker)
             return;
         }
     }
-    report_stopped(broker);
-}
-
-void stop_abandon(struct broker *broker)
-{
-    broker->has_abandoned_jobs = true;
-    report_stopped(broker);
+    server_report_stopped(broker);
 }
 
 static void on_dir_closed(void *ctx, enum err error, const struct err_text *text)

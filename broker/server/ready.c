@@ -1,0 +1,36 @@
+/* The last step of startup, which the quorum or the registration triggers. */
+#include "broker/server/server_internal.h"
+
+static void log_ready(const struct broker *broker)
+{
+    struct bytes listeners = {0};
+    bytes_printf(&listeners, "listening on");
+    for (int i = 0; i < broker->sockets.listener_count; i++) {
+        const struct node_listener *listener = &broker->sockets.listeners[i];
+        bytes_printf(&listeners, "%s %s://%s:%u", i > 0 ? "," : "", listener->name, listener->host,
+                     listener->env.bound_port);
+        if (endpoints_find(&broker->settings->advertised, listener->name) != NULL) {
+            bytes_printf(&listeners, " (advertised as %s:%u)", listener->advertised_host,
+                         listener->advertised_port);
+        }
+    }
+    logger_info(env_logger(broker->env), "node %d of cluster %s is ready, %s", broker->node_id,
+                broker->cluster_id, (const char *)listeners.data);
+    bytes_free(&listeners);
+}
+
+void server_begin_serving(struct broker *broker)
+{
+    if (broker->phase != BROKER_STARTING) {
+        return;
+    }
+    broker->phase = BROKER_RUNNING;
+    log_ready(broker);
+    for (int i = 0; i < broker->all_dir_count; i++) {
+        module_config_apply_log_dir(broker, broker->dirs[i]); /* This starts the scrubber. */
+    }
+    socket_server_serve(&broker->sockets);
+    if (broker->callbacks.ready != NULL) {
+        broker->callbacks.ready(broker->callbacks.ctx, broker);
+    }
+}
