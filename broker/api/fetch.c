@@ -297,8 +297,9 @@ static void apply_read_result(struct fetch *fetch)
     struct log_read *read = &fetch->read;
     if (read->error == ERR_NONE) {
         ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
-        part->range = (struct api_range){read->file, read->bytes, read->at, read->size,
-                                         log_read_validation(read, fetch->read_started_ms)};
+        part->range =
+            (struct api_range){read->file, read->bytes, read->file != NULL ? read->at : 0,
+                               read->size, log_read_validation(read, fetch->read_started_ms)};
         part->record_count = read->next_offset - part->requested.fetch_offset;
         fetch->bytes += read->size;
         fetch->copied += read->bytes != NULL ? read->size : 0;

@@ -76,7 +76,7 @@ static void make_pieces(struct request *request, struct wire_out *out)
             at = splice_at;
         }
         if (range->file == NULL) {
-            request->pieces[n++].bytes = slice_of(range->bytes, 0, range->size);
+            request->pieces[n++].bytes = slice_of(range->bytes, (size_t)range->at, range->size);
             buf_unref(range->bytes);
             continue;
         }

@@ -304,9 +304,10 @@ static void add_fetched(struct share_call *call, struct share_session_part *part
             range->first_offset, range->end_offset - 1, range->delivery_count};
         result->record_count += range->end_offset - range->first_offset;
     }
-    if (fetch->records != NULL) {
-        result->range.bytes = fetch->records;
-        result->range.size = (uint32_t)fetch->records->size;
+    if (fetch->records.owner != NULL) {
+        result->range = (struct api_range){.bytes = fetch->records.owner,
+                                           .at = fetch->records.data - fetch->records.owner->data,
+                                           .size = (uint32_t)fetch->records.size};
     }
     call->bytes += result->range.size;
     call->records += result->record_count;
@@ -338,7 +339,7 @@ static bool fetch_partition(struct share_call *call, struct share_session_part *
         return false;
     }
     list_remove(&part->due);
-    if (fetch.error != KAFKA_NONE || fetch.records != NULL) {
+    if (fetch.error != KAFKA_NONE || fetch.records.owner != NULL) {
         add_fetched(call, part, &fetch);
         list_push(&call->served, &part->due);
     } else if (fetch.available_bytes > 0) {
@@ -409,7 +410,7 @@ static void continue_pass(struct long_poll *poll)
     end_pass(call);
 }
 
-static void on_wake(struct share_request *attachment)
+static bool on_wake(struct share_request *attachment)
 {
     struct share_call *call = CONTAINER_OF(attachment, struct share_call, attachment);
     if (call->is_reading) {
@@ -417,6 +418,7 @@ static void on_wake(struct share_request *attachment)
     } else if (call->is_polling) {
         long_poll_wake(&call->poll);
     }
+    return call->is_polling;
 }
 
 static void init_poll(struct share_call *call)

@@ -198,7 +198,13 @@ static void on_read(struct log_read *read)
 {
     struct share_partition *p = read->ctx;
     end_read(p);
-    share_partition_wake(p);
+    LIST_FOREACH(node, &p->users) {
+        struct share_session_part *part = CONTAINER_OF(node, struct share_session_part, user_node);
+        if (!list_empty(&part->due)) { /* Its request may have paused for this read. */
+            (void)share_session_wake(part);
+        }
+    }
+    share_partition_schedule(p);
 }
 
 static int64_t limit_offset_of(struct share_partition *p, const struct replica *replica)
@@ -296,24 +302,28 @@ static size_t copy_batches(const struct read_ahead *ahead, const struct in_fligh
     return size;
 }
 
-/* A part of the read-ahead is copied, so that a slow client keeps no more than it is charged for.
- */
-static struct buf *records_of(const struct read_ahead *ahead,
-                              const struct in_flight_ranges *acquired)
+/* A small part of the read-ahead is copied, so that a slow client cannot keep much more memory than
+ * it is charged for. */
+static struct slice records_of(const struct read_ahead *ahead,
+                               const struct in_flight_ranges *acquired)
 {
+    const struct in_flight_batch *first =
+        &ahead->batches[batch_index(ahead, acquired->items[0].first_offset)];
+    const struct in_flight_batch *last =
+        &ahead->batches[batch_index(ahead, acquired->items[acquired->count - 1].end_offset - 1)];
     size_t size = copy_batches(ahead, acquired, NULL);
-    if (size == ahead->bytes->size) {
-        return buf_ref(ahead->bytes);
+    if (size == last->position + last->size - first->position && size >= ahead->bytes->size / 4) {
+        return slice_of(ahead->bytes, first->position, size);
     }
     struct buf *copy = buf_new(size);
     copy->size = copy_batches(ahead, acquired, copy);
-    return copy;
+    return (struct slice){copy, copy->data, size};
 }
 
-int64_t acquire_next_offset(struct share_partition *p, const struct replica *replica,
-                            const struct in_flight_summary *summary)
+int64_t acquire_next_offset(struct share_partition *p, const struct replica *replica)
 {
-    int64_t offset = summary->next_offset;
+    int32_t max_locks = share_group_settings(p->group)->partition_max_record_locks;
+    int64_t offset = in_flight_summarize(&p->records, max_locks).next_offset;
     if (offset < 0 || offset >= limit_offset_of(p, replica) ||
         (offset == p->records.end_offset && p->records.ranges.count > FREE_RANGES &&
          !memory_has_room(p->charge.account, MEMORY_SHARE_PARTITIONS, 1))) {
@@ -325,13 +335,6 @@ int64_t acquire_next_offset(struct share_partition *p, const struct replica *rep
         share_partition_schedule(p);
     }
     return p->is_start_volatile ? -1 : offset;
-}
-
-static int64_t next_offset(struct share_partition *p, const struct replica *replica)
-{
-    struct in_flight_summary summary = in_flight_summarize(
-        &p->records, share_group_settings(p->group)->partition_max_record_locks);
-    return acquire_next_offset(p, replica, &summary);
 }
 
 /* Passed offsets are stored only through the start offset, on which the group's lag depends. */
@@ -347,7 +350,7 @@ static bool report_read_error(struct share_session_part *part, struct share_fetc
     enum err error = part->partition->ahead.error;
     part->partition->ahead.error = ERR_NONE;
     if (error == ERR_OUT_OF_RANGE) { /* The log start offset has moved during the read. */
-        share_session_wake(part);
+        (void)share_session_wake(part);
         return false;
     }
     /* With ERR_BUSY, the replica's watch fires when the damaged batch has been repaired. */
@@ -372,15 +375,17 @@ static bool acquire_from(struct share_session_part *part, struct replica *replic
                       ahead->batch_count - first, offset, ahead->end_offset, &fetch->acquired);
     if (fetch->acquired.count > 0) {
         fetch->records = records_of(ahead, &fetch->acquired);
-    } else if (next_offset(p, replica) == offset) {
+        list_remove(&part->user_node);
+        list_push(&p->users, &part->user_node);
+    } else if (acquire_next_offset(p, replica) == offset) {
         /* The batch does not fit into this response, or nothing is readable yet. */
         fetch->available_bytes = bytes_from(ahead, offset);
         return true;
     } else {
-        share_session_wake(part);
+        (void)share_session_wake(part);
     }
     note_change(p, start_offset);
-    return fetch->records != NULL;
+    return fetch->acquired.count > 0;
 }
 
 bool share_acquire(struct share_session_part *part, struct replica *replica,
@@ -399,12 +404,12 @@ bool share_acquire(struct share_session_part *part, struct replica *replica,
                                                     : NULL;
         return true;
     }
-    int64_t offset = next_offset(p, replica);
+    int64_t offset = acquire_next_offset(p, replica);
     if (offset >= 0 && offset < log_start(replica_log(replica))) {
         int64_t start_offset = p->records.start_offset;
         in_flight_skip_to(&p->records, log_start(replica_log(replica)));
         note_change(p, start_offset);
-        offset = next_offset(p, replica);
+        offset = acquire_next_offset(p, replica);
     }
     if (offset < 0) {
         return true;

@@ -28,10 +28,10 @@ void share_partition_schedule(struct share_partition *p)
     env_post(env_of(p), &p->advance);
 }
 
-void share_partition_wake(struct share_partition *p)
+static void wake_all(struct share_partition *p)
 {
     LIST_FOREACH(node, &p->users) {
-        share_session_wake(CONTAINER_OF(node, struct share_session_part, user_node));
+        (void)share_session_wake(CONTAINER_OF(node, struct share_session_part, user_node));
     }
 }
 
@@ -66,10 +66,11 @@ static void unload(struct share_partition *p, int16_t error)
     in_flight_free(&p->records);
     replica_watch_cancel(&p->watch);
     env_timer_cancel(env_of(p), &p->lock_timer);
+    env_post_cancel(env_of(p), &p->continue_offer);
     p->phase = PARTITION_UNLOADED;
     p->needs_write = false;
     p->needs_state_check = false;
-    share_partition_wake(p);
+    wake_all(p);
 }
 
 void share_partition_free(struct share_partition *p)
@@ -297,6 +298,35 @@ static void on_lock_expiry(struct env_timer *timer)
     advance(p);
 }
 
+/* Wakes the waiting member that was served least recently. The next one follows if records are
+ * still available after that member's turn, so a few records do not wake a whole group. */
+static void offer_records(struct share_partition *p)
+{
+    env_post_cancel(env_of(p), &p->continue_offer);
+    if (p->ahead.read != NULL) {
+        return;
+    }
+    LIST_FOREACH(node, &p->users) {
+        struct share_session_part *part = CONTAINER_OF(node, struct share_session_part, user_node);
+        if (part->offer != p->offer) {
+            part->offer = p->offer;
+            if (share_session_wake(part)) {
+                env_post(env_of(p), &p->continue_offer);
+                return;
+            }
+        }
+    }
+}
+
+static void on_continue_offer(struct env_post *post)
+{
+    struct share_partition *p = CONTAINER_OF(post, struct share_partition, continue_offer);
+    struct replica *replica = share_partition_replica(p);
+    if (replica != NULL && acquire_next_offset(p, replica) >= 0) {
+        offer_records(p);
+    }
+}
+
 /* Returns true if the partition has locks or changes that keep it in memory. */
 static bool advance_active(struct share_partition *p, struct replica *replica)
 {
@@ -319,8 +349,9 @@ static bool advance_active(struct share_partition *p, struct replica *replica)
     if (summary.has_archiving) {
         dead_letter_start(p);
     }
-    if (acquire_next_offset(p, replica, &summary) >= 0) {
-        share_partition_wake(p);
+    if (acquire_next_offset(p, replica) >= 0) {
+        p->offer++;
+        offer_records(p);
     }
     return has_locks || summary.has_archiving || p->call.pending != NULL;
 }
@@ -345,7 +376,7 @@ static void advance(struct share_partition *p)
         }
         is_busy = p->phase == PARTITION_ACTIVE && advance_active(p, replica);
         if (replica_check(replica, -1, true) != KAFKA_NONE) {
-            share_partition_wake(p); /* The members must look for another leader. */
+            wake_all(p); /* The members must look for another leader. */
         }
     }
     if (!is_busy && list_empty(&p->users)) {
@@ -387,6 +418,7 @@ static struct share_partition *partition_new(const struct share_session_part *pa
     list_init(&p->queued);
     list_init(&p->watch.node);
     env_post_init(&p->advance, on_scheduled);
+    env_post_init(&p->continue_offer, on_continue_offer);
     acquire_init(p);
     memory_charge_set(&p->charge, part->session->charge.account, MEMORY_SHARE_PARTITIONS,
                       partition_bytes(0));

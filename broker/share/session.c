@@ -83,12 +83,10 @@ static void make_due(struct share_session_part *part)
     }
 }
 
-void share_session_wake(struct share_session_part *part)
+bool share_session_wake(struct share_session_part *part)
 {
     make_due(part);
-    if (part->session->request != NULL) {
-        part->session->request->wake(part->session->request);
-    }
+    return part->session->request != NULL && part->session->request->wake(part->session->request);
 }
 
 static struct share_session_part *find_part(const struct share_session *session,

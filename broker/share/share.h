@@ -63,8 +63,9 @@ enum { SHARE_EPOCH_OPEN = 0, SHARE_EPOCH_CLOSE = -1 };
 
 /* The request that is using a session. */
 struct share_request {
-    /* Called when a partition has become due, or its read has ended. It must only schedule work. */
-    void (*wake)(struct share_request *request);
+    /* Called when a partition has become due, or its read has ended. It must only schedule work.
+     * Returns true if the request is waiting for records. */
+    bool (*wake)(struct share_request *request);
     /* Called when the session ends or another request takes it. It must detach and respond. */
     void (*abort)(struct share_request *request, int16_t error);
 };
@@ -107,6 +108,7 @@ struct share_session_part {
     struct share_session *session;
     struct share_partition *partition; /* NULL until the partition is first fetched. */
     struct list user_node;
+    uint64_t offer; /* The partition's last offer of records to this session. */
 };
 
 /* Adds a partition unless the session has it, and makes it due. Returns false if the client has no
@@ -122,12 +124,12 @@ struct share_fetch {
     struct in_flight_limits limits;
     /* Acquire nothing, and only estimate available_bytes, up to about limits.max_bytes. */
     bool only_measures;
-    /* Results. The caller frees acquired.items and the reference to `records`. */
+    /* Results. The caller frees acquired.items and releases `records`. */
     int16_t error;
     const char *message; /* Static, or NULL. */
     int64_t available_bytes;
     struct in_flight_ranges acquired;
-    struct buf *records; /* The batches that hold the acquired records, or NULL. */
+    struct slice records; /* The batches that hold the acquired records, if there are any. */
 };
 
 /* Acquires records from a partition that `replica` leads. Returns false if the log is being read;

@@ -85,7 +85,7 @@ struct share_partition {
     UT_hash_handle hh;
     struct share_partition_key key;
     struct share_group *group;
-    struct list users; /* The session parts that refer to it. */
+    struct list users; /* The session parts that refer to it, the least recently served first. */
     enum share_partition_phase phase;
     int16_t load_error; /* Why the last load failed, until a fetch has reported it. */
     int32_t leader_epoch;
@@ -111,6 +111,8 @@ struct share_partition {
     struct replica_watch watch;
     struct env_timer lock_timer;
     struct env_post advance;
+    uint64_t offer; /* Counts the changes after which records were available. */
+    struct env_post continue_offer;
     struct memory_charge charge;
 };
 
@@ -120,8 +122,9 @@ struct in_flight_actor share_group_actor(struct share_group *group, uint64_t own
 void share_group_free_if_unused(struct share_group *group);
 /* A config_override_of whose `ctx` points to a pointer to a struct image_configs. */
 const char *share_override_of(void *ctx, const char *name);
-/* Makes the partition due, and wakes its session's request. */
-void share_session_wake(struct share_session_part *part);
+/* Makes the partition due, and wakes its session's request. Returns true if that request is
+ * waiting for records. */
+bool share_session_wake(struct share_session_part *part);
 
 /* Links `part` to its share partition, if that exists or `may_create` is set. Returns false if the
  * part remains without one. */
@@ -134,15 +137,13 @@ bool share_partition_load(struct share_partition *partition, struct replica *rep
 struct replica *share_partition_replica(struct share_partition *partition);
 /* Schedules whatever a change of the partition calls for, such as a write. */
 void share_partition_schedule(struct share_partition *partition);
-void share_partition_wake(struct share_partition *partition);
 void share_partition_release(struct share_partition *partition, uint64_t owner);
 void share_partition_free(struct share_partition *partition);
 /* Frees the lookups that the logs have abandoned. */
 void share_partition_free_lookups(struct shares *shares);
 
 /* Returns the offset from which an active partition can deliver records now, or -1. */
-int64_t acquire_next_offset(struct share_partition *partition, const struct replica *replica,
-                            const struct in_flight_summary *summary);
+int64_t acquire_next_offset(struct share_partition *partition, const struct replica *replica);
 void acquire_init(struct share_partition *partition);
 /* Cancels the read and frees the batches. */
 void acquire_reset(struct share_partition *partition);

@@ -203,6 +203,28 @@ static void test_long_poll(void **state)
     share_fixture_free(f);
 }
 
+static void test_members_take_turns(void **state)
+{
+    (void)state;
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    for (int i = 0; i < SHARE_CONSUMERS_MAX; i++) {
+        struct share_consumer *c = consumer_new(f, arena_printf(&f->txn->arena, "m%d", i));
+        c->request.max_wait_ms = 20000;
+        c->request.min_bytes =
+            i == 0 ? 100000 : 1; /* The first member must not block the others. */
+        send_fetch(c, "");
+        brokers_run(f->cluster, 100);
+    }
+    for (int i = 0; i < 7; i++) {
+        struct share_consumer *c = &f->consumers[1 + i % (SHARE_CONSUMERS_MAX - 1)];
+        produce_batch(f, "t", 1, 10);
+        assert_true(has_response(c));
+        EXPECT(receive_fetch(c), arena_printf(&f->txn->arena, "%d-%dx1", i, i));
+        send_fetch(c, "");
+    }
+    share_fixture_free(f);
+}
+
 static void test_partitions_take_turns(void **state)
 {
     (void)state;
@@ -440,6 +462,7 @@ int main(void)
         cmocka_unit_test(test_sessions),
         cmocka_unit_test(test_session_limit),
         cmocka_unit_test(test_long_poll),
+        cmocka_unit_test(test_members_take_turns),
         cmocka_unit_test(test_partitions_take_turns),
         cmocka_unit_test(test_backlog_and_quota),
         cmocka_unit_test(test_latest_is_not_forgotten),
