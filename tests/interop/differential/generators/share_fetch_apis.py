@@ -1,7 +1,9 @@
 """Share consumers on the partition leader (KIP-932). The group's state is initialized directly, so no member has to join.
 
 Kafka fetches while it stores a request's acknowledgements, and releases a closed session's records in the background. A request
-that releases records therefore fetches none, and a member acknowledges everything before it closes its session.
+that releases records therefore fetches none, and a member acknowledges everything before it closes its session. Kafka narrows
+deliveries differently if neighbouring records have different delivery counts, so only members that release all that they hold
+go beyond the third delivery.
 """
 from ..batch_codec import new_batch
 from ..broker_fixtures import TIMEOUT_MS
@@ -13,23 +15,27 @@ GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 
 
 class Member:
-    def __init__(self, member_id):
-        self.id, self.epoch, self.held = member_id, 0, set()
+    def __init__(self, member_id, is_uniform):
+        self.id, self.is_uniform, self.epoch = member_id, is_uniform, 0
+        self.held = {}  # The delivery count of each offset.
 
 
 @family
 def share_fetch(s):
     create_topic(s, 'a', 1)
-    members = [Member('m%d' % i) for i in range(3)]
+    is_uniform = s.chance(0.4)
+    members = [Member('m%d' % i, is_uniform) for i in range(4)]
     s.request('InitializeShareGroupState', 0, dict(GroupId=s.prefix + 'g', Topics=[
         dict(TopicId=s.topics[0].id, Partitions=[dict(Partition=0, StartOffset=0)])]))
     s.api, s.version = 'Produce', s.advertised['Produce'][-1]
     produce(s)
     s.api, s.version = 'ShareFetch', 2
-    send(s, members[0], 0, [], MaxWaitMs=TIMEOUT_MS, MinBytes=1, MaxRecords=1, BatchSize=1)  # This waits for the partition to load.
+    # The first member waits for the share partition to load, and its idle session keeps it loaded.
+    send(s, members[0], 0, [], MaxWaitMs=TIMEOUT_MS, MinBytes=1, MaxRecords=1, BatchSize=1)
+    send(s, members[0], 1, batches_of(s, members[0].held, [RELEASE]))
     s.cleanups.append(lambda node: [node.call('ShareAcknowledge', 2, GroupId=s.prefix + 'g', MemberId=member.id, ShareSessionEpoch=-1)
                                     for member in members])
-    return members
+    return members[1:]
 
 
 @generator('Produce', Changes.LOGS, share_fetch=3)
@@ -52,6 +58,10 @@ def batches_of(s, offsets, types):
 
 def pick_batches(s, member, types):
     offsets = s.pick(member.held, member.held, [offset for offset in sorted(member.held) if s.chance(0.7)])
+    if member.is_uniform:
+        offsets, types = member.held, [RELEASE] if RELEASE in types else types
+    elif 3 in member.held.values():
+        types = [ACCEPT if one == RELEASE else one for one in types]
     first = s.randrange(40)
     mistake = dict(FirstOffset=first, LastOffset=first + s.pick(0, 1, -1, 1000),
                    AcknowledgeTypes=s.pick([ACCEPT], [ACCEPT], [], [ACCEPT] * 3, [5], [-1], [RENEW]))
@@ -68,10 +78,11 @@ def send(s, member, epoch, batches, **fields):
     if all(one.get('AcknowledgeErrorCode', one['ErrorCode']) == 'NONE' for one in results) and 'Topics' not in fields:
         for batch in batches:
             types = batch['AcknowledgeTypes']
-            member.held -= {offset for i, offset in enumerate(range(batch['FirstOffset'], batch['LastOffset'] + 1))
-                            if types[i % len(types)] != RENEW}
+            for i, offset in enumerate(range(batch['FirstOffset'], batch['LastOffset'] + 1)):
+                if types[i % len(types)] != RENEW:
+                    member.held.pop(offset, None)
     for acquired in (each for one in results for each in one.get('AcquiredRecords', [])):
-        member.held |= set(range(acquired['FirstOffset'], acquired['LastOffset'] + 1))
+        member.held |= dict.fromkeys(range(acquired['FirstOffset'], acquired['LastOffset'] + 1), acquired['DeliveryCount'])
 
 
 @generator('ShareAcknowledge', Changes.LOGS, share_fetch=5)
@@ -96,4 +107,4 @@ def fetch_or_acknowledge(s):
     else:
         batches = pick_batches(s, member, [ACCEPT, REJECT]) if s.chance(0.3) else []
         send(s, member, member.epoch, batches, MaxRecords=s.pick(1, 3, 10, 500), BatchSize=s.pick(1, 4, 500),
-             ShareAcquireMode=s.pick(0, 0, 1), IsRenewAck=s.usually(False, True))
+             ShareAcquireMode=0 if member.is_uniform else s.pick(0, 1), IsRenewAck=s.usually(False, True))
