@@ -269,7 +269,7 @@ static const struct command commands[] = {
      "create or change a subscription. KEY is metrics, interval.ms or match; without a value it is "
      "removed, and the subscription ends with its last setting",
      .action = &action_subscription_config,
-     .example = "producers metrics=org.apache.kafka.producer. interval.ms=30s"},
+     .example = "senders metrics=org.apache.kafka.producer."},
 
     {"transaction list", "", "list the transactions and find hanging ones",
      .view = &view_transactions},

@@ -161,8 +161,7 @@ static void print_program_help(FILE *to)
                 "  -c, --context NAME                 a cluster in ~/.config/barnabas/console.ini\n"
                 "      --command-config FILE          Kafka client properties, for TLS and SASL\n"
                 "      --format json, --dry-run       output for scripts; preview a change\n"
-                "More: barnabas NOUN --help, barnabas help options, man barnabas\n"
-                "Tab completion: source <(barnabas completion bash)\n");
+                "More: barnabas NOUN --help, barnabas help options|completion, man barnabas\n");
 }
 
 void help_print(const struct options *o, FILE *to)

@@ -53,7 +53,7 @@ def main():
     with open(kafka.settings, 'a') as file:
         file.write('advertised.listeners=PLAINTEXT://localhost:%d\n' % kafka.port)
     kafka.start()
-    tools(re.escape(hmac), 'DelegationTokenCommand', *at(kafka), '--describe')
+    tools(re.escape(hmac), 'DelegationTokenCommand', *at(kafka), '--describe', '--owner-principal', 'User:ann-admin')
     tools('Created', 'TopicCommand', *at(kafka, token), '--create', '--topic', 't', '--replica-assignment', '1:2,2:1', '--config', 'min.insync.replicas=2')
     renewals = barnabas.log().count('re-authenticated as User:kafka with GSSAPI')
     tools('200 records sent', 'ProducerPerformance', *at(kafka), '--topic', 't', '--num-records', '200', '--record-size', '20000', '--throughput', '25')
