@@ -181,22 +181,26 @@ class Run:
             label = "FAILED" if status == "failed" else "ok"
             print(f"[{self.batches_done}/{self.batch_count}] {label:6} {seconds:5.1f} s  {name}  {message[:300]}".rstrip() + "\n", end="", flush=True)
 
+    def is_due(self, method):
+        if self.options.failed and any(self.results.status(name) == "failed" and (matches(name, method.name) or matches(method.name, name))
+                                       for name in self.results.tests):
+            return True
+        return method.name not in self.results.finished and (self.options.resume or not self.options.failed)
+
     def plan(self, methods):
         """Queues the methods in batches. The tests of a Streams class share a cluster; any other test has its own."""
         self.batches_done = 0
         batches = collections.defaultdict(list)
         for method in methods:
             reason = self.exclusion(method.name)
-            failed = any(record["status"] == "failed" and (matches(name, method.name) or matches(method.name, name))
-                         for name, record in self.results.tests.items())
             if reason:
                 for name in [name for name in self.results.tests if matches(name, method.name)]:
                     self.results.add(forget=name)
                 self.report("excluded", method.name, reason)
-            elif (self.options.failed and failed) or (method.name not in self.results.finished and self.options.resume) or not (
-                    self.options.failed or self.options.resume):
+            elif self.is_due(method):
                 batches[method.name if method.suite == "clients" else method.name.partition(".")[0]].append(method)
-        for batch in batches.items():
+        # The largest batches start first, so that the JVMs finish at about the same time.
+        for batch in sorted(batches.items(), key=lambda batch: -len(batch[1])):
             self.batches.put(batch)
         self.batch_count = len(batches)
 
@@ -278,6 +282,7 @@ class Run:
         failed = [name for name in self.results.tests if self.results.status(name) == "failed"]
         if not failed or self.crashed or self.interrupted:
             return
+        print(f"Running {len(failed)} failed test(s) again", flush=True)
         self.options.failed, self.options.resume, self.options.jobs = True, False, 1
         self.execute(methods)
         for name in failed:
@@ -317,7 +322,7 @@ def parse_options():
     parser.add_argument("--kafka", action="store_true", help="test the Kafka broker of the test jars instead, without exclusions")
     parser.add_argument("--without", metavar="TEST", action="append", default=[], help="leave out a class or method; may be repeated")
     parser.add_argument("--variant", metavar="REGEX", default="", help="run only invocations whose parameters match, such as Isolated")
-    parser.add_argument("-j", "--jobs", type=int, default=2 * len(os.sched_getaffinity(0)), help="JVMs to run at once (default: two per core)")
+    parser.add_argument("-j", "--jobs", type=int, default=4 * len(os.sched_getaffinity(0)), help="JVMs to run at once (default: four per core)")
     parser.add_argument("--output", type=Path, default=ROOT / "build/kafka-tests", help="directory for the results and the logs of failed tests")
     parser.add_argument("--resume", action="store_true", help="keep the results in that directory, and run the tests that have none")
     parser.add_argument("--failed", action="store_true", help="keep the results in that directory, and run the failed tests again")

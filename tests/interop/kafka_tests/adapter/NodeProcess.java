@@ -85,8 +85,10 @@ public final class NodeProcess {
     }
 
     private IllegalStateException failure(String what) {
-        String output = output();
-        return new IllegalStateException("node " + id + " " + what + ": " + output.substring(output.stripTrailing().lastIndexOf('\n') + 1));
+        List<String> lines = output().lines().toList();
+        // The summary of a sanitizer's report is not its last line.
+        String cause = lines.stream().filter(line -> line.startsWith("SUMMARY: ")).findFirst().orElse(lines.isEmpty() ? "" : lines.get(lines.size() - 1));
+        return new IllegalStateException("node " + id + " " + what + ": " + cause);
     }
 
     synchronized void awaitReady(boolean asBroker) {
