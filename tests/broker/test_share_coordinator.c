@@ -237,12 +237,17 @@ static void delayed_requests_undo_no_acknowledgement(void **state)
     write_batch(f, 10, (struct share_state_batch){12, 14, SHARE_ACKNOWLEDGED, 2});
     write_batch(f, 5, (struct share_state_batch){5, 20, SHARE_AVAILABLE, 1});
     assert_int_equal(CALL(f, INITIALIZE, .start_offset = -1), KAFKA_NONE);
+    restart(f);
+    assert_int_equal(CALL(f, INITIALIZE, .start_offset = 0), KAFKA_NONE);
     assert_stored(f, 10, "10-11:0/1 12-14:2/2 15-20:0/1");
     assert_int_equal(CALL(f, SUMMARY, .partition = 0), KAFKA_NONE);
     assert_int_equal(f->state.delivery_complete_count, 3);
     /* An administrator's reset discards the batches, and may lower the start offset. */
     assert_int_equal(CALL(f, INITIALIZE, .state_epoch = 1, .start_offset = 2), KAFKA_NONE);
     assert_stored(f, 2, "");
+    /* Kafka 4.4.0 does not raise the group epoch between two resets. */
+    assert_int_equal(CALL(f, INITIALIZE, .state_epoch = 1, .start_offset = -1), KAFKA_NONE);
+    assert_stored(f, -1, "");
     fixture_free(f);
 }
 

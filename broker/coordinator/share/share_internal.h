@@ -24,6 +24,8 @@ struct stored_state {
     struct state_batches batches;
     /* The highest leader epoch so far. An initialization resets only value.leader_epoch. */
     int32_t fencing_leader_epoch;
+    /* A leader has stored progress in this state epoch, as far as the remaining records show. */
+    bool has_progress;
     int32_t snapshot_epoch;
     int32_t update_count;    /* The updates since the latest snapshot. */
     int64_t snapshot_offset; /* Loading needs the log from this offset on. */

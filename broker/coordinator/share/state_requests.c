@@ -109,9 +109,10 @@ static int16_t initialize_state(struct operation *op)
 {
     struct share_state value = op->requested;
     struct memory_account *account = op->call->account;
-    /* A delayed copy of the first initialization must not erase the acknowledgements since then. */
-    if (op->stored != NULL && value.state_epoch == op->stored->value.state_epoch &&
-        value.start_offset == -1) {
+    /* A delayed copy of the first initialization, which is at offset -1 or 0, must not erase the
+     * acknowledgements since then. Before a reset the members leave, which raises the epoch. */
+    if (op->stored != NULL && op->stored->has_progress &&
+        value.state_epoch == op->stored->value.state_epoch && value.start_offset <= 0) {
         return KAFKA_NONE;
     }
     if (op->stored == NULL &&
@@ -184,7 +185,11 @@ static int16_t write_state(struct operation *op)
     }
     value.batches = requested->batches;
     value.batch_count = requested->batch_count;
-    return store_change(op, value);
+    bool advances = value.start_offset > op->stored->value.start_offset;
+    int16_t error = store_change(op, value);
+    /* Replay cannot tell a snapshot without batches from an initialization. */
+    op->stored->has_progress |= advances && error == KAFKA_NONE;
+    return error;
 }
 
 static int16_t read_state(struct operation *op)

@@ -75,6 +75,8 @@ static void apply_snapshot(struct stored_state *state, struct share_snapshot_val
 {
     struct share_state value = state->value;
     state_message_read(wire_value_of(&wire_share_snapshot_value, 0, snapshot), &value);
+    state->has_progress = value.batch_count > 0 ||
+                          (state->has_progress && value.state_epoch == state->value.state_epoch);
     set_value(state, &value, (struct state_batches){0});
     state->snapshot_epoch = snapshot->snapshot_epoch;
     state->create_timestamp_ms = snapshot->create_timestamp;
@@ -89,6 +91,7 @@ static void apply_update(struct stored_state *state, struct share_update_value *
     state_message_read(wire_value_of(&wire_share_update_value, 0, update), &value);
     value.start_offset = value.start_offset != -1 ? value.start_offset : state->value.start_offset;
     value.leader_epoch = value.leader_epoch != -1 ? value.leader_epoch : state->value.leader_epoch;
+    state->has_progress |= value.batch_count > 0 || value.start_offset != state->value.start_offset;
     set_value(state, &value, state->batches);
     state->update_count += state->update_count < INT32_MAX;
 }

@@ -21,7 +21,7 @@ def send(s, make_fields=dict):
 
 
 def pick_epoch(s):
-    """Returns an epoch that rises during the scenario, or now and then an older one."""
+    """Returns a leader epoch that rises during the scenario, or now and then an older one."""
     return s.usually(s.step // 20, s.step // 20 - 1, -1)
 
 
@@ -32,13 +32,13 @@ def pick_batch(s):
 
 @generator('InitializeShareGroupState', Changes.LOGS, share_state=1)
 def initialize_share_group_state(s):
-    # Only the setup uses start offset -1, because Barnabas ignores a repetition of that request.
-    send(s, lambda: dict(StateEpoch=pick_epoch(s), StartOffset=s.randrange(10)))
+    # No state epoch is used twice, because Barnabas may take the second request for a delayed copy.
+    send(s, lambda: dict(StateEpoch=s.usually(2 * s.step, 2 * s.step - 41), StartOffset=s.randrange(-1, 10)))
 
 
 @generator('WriteShareGroupState', Changes.LOGS, share_state=8)
 def write_share_group_state(s):
-    send(s, lambda: dict(StateEpoch=pick_epoch(s), LeaderEpoch=pick_epoch(s), StartOffset=s.usually(s.step // 4 + s.randrange(3), -1, 0),
+    send(s, lambda: dict(StateEpoch=s.usually(2 * s.step, s.step, -1), LeaderEpoch=pick_epoch(s), StartOffset=s.usually(s.step // 4 + s.randrange(3), -1, 0),
                          DeliveryCompleteCount=s.randrange(-1, 5), StateBatches=[pick_batch(s) for _ in range(s.randrange(6))]))
 
 
