@@ -288,6 +288,22 @@ static void snapshots_let_the_log_be_pruned(void **state)
     fixture_free(f);
 }
 
+static void pruning_waits_for_the_commit_of_a_snapshot(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(ONE_BROKER);
+    assert_int_equal(CALL(f, INITIALIZE, .start_offset = 0), KAFKA_NONE);
+    brokers_run(f->cluster, 4000);
+    sim_disk_stall(brokers_get(f->cluster, 1)->node, 2000000);
+    submit(f, INITIALIZE, (struct share_state){.state_epoch = 1});
+    brokers_run(f->cluster, 1500);
+    assert_int_equal(log_start(state_log(f)), 0);
+    assert_int_equal(await_result(f, 1000), KAFKA_NONE);
+    brokers_run(f->cluster, 100);
+    assert_int_equal(log_start(state_log(f)), 1);
+    fixture_free(f);
+}
+
 static void on_appended(struct replica_append *append)
 {
     fail_msg("an append with acks=0 has waited, and ended with error %d", append->error);
@@ -444,6 +460,7 @@ int main(void)
         cmocka_unit_test(invalid_and_fenced_requests_change_nothing),
         cmocka_unit_test(delayed_requests_undo_no_acknowledgement),
         cmocka_unit_test(snapshots_let_the_log_be_pruned),
+        cmocka_unit_test(pruning_waits_for_the_commit_of_a_snapshot),
         cmocka_unit_test(damaged_and_unknown_records_are_skipped),
         cmocka_unit_test(state_is_bounded),
         cmocka_unit_test(the_persister_follows_a_failover),
