@@ -103,9 +103,9 @@ def main():
     # The tool prints only the first error, which concerns kraft.version until every voter has reported to the leader.
     servers.until('the voters have reported', lambda: 'has not reported' not in tools.call(
         *features, 'upgrade', '--release-version', '4.4-IV2', '--dry-run')[1])
-    tools('select supported features with --feature', *features, 'upgrade', '--release-version', '4.4-IV2', code=1)
+    tools('share.version can be upgraded to 2', *features, 'upgrade', '--release-version', '4.4-IV2', '--dry-run')
     tools('might lose', *features, 'downgrade', '--metadata', '4.2', code=1)
-    tools('does not support the feature', *features, 'upgrade', '--feature', 'share.version=1', code=1)
+    tools('does not support this feature level', *features, 'upgrade', '--feature', 'share.version=3', code=1)
     tools('is not registered', 'ClusterTool', 'unregister', *at, '--id', '9', code=1)
     servers.broker(4).kill9()
     tools('Broker 4 is no longer registered', 'ClusterTool', 'unregister', *at, '--id', '4')
