@@ -223,7 +223,7 @@ class Migration:
         for program, *args in guide_steps.commands('migration.md', heading, number, {
                 'host1:9092': '%s --command-config %s' % (node.address, self.admin), '/etc/kafka': node.root, '--broker 1': '--broker %d' % node.node_id}):
             if program != 'systemctl':
-                self.run(*{'barnabas': [BARNABAS, '--timeout', '60', '--interval', '0.5'], 'barnabasd': [BARNABASD]}[program], *args, status=status)
+                self.run(*{'barnabas': [BARNABAS, '--timeout', '60'], 'barnabasd': [BARNABASD]}[program], *args, status=status)
             elif args[0] == 'disable':
                 assert node.service == args[-1] and node.stop(TIMEOUT_S) in (0, 143), node.log()[-3000:]
                 node.check_log()
