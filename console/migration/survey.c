@@ -143,30 +143,6 @@ static void check_controllers(const struct survey *s,
     }
 }
 
-/* Checks group configs, which Kafka lists from 4.1 on (KIP-1142). */
-static void check_config_resources(const struct survey *s)
-{
-    struct list_config_resources_request body = {0};
-    struct list_config_resources_response response;
-    struct survey_request r = {"cluster", "group configs", -1,
-                               API(LIST_CONFIG_RESOURCES, list_config_resources, &body)};
-    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
-        return;
-    }
-    struct describe_configs_request_resource *groups =
-        arena_array(s->arena, (size_t)response.config_resources.count, sizeof *groups);
-    int32_t count = 0;
-    FOR_EACH_ITEM(resource, response.config_resources) {
-        if (resource->resource_type == MIGRATION_GROUP) {
-            groups[count++] =
-                (struct describe_configs_request_resource){.resource_type = MIGRATION_GROUP,
-                                                           .resource_name = resource->resource_name,
-                                                           .configuration_keys.count = -1};
-        }
-    }
-    survey_configs(s, "group", groups, count);
-}
-
 static bool is_canonical_address(const char *name)
 {
     char canonical[INET6_ADDRSTRLEN];
@@ -291,9 +267,6 @@ static void check_cluster(const struct survey *s)
         migration_report_add(s->report, MIGRATION_UNCHECKED, "cluster",
                              "Also run the check with -b set to a broker.",
                              "Brokers and topics cannot be read through a controller.");
-    }
-    if (offers(&versions, WIRE_LIST_CONFIG_RESOURCES, 0)) {
-        check_config_resources(s);
     }
 }
 
