@@ -190,10 +190,11 @@ void wire_value_reject(struct wire_value result, struct wire_value requested, in
             continue;
         }
         if (to.is_array) {
-            /* Only DescribeClientQuotas reports an error with a null array. */
-            bool is_null = strcmp(to.field->name, "entries") == 0 &&
-                           wire_field_is_nullable(to.field, to.version);
-            ((struct wire_array *)to.at)->count = is_null ? -1 : 0;
+            /* DescribeClientQuotas reports an error with a null array, which is not its default. */
+            if (strcmp(to.field->name, "entries") == 0 &&
+                wire_field_is_nullable(to.field, to.version)) {
+                wire_value_set_items(to, NULL, -1);
+            }
         } else if (strcmp(to.field->name, "error_code") == 0) {
             *(int16_t *)to.at = error;
             has_error_code = true;

@@ -338,9 +338,9 @@ static void test_copartitioning(void **state)
     create_topic(f, "small", 2);
     const response_t *out = send_request(f, join_with_repartitions(f, 3));
     assert_int_equal(statuses_of(out), STATUS(INCORRECTLY_PARTITIONED_TOPICS));
-    assert_non_null(
-        strstr(detail_of(f, out), "Number of partitions [3] of repartition topic [joined] doesn't "
-                                  "match number of partitions [2] of the source topic."));
+    assert_non_null(strstr(detail_of(f, out),
+                           "Number of partitions [3] of repartition topic [joined] doesn't "
+                           "match number of partitions [2] of the source topic."));
     request_t *join = join_of(f, "a");
     beat(f, "a", -1, NO_LIST);
     assert_int_equal(delete_group(f), KAFKA_NONE);
@@ -366,12 +366,17 @@ static void test_failed_creation(void **state)
     assert_non_null(strstr(detail_of(f, beat(f, "a", 2, NO_LIST)),
                            "Internal topics are missing: log; Creation failed: log ("));
     hide(f, ACL_TOPIC, "log");
+    hide(f, ACL_GROUP, "h");
     hide(f, ACL_CLUSTER, "kafka-cluster");
     assert_string_equal(detail_of(f, beat(f, "a", 2, NO_LIST)),
                         "Internal topics are missing: log; Unauthorized to CREATE on topics log.");
     assert_int_equal(send_request(f, join)->error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
     assert_int_equal(described(f)->error_code, KAFKA_TOPIC_AUTHORIZATION_FAILED);
     assert_null(described(f)->topology);
+    join->group_id = wire_str("h");
+    struct outcome denied = outcome_of(send_request(f, join));
+    assert_int_equal(denied.error, KAFKA_GROUP_AUTHORIZATION_FAILED);
+    assert_int_equal(denied.partitions, NO_LIST);
     group_fixture_free(f);
 }
 
