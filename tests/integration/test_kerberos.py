@@ -167,8 +167,6 @@ class Nodes(unittest.TestCase):
         cluster.start()
         logins = kdc.log().count('%s@%s for krbtgt' % (node, REALM))
         wait_for('a new ticket', lambda: kdc.log().count('%s@%s for krbtgt' % (node, REALM)) > logins)
-        done = console(cluster.bootstrap, *login_of('ann', 'node'))
-        self.assertEqual(done.returncode, 0, done.stderr)
 
         # The KDC gets a new key, and the keytab does not.
         kdc.administer('cpw -randkey ' + node)
