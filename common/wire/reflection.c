@@ -160,9 +160,10 @@ static struct wire_value first_array(struct wire_value parent)
 
 static void fill_rejected_field(struct wire_value to, struct wire_value requested)
 {
-    static const char *const identifiers[] = {
-        "partition_index",  "partition",   "name",          "topic",         "topic_id", "group_id",
-        "transactional_id", "producer_id", "resource_type", "resource_name", NULL};
+    static const char *const identifiers[] = {"partition_index", "partition",        "name",
+                                              "topic",           "topic_name",       "topic_id",
+                                              "group_id",        "transactional_id", "producer_id",
+                                              "resource_type",   "resource_name",    NULL};
     /* These fields are -1 after an error, although their schemas have no such default. */
     static const char *const offsets[] = {"committed_offset", "low_watermark", NULL};
     const char *name = to.field->name;

@@ -241,8 +241,7 @@ CASES = [
     Case('DescribeShareGroupOffsets', ['Describe Group', 'Describe Topic'],
          dict(Groups=named('GroupId', Topics=named('TopicName', Partitions=[0])))),
     Case('DescribeShareGroupOffsets', ['Describe Group sharers', 'Describe Topic consumed'], dict(Groups=[dict(GroupId='sharers', Topics=None)])),
-    Case('AlterShareGroupOffsets', ['Read Group idle', 'Read Topic'], dict(GroupId='idle', Topics=named('TopicName', Partitions=partitions())),
-         label='denied topics'),
+    Case('AlterShareGroupOffsets', ['Read Group idle', 'Read Topic'], dict(GroupId='idle', Topics=named('TopicName', Partitions=partitions()))),
     Case('DeleteShareGroupOffsets', ['Delete Group idle', 'Read Topic missing'], dict(GroupId='idle', Topics=named('TopicName'))),
     # The instance id is invalid, so an allowed request changes nothing.
     *(Case('StreamsGroupHeartbeat', ['Read Group', 'Describe Topic'], dict(streams_join('mine', **topics), InstanceId=''))

@@ -104,6 +104,9 @@ class Aliases:
             return [self.normalize(api, item) if isinstance(item, dict) else item for item in value]
         if name.endswith('ErrorCode'):
             return ERROR_NAMES.get(value, value)
+        if api == 'AlterShareGroupOffsets' and name == 'TopicId' and any(
+                ERROR_NAMES[partition['ErrorCode']] == 'TOPIC_AUTHORIZATION_FAILED' for partition in struct['Partitions']):
+            return ZERO_UUID  # Only Kafka reveals the id (broker/docs/compatibility.md).
         if isinstance(value, uuid.UUID) and value not in (ZERO_UUID, UNKNOWN_UUID):
             return self._alias('id', value, struct.get('Name'))
         if name in ('MemberId', 'Leader') and (match := MEMBER_ID.fullmatch(value)):

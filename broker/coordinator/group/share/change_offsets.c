@@ -45,16 +45,6 @@ static int16_t check_group(struct offsets_change *c, struct group_shard *shard,
     return KAFKA_NONE;
 }
 
-static bool forgets_offset(const struct share_change_request *change)
-{
-    for (size_t i = 0; change->start_offsets != NULL && i < change->partitions.count; i++) {
-        if (change->start_offsets[i] == -1) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void run(struct coordinator_call *call)
 {
     struct offsets_change *c = call->state;
@@ -85,11 +75,6 @@ static void run(struct coordinator_call *call)
     }
     struct modern_batch batch =
         modern_batch_for(&share_protocol, shard, c->group_id, call->account);
-    if (group != NULL && forgets_offset(&change)) {
-        /* At the same epoch, the share coordinator would take this for a repeated initialization.
-         */
-        modern_write_epoch(&batch, group->epoch + 1, group->metadata_hash);
-    }
     error = share_change_start(&batch, &change);
     if (error != KAFKA_NONE) {
         *c->message =

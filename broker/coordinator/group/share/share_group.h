@@ -75,7 +75,7 @@ struct share_change_request {
 };
 
 /* Starts a change of a group that has none in progress, and creates the group if necessary. `batch`
- * is from modern_batch_for, may already hold records, and is left empty. On an error nothing has
+ * is an empty one from modern_batch_for. On an error nothing has
  * changed, and `wait` is not resumed. Without memory, the error is GROUP_NO_MEMORY_FOR_MEMBER. */
 int16_t share_change_start(struct modern_batch *batch, struct share_change_request *request);
 /* Returns true if a change is in progress. `wait` is then resumed after it, without a result. */

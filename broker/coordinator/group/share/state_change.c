@@ -252,11 +252,7 @@ static int16_t store_plan(struct modern_batch *batch, const struct share_change_
         share_write_partitions(batch, &next);
     }
     partition_set_free(&next);
-    if (!is_admitted) {
-        coordinator_batch_discard(&batch->records);
-        return GROUP_NO_MEMORY_FOR_MEMBER;
-    }
-    return modern_append(batch);
+    return is_admitted ? modern_append(batch) : GROUP_NO_MEMORY_FOR_MEMBER;
 }
 
 int16_t share_change_start(struct modern_batch *batch, struct share_change_request *request)

@@ -63,7 +63,9 @@ def share_group_describe(s):
 
 @generator('DescribeShareGroupOffsets', share_groups=5)
 def describe_share_group_offsets(s):
-    topics = [dict(TopicName=topic.name, Partitions=[i for i in pick_partitions(s, topic) if i >= 0] or [0]) for topic in pick_topics(s)]
+    # For a partition that does not exist, Kafka retries until the test's request times out.
+    topics = [dict(TopicName=topic.name, Partitions=[i for i in pick_partitions(s, topic) if 0 <= i < topic.partitions] or [0])
+              for topic in pick_topics(s)]
     s.send(Groups=[dict(GroupId=pick_group(s) or s.state.id, Topics=s.pick(None, topics))])
 
 
