@@ -10,7 +10,7 @@ enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };
 /* The limit on requested keys per resource; it exceeds the number of known settings. */
 enum { CONFIGS_MAX = 512 };
 enum { NAMED_MAX = 20000 };
-/* Topics share their entries, so a response can take much longer to encode than to build. */
+/* Resources share their entries, so a response can take much longer to encode than to build. */
 enum { LARGE_RESOURCE_COUNT = 50 };
 
 struct resource_override {
@@ -92,57 +92,68 @@ static bool reject_duplicate(struct request *request, struct api_seen **seen, co
     return true;
 }
 
-/* Fills in the DescribeConfigs result for one topic. All topics without config overrides have
- * identical entries, so they share one array to save memory. *plain remembers the result of the
- * first such topic. */
-static void describe_topic(struct request *request, struct api_seen **seen,
-                           const struct describe_configs_request_resource *requested,
+struct description {
+    struct describe_configs_response *response;
+    struct api_seen *seen;
+    /* For each resource type, the first result that has all keys and no overrides, or NULL. */
+    const struct describe_configs_response_result *plain[IMAGE_RESOURCE_GROUP + 1];
+    struct collector collector;
+    int32_t next;
+};
+
+/* Describes a topic, a group or a subscription. All those of a type without overrides have
+ * identical entries, so they share one array to save memory. */
+static void describe_overridable(struct description *state, const char *name,
+                                 struct describe_configs_response_result *result,
+                                 const struct config_visitor *visitor)
+{
+    struct request *request = state->collector.request;
+    struct resource_override from = {request_image(request),
+                                     (enum image_resource)result->resource_type, name};
+    const struct image_configs *overrides = image_configs(from.image, from.type, name);
+    if (overrides != NULL && reject_duplicate(request, &state->seen, overrides, result)) {
+        return;
+    }
+    if (overrides == NULL && state->collector.requested->configuration_keys.count <= 0) {
+        if (state->plain[from.type] != NULL) {
+            result->configs = state->plain[from.type]->configs;
+            return;
+        }
+        state->plain[from.type] = result;
+    }
+    resource_config_of(from.type)->describe(request->api->settings, override_of, &from, visitor);
+}
+
+static void describe_topic(struct request *request, struct description *state,
                            struct describe_configs_response_result *result,
-                           const struct describe_configs_response_result **plain,
                            const struct config_visitor *visitor)
 {
     const struct image_topic *topic =
-        api_topic(request_image(request), requested->resource_name, NULL);
+        api_topic(request_image(request), result->resource_name, NULL);
     if (topic == NULL) {
-        bool valid = api_topic_name_valid(requested->resource_name);
+        bool valid = api_topic_name_valid(result->resource_name);
         result->error_code =
             valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC_EXCEPTION;
-        return;
+    } else if (!reject_duplicate(request, &state->seen, topic, result)) {
+        describe_overridable(state, topic->name, result, visitor);
     }
-    if (reject_duplicate(request, seen, topic, result)) {
-        return;
-    }
-    bool is_plain =
-        requested->configuration_keys.count <= 0 &&
-        image_configs(request_image(request), IMAGE_RESOURCE_TOPIC, topic->name) == NULL;
-    if (is_plain && *plain != NULL) {
-        result->configs = (*plain)->configs;
-        return;
-    }
-    *plain = is_plain ? result : *plain;
-    struct resource_override from = {request_image(request), IMAGE_RESOURCE_TOPIC, topic->name};
-    topic_configs_describe(request->api->settings, override_of, &from, visitor);
 }
 
-/* A group or a subscription has configs even if it does not exist, so their number is limited
- * instead. */
-static void describe_named(struct request *request, int32_t index,
-                           const struct resource_config *resource,
-                           struct describe_configs_response_result *result,
+/* A group or a subscription has configs even if it does not exist, so their number is limited. */
+static void describe_named(struct request *request, struct description *state, int32_t index,
                            const struct config_visitor *visitor)
 {
+    struct describe_configs_response_result *result = &state->response->results.items[index];
     if (result->resource_name.size <= 0 || index >= NAMED_MAX) {
         result->error_code = KAFKA_INVALID_REQUEST;
         result->error_message = wire_str(
-            index >= NAMED_MAX
-                ? "the request lists too many resources"
-                : arena_printf(&request->arena, "the %s name must not be empty", resource->noun));
+            index >= NAMED_MAX ? "the request lists too many resources"
+                               : arena_printf(&request->arena, "the %s name must not be empty",
+                                              resource_config_of(result->resource_type)->noun));
         return;
     }
-    struct resource_override from = {request_image(request),
-                                     (enum image_resource)result->resource_type,
-                                     wire_str_dup(&request->arena, result->resource_name)};
-    resource->describe(request->api->settings, override_of, &from, visitor);
+    describe_overridable(state, wire_str_dup(&request->arena, result->resource_name), result,
+                         visitor);
 }
 
 static bool reject_other_node(struct request *request, struct wire_str name, const char *or_empty,
@@ -197,14 +208,6 @@ static void describe_broker(struct request *request, struct api_seen **seen,
     }
 }
 
-struct description {
-    struct describe_configs_response *response;
-    struct api_seen *seen;
-    const struct describe_configs_response_result *plain;
-    struct collector collector;
-    int32_t next;
-};
-
 static void describe_resource(struct request *request, struct description *state, int32_t index)
 {
     const struct describe_configs_request *body = request->body;
@@ -224,11 +227,11 @@ static void describe_resource(struct request *request, struct description *state
         result->error_message =
             wire_str("the request lists too many configuration keys for this resource");
     } else if (result->resource_type == RESOURCE_TOPIC) {
-        describe_topic(request, &state->seen, requested, result, &state->plain, &visitor);
+        describe_topic(request, state, result, &visitor);
     } else if (result->resource_type == RESOURCE_BROKER) {
         describe_broker(request, &state->seen, requested, result, &visitor);
     } else if (resource_config_of(result->resource_type) != NULL) {
-        describe_named(request, index, resource_config_of(result->resource_type), result, &visitor);
+        describe_named(request, state, index, &visitor);
     } else if (result->resource_type == API_BROKER_LOGGER) {
         describe_logger(request, &state->seen, requested, result, &visitor);
     } else {

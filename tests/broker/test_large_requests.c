@@ -132,6 +132,47 @@ static void other_listings_are_complete(void **state)
     assert_int_equal(resources->config_resources.count, FIXTURE_TOPICS + TOPICS);
 }
 
+/* A group's values can have 32 KiB each, so a small request could otherwise take gigabytes. */
+static void repeating_a_group_does_not_repeat_its_configs(void **state)
+{
+    enum { GROUP = IMAGE_RESOURCE_GROUP, SUBSCRIPTION = IMAGE_RESOURCE_CLIENT_METRICS };
+    (void)state;
+    struct incremental_alter_configs_request_config configs[] = {
+        {.name = wire_str("errors.deadletterqueue.topic.name"), .value = wire_str("dlq")},
+        {.name = wire_str("metrics"), .value = wire_str("*")}};
+    struct incremental_alter_configs_request_resource changes[] = {
+        {GROUP, wire_str("a"), {&configs[0], 1}}, {SUBSCRIPTION, wire_str("a"), {&configs[1], 1}}};
+    raw_conn_call(client, WIRE_INCREMENTAL_ALTER_CONFIGS, 1,
+                  &(struct incremental_alter_configs_request){{changes, 2}, false}, &arena);
+    one_broker_run(server, 100);
+    static const struct {
+        int8_t type;
+        const char *name;
+        const char *first_config; /* NULL if the resource is rejected. */
+    } cases[] = {{GROUP, "a", "consumer.assignment.interval.ms"},
+                 {SUBSCRIPTION, "a", "interval.ms"},
+                 {GROUP, "a", NULL},
+                 {SUBSCRIPTION, "a", NULL},
+                 {GROUP, "b", "consumer.assignment.interval.ms"},
+                 {SUBSCRIPTION, "b", "interval.ms"},
+                 {GROUP, "b", "consumer.assignment.interval.ms"}};
+    struct describe_configs_request request = {0};
+    ALLOC_ITEMS(&arena, request.resources, sizeof cases / sizeof cases[0]);
+    for (int32_t i = 0; i < request.resources.count; i++) {
+        request.resources.items[i].resource_type = cases[i].type;
+        request.resources.items[i].resource_name = wire_str(cases[i].name);
+    }
+    const struct describe_configs_response *response =
+        raw_conn_call(client, WIRE_DESCRIBE_CONFIGS, 4, &request, &arena);
+    for (int32_t i = 0; i < request.resources.count; i++) {
+        const struct describe_configs_response_result *result = &response->results.items[i];
+        const char *first = cases[i].first_config;
+        assert_int_equal(result->error_code, first != NULL ? KAFKA_NONE : KAFKA_INVALID_REQUEST);
+        assert_true(first != NULL ? wire_str_is(result->configs.items[0].name, first)
+                                  : result->configs.count == 0);
+    }
+}
+
 /* As MirrorSourceConnector.incrementalAlterConfigs does in Kafka 4. A deletion carries the source's
  * value, which is long here so that a few topics exceed 2 MiB. */
 static void every_config_of_every_topic_may_be_deleted_at_once(void **state)
@@ -212,6 +253,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_listing_lets_others_run_and_sees_one_image),
         TEST(other_listings_are_complete),
+        TEST(repeating_a_group_does_not_repeat_its_configs),
         TEST(every_config_of_every_topic_may_be_deleted_at_once),
         TEST(a_broker_may_stop_during_a_listing),
         TEST(denied_entries_are_limited),
