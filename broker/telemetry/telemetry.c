@@ -11,6 +11,9 @@
 
 enum { MIN_RETENTION_MS = 60000, SWEEP_INTERVAL_MS = 15000, WARNING_INTERVAL_MS = 600000 };
 
+/* The metric's name, the labels' names, the instance id and the value in a line of a scrape. */
+enum { LINE_OVERHEAD_BYTES = 128 };
+
 #define NEVER (INT64_MIN / 2)
 
 struct instance_key {
@@ -202,7 +205,8 @@ static int16_t check_push(struct pacing *pacing, const struct telemetry_client *
                                                              : push->error;
 }
 
-/* Replaces the instance's points. Returns false, and keeps none, if there is no room. */
+/* Replaces the instance's points. Returns false, and keeps none, if there is no room. A point is
+ * also charged for the labels that its line repeats, so that the limits bound a scrape. */
 static bool store_points(struct telemetry *telemetry, struct instance *instance,
                          const struct telemetry_payload *payload)
 {
@@ -211,7 +215,10 @@ static bool store_points(struct telemetry *telemetry, struct instance *instance,
     for (size_t i = 0; i < payload->count; i++) {
         size += strlen(payload->points[i].key) + 1;
     }
-    bool fits = has_room(telemetry, instance->key.account, (int64_t)size - instance->point_bytes);
+    size_t label_bytes = LINE_OVERHEAD_BYTES + strlen(values->user) + strlen(values->host) +
+                         strlen(values->client_id);
+    int64_t bytes = (int64_t)(size + payload->count * label_bytes);
+    bool fits = has_room(telemetry, instance->key.account, bytes - instance->point_bytes);
     size_t count = fits ? payload->count : 0;
     struct telemetry_point *points = count > 0 ? mem_alloc(size) : NULL;
     char *at = count > 0 ? (char *)&points[count] : NULL;
@@ -230,7 +237,7 @@ static bool store_points(struct telemetry *telemetry, struct instance *instance,
     mem_free(values->points);
     values->points = points;
     values->count = count;
-    int64_t growth = (count > 0 ? (int64_t)size : 0) - instance->point_bytes;
+    int64_t growth = (fits ? bytes : 0) - instance->point_bytes;
     instance->point_bytes += growth;
     telemetry->bytes += growth;
     memory_charge_add(&instance->charge, growth);

@@ -306,15 +306,38 @@ static void one_principal_cannot_fill_the_table(void **state)
     assert_int_equal(memory_budget_usage(server->broker->env, MEMORY_TELEMETRY).bytes, 0);
 }
 
+/* Every line of a scrape repeats the client's labels, which may be far longer than the point. */
+static void one_principal_cannot_inflate_the_scrape(void **state)
+{
+    (void)state;
+    raw_conn_free(conn);
+    conn = raw_conn_new_as(server, 9092, arena_printf(&arena, "%0250d", 0));
+    subscribe_to_producers();
+    struct bytes plain = {0};
+    for (int i = 0; i < TELEMETRY_POINTS_MAX; i++) {
+        add_metric(&plain, arena_printf(&arena, PRODUCER "%d", i), "", 1, false);
+    }
+    struct wire_bytes metrics = compressed(BATCH_ZSTD, &plain);
+    for (uint64_t i = 0; i < 16; i++) {
+        instance = uuid_from_number(100 + i);
+        assert_int_equal(push(get()->subscription_id, false, BATCH_ZSTD, metrics), KAFKA_NONE);
+    }
+    assert_in_range(strlen(scrape()), TELEMETRY_ACCOUNT_MAX_BYTES / 2, TELEMETRY_ACCOUNT_MAX_BYTES);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(telemetry_is_off_without_a_subscription),      TEST(subscriptions_are_validated),
-        TEST(a_client_gets_the_union_of_its_subscriptions), TEST(requests_are_paced),
-        TEST(values_reach_the_scrape_and_the_console),      TEST(invalid_payloads_are_rejected),
+        TEST(telemetry_is_off_without_a_subscription),
+        TEST(subscriptions_are_validated),
+        TEST(a_client_gets_the_union_of_its_subscriptions),
+        TEST(requests_are_paced),
+        TEST(values_reach_the_scrape_and_the_console),
+        TEST(invalid_payloads_are_rejected),
         TEST(one_principal_cannot_fill_the_table),
+        TEST(one_principal_cannot_inflate_the_scrape),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
