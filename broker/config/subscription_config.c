@@ -33,9 +33,11 @@ static enum err compile_item(const char *item, struct regex *patterns[CLIENT_SEL
     }
     if (selector == CLIENT_SELECTORS || pattern == NULL || pattern[1] == '\0' ||
         strchr(pattern + 1, '=') != NULL) {
-        err_set(text,
-                "match: '%.100s' is not valid (expected NAME=REGEX, such as client_id=app-.*)",
-                item);
+        err_set(
+            text,
+            "match: '%.100s' is not valid (expected NAME=REGEX, such as client_id=app-.*, where "
+            "REGEX contains neither ',' nor '=')",
+            item);
         return ERR_INVALID;
     }
     pattern += 1 + strspn(pattern + 1, " ");

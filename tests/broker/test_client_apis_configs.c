@@ -213,8 +213,7 @@ void test_configs_validation(void **state)
     assert_int_equal(alter_by(c, TOPIC, "a b", "flush.ms", APPEND, "1", "not a list"),
                      KAFKA_INVALID_CONFIG);
     assert_int_equal(alter(c, TOPIC, "t", "", NULL, NULL), 0);
-    assert_int_equal(alter(c, 16, "m", "interval.ms", "3", "configs for client metrics"),
-                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(alter(c, 16, "m", "interval.ms", "3", "out of range"), KAFKA_INVALID_REQUEST);
     assert_int_equal(alter(c, 32, "g", "consumer.session.timeout.ms", "3", "must be at least"),
                      KAFKA_INVALID_CONFIG);
     expect_config(c, BROKER, "1", "num.partitions", "1@5 1@5");
