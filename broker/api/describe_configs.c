@@ -121,7 +121,8 @@ static void describe_overridable(struct description *state, const char *name,
         }
         state->plain[from.type] = result;
     }
-    resource_config_of(from.type)->describe(request->api->settings, override_of, &from, visitor);
+    resource_config_of(result->resource_type)
+        ->describe(request->api->settings, override_of, &from, visitor);
 }
 
 static void describe_topic(struct request *request, struct description *state,
