@@ -74,8 +74,10 @@ def fetch(c, **fields):
 
 
 def share_topics(c, batches):
-    """Names a partition that does not exist, so that an allowed request needs no share-group state."""
-    return with_ids(c, Partitions=[dict(PartitionIndex=5, AcknowledgementBatches=batches)])
+    """Names a partition that does not exist, so that an allowed request needs no share-group state. With an authorizer,
+    Kafka fails the whole request if a topic id is unknown.
+    """
+    return [dict(TopicId=c.ids[name], Partitions=[dict(PartitionIndex=5, AcknowledgementBatches=batches)]) for name in TOPICS]
 
 
 def streams_join(group, **subtopology):

@@ -70,7 +70,8 @@ def pick_batches(s, member, types):
 
 def send(s, member, epoch, batches, **fields):
     topics = [dict(TopicId=s.topics[0].id, Partitions=[dict(PartitionIndex=0, AcknowledgementBatches=batches)])]
-    response = s.send(**dict(GroupId=s.prefix + 'g', MemberId=member.id, ShareSessionEpoch=epoch, Topics=topics) | fields)
+    case = 'not held' if any(batch['FirstOffset'] not in member.held for batch in batches) else None
+    response = s.send(case, **dict(GroupId=s.prefix + 'g', MemberId=member.id, ShareSessionEpoch=epoch, Topics=topics) | fields)
     if response['ErrorCode'] != 'NONE':
         return
     member.epoch = epoch + 1
