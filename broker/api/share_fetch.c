@@ -489,7 +489,7 @@ static void acknowledge(struct share_call *call, const struct share_partition_ke
     }
 }
 
-/* Returns false if the client has no memory for the partitions. */
+/* Returns false if the session has no room for the partitions. */
 static bool update_session(struct share_call *call)
 {
     const struct share_fetch_request *body = call->body;

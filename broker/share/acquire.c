@@ -15,9 +15,7 @@ enum {
     READ_FIRST_BYTES = 256 << 10,
     READ_MAX_BYTES = 1 << 20,
     READ_AHEAD_TOTAL_BYTES = 32 << 20,
-    READ_AHEAD_EXPIRY_MS = 2000,
-    /* A partition with more ranges acquires new offsets only while its account has room. */
-    FREE_RANGES = 64
+    READ_AHEAD_EXPIRY_MS = 2000
 };
 
 static int64_t held_bytes(const struct read_ahead *ahead)
@@ -325,7 +323,7 @@ int64_t acquire_next_offset(struct share_partition *p, const struct replica *rep
     int32_t max_locks = share_group_settings(p->group)->partition_max_record_locks;
     int64_t offset = in_flight_summarize(&p->records, max_locks).next_offset;
     if (offset < 0 || offset >= limit_offset_of(p, replica) ||
-        (offset == p->records.end_offset && p->records.ranges.count > FREE_RANGES &&
+        (offset == p->records.end_offset && p->records.ranges.count > FREE_RANGES_TO_ACQUIRE &&
          !memory_has_room(p->charge.account, MEMORY_SHARE_PARTITIONS, 1))) {
         return -1;
     }

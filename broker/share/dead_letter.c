@@ -3,7 +3,8 @@
  *
  * Happy path: such a record is stored as SHARE_ARCHIVING, its dead letter is written with acks=all,
  * and only then is it stored as SHARE_ARCHIVED. The next leader resumes after a crash, so a dead
- * letter may be written twice but is never lost. A partition writes one batch at a time.
+ * letter may be written twice but is never lost. A partition writes one batch at a time, and
+ * only while it has one of the broker's few slots, which bound the memory of those batches.
  *
  * Failure modes: a retriable error is retried for as long as it lasts, and the records hold back
  * the start offset meanwhile. If the topic is misconfigured or refuses the batch, the records are
@@ -21,6 +22,7 @@
 #include "common/wire/batch.h"
 
 enum {
+    SLOT_COUNT = 16,
     RANGES_MAX = 512,
     BATCH_MAX_BYTES = 1 << 20,
     DECOMPRESSED_MAX_BYTES = 64 << 20,
@@ -36,6 +38,8 @@ enum {
 /* One attempt, for the first records that are being archived. */
 struct dead_letters {
     struct share_partition *partition;
+    struct list node; /* Entry in shares->waiting_letters. */
+    bool has_slot;
     struct in_flight_ranges ranges;
     int64_t end_offset; /* The attempt covers the ranges up to this offset. */
     char topic[DEAD_LETTER_TOPIC_BYTES];
@@ -45,7 +49,7 @@ struct dead_letters {
     struct log_read read;
     struct list jobs;
     struct list entries;
-    struct env_timer retry;
+    struct env_timer timer; /* Begins the attempt, or ends a failed one. */
 };
 
 struct build_job {
@@ -70,14 +74,35 @@ struct produce_entry {
     struct produce_request_partition partition;
 };
 
+static void grant_slots(struct shares *shares)
+{
+    while (shares->used_letter_slots < SLOT_COUNT && !list_empty(&shares->waiting_letters)) {
+        struct dead_letters *letters =
+            CONTAINER_OF(list_pop(&shares->waiting_letters), struct dead_letters, node);
+        letters->has_slot = true;
+        shares->used_letter_slots++;
+        env_timer_after(shares->env, &letters->timer, 0);
+    }
+}
+
+static void release_slot(struct dead_letters *letters)
+{
+    struct shares *shares = letters->partition->group->shares;
+    shares->used_letter_slots -= letters->has_slot;
+    letters->has_slot = false;
+    list_remove(&letters->node);
+    grant_slots(shares);
+}
+
 void dead_letter_cancel(struct share_partition *p)
 {
     struct dead_letters *letters = p->dead_letters;
     if (letters != NULL) {
+        release_slot(letters);
         log_read_cancel(&letters->read);
         client_jobs_cancel(&letters->jobs);
         rpc_cancel_entries(&letters->entries);
-        env_timer_cancel(p->group->shares->env, &letters->retry);
+        env_timer_cancel(p->group->shares->env, &letters->timer);
         mem_free(letters->ranges.items);
         mem_free(letters);
         p->dead_letters = NULL;
@@ -128,7 +153,7 @@ static void archive(struct dead_letters *letters, const char *drop_reason)
 
 static void on_retry(struct env_timer *timer)
 {
-    end_attempt(CONTAINER_OF(timer, struct dead_letters, retry)->partition);
+    end_attempt(CONTAINER_OF(timer, struct dead_letters, timer)->partition);
 }
 
 /* `reason` is NULL if the delay is not worth a warning. */
@@ -137,8 +162,9 @@ static void retry(struct dead_letters *letters, const char *reason)
     if (reason != NULL) {
         warn(letters, "are waiting for the dead-letter topic", reason);
     }
-    letters->retry.fire = on_retry;
-    env_timer_after(letters->partition->group->shares->env, &letters->retry, RETRY_MS);
+    release_slot(letters);
+    letters->timer.fire = on_retry;
+    env_timer_after(letters->partition->group->shares->env, &letters->timer, RETRY_MS);
 }
 
 static const void *build_request(struct rpc_entry *const *entries, int32_t count,
@@ -443,18 +469,16 @@ static void set_destination(struct dead_letters *letters, const struct image_top
     letters->topic_partition = letters->partition->key.partition % topic->partition_count;
 }
 
-void dead_letter_start(struct share_partition *p)
+static void begin_attempt(struct env_timer *timer)
 {
-    if (p->dead_letters != NULL) {
+    struct dead_letters *letters = CONTAINER_OF(timer, struct dead_letters, timer);
+    struct share_partition *p = letters->partition;
+    if (share_partition_replica(p) == NULL) {
+        end_attempt(p);
         return;
     }
     const struct shares_config *config = &p->group->shares->config;
     const struct share_group_settings *settings = share_group_settings(p->group);
-    struct dead_letters *letters = p->dead_letters = mem_zalloc(sizeof *letters);
-    letters->partition = p;
-    letters->end_offset = INT64_MAX;
-    list_init(&letters->jobs);
-    list_init(&letters->entries);
     memcpy(letters->topic, settings->dead_letter_topic, sizeof letters->topic);
     in_flight_list_archiving(&p->records, RANGES_MAX, &letters->ranges);
     ASSERT(letters->ranges.count > 0);
@@ -473,4 +497,19 @@ void dead_letter_start(struct share_partition *p)
             start_build(letters, NULL, INT64_MAX);
         }
     }
+}
+
+void dead_letter_start(struct share_partition *p)
+{
+    if (p->dead_letters != NULL) {
+        return;
+    }
+    struct dead_letters *letters = p->dead_letters = mem_zalloc(sizeof *letters);
+    letters->partition = p;
+    letters->end_offset = INT64_MAX;
+    letters->timer.fire = begin_attempt;
+    list_init(&letters->jobs);
+    list_init(&letters->entries);
+    list_push(&p->group->shares->waiting_letters, &letters->node);
+    grant_slots(p->group->shares);
 }

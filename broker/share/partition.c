@@ -7,7 +7,9 @@
 
 #include "common/base/assert.h"
 
-enum { WARNING_INTERVAL_MS = 10000 };
+enum { WARNING_INTERVAL_MS = 10000, TRUNCATION_WARNINGS_PER_INTERVAL = 100 };
+/* As in Kafka, a group that has only just started has no offset yet. */
+enum { STORE_START_DELAY_MS = 60000 };
 
 /* A log cannot cancel a search, so this may outlive its partition. */
 struct start_lookup {
@@ -162,6 +164,29 @@ static void fail_load(struct share_partition *p, int16_t error)
     unload(p, error);
 }
 
+/* The share coordinator never lowers a start offset, so only a reset can repair this. */
+static void warn_if_truncated(struct share_partition *p)
+{
+    struct shares *shares = p->group->shares;
+    const struct replica *replica = share_partition_replica(p);
+    const struct image_topic *topic = image_topic_by_id(shares->config.image, &p->key.topic_id);
+    if (replica == NULL || topic == NULL ||
+        p->records.end_offset <= log_end(replica_log(replica))) {
+        return;
+    }
+    (void)logger_limit_is_first(&shares->truncation_warnings, env_now_ms(shares->env),
+                                WARNING_INTERVAL_MS);
+    if (shares->truncation_warnings.count <= TRUNCATION_WARNINGS_PER_INTERVAL) {
+        logger_partition(
+            env_logger(shares->env), LOGGER_WARN, topic->name, p->key.partition,
+            "share group %.200s has consumed %s-%d up to offset %lld, but its log ends "
+            "at %lld, as after an unclean election; the group may skip new records in "
+            "between until you run 'barnabas group reset'",
+            p->group->id, topic->name, p->key.partition, (long long)p->records.end_offset,
+            (long long)log_end(replica_log(replica)));
+    }
+}
+
 static void on_state_read(struct persister_call *call)
 {
     struct share_partition *p = call->ctx;
@@ -172,6 +197,7 @@ static void on_state_read(struct persister_call *call)
         fail_load(p, report_failure(p, "read"));
     } else if (p->state.start_offset >= 0) {
         activate(p, p->state.start_offset, p->state.batches, p->state.batch_count);
+        warn_if_truncated(p);
     } else {
         p->phase = PARTITION_CHOOSING_START;
     }
@@ -208,6 +234,7 @@ static void choose_start(struct share_partition *p, struct replica *replica)
 {
     const struct share_group_settings *settings = share_group_settings(p->group);
     p->is_start_volatile = settings->offset_reset != SHARE_RESET_EARLIEST;
+    p->store_start_at_ms = env_now_ms(env_of(p)) + STORE_START_DELAY_MS;
     if (settings->offset_reset == SHARE_RESET_EARLIEST) {
         activate(p, log_start(replica_log(replica)), NULL, 0);
     } else if (!replica_high_watermark_known(replica)) {
@@ -333,12 +360,16 @@ static bool advance_active(struct share_partition *p, struct replica *replica)
     struct in_flight_summary summary = in_flight_summarize(
         &p->records, share_group_settings(p->group)->partition_max_record_locks);
     bool has_locks = summary.lock_expiry_ms != INT64_MAX;
-    if (has_locks) {
-        env_timer_set(env_of(p), &p->lock_timer, summary.lock_expiry_ms);
+    bool delays_start = p->is_start_volatile && !list_empty(&p->users) &&
+                        env_now_ms(env_of(p)) < p->store_start_at_ms;
+    ASSERT(!has_locks || !p->is_start_volatile);
+    if (has_locks || delays_start) {
+        env_timer_set(env_of(p), &p->lock_timer,
+                      has_locks ? summary.lock_expiry_ms : p->store_start_at_ms);
     } else {
         env_timer_cancel(env_of(p), &p->lock_timer);
     }
-    p->needs_write |= p->is_start_volatile && list_empty(&p->users);
+    p->needs_write |= p->is_start_volatile && !delays_start;
     if (p->call.pending == NULL && (summary.has_queued || p->needs_write)) {
         write_state(p, &summary);
     } else if (p->call.pending == NULL && p->needs_state_check) {
@@ -362,6 +393,11 @@ static int64_t partition_bytes(size_t range_capacity)
            (int64_t)(range_capacity * sizeof(struct in_flight_range));
 }
 
+static void update_charge(struct share_partition *p)
+{
+    memory_charge_add(&p->charge, partition_bytes(p->records.ranges.capacity) - p->charge.bytes);
+}
+
 static void advance(struct share_partition *p)
 {
     bool is_busy = false;
@@ -382,8 +418,7 @@ static void advance(struct share_partition *p)
     if (!is_busy && list_empty(&p->users)) {
         share_partition_free(p);
     } else {
-        memory_charge_add(&p->charge,
-                          partition_bytes(p->records.ranges.capacity) - p->charge.bytes);
+        update_charge(p);
     }
 }
 
@@ -461,6 +496,20 @@ void share_partition_release(struct share_partition *p, uint64_t owner)
     share_partition_schedule(p);
 }
 
+/* Each acknowledge type may split a range, so one byte of a request can cost a range. */
+static bool admit_ranges(const struct share_partition *p,
+                         const struct share_fetch_request_acknowledgement_batch *batches,
+                         int32_t batch_count)
+{
+    size_t added = 0;
+    for (int32_t i = 0; i < batch_count; i++) {
+        added += (size_t)batches[i].acknowledge_types.count + 1;
+    }
+    return p->records.ranges.count + added <= FREE_RANGES_TO_ACKNOWLEDGE ||
+           memory_admit(p->charge.account, MEMORY_SHARE_PARTITIONS,
+                        (int64_t)(added * sizeof(struct in_flight_range)));
+}
+
 bool share_acknowledge(struct share_session *session, const struct share_partition_key *key,
                        const struct share_fetch_request_acknowledgement_batch *batches,
                        int32_t batch_count, struct share_acknowledgement *acknowledgement)
@@ -474,9 +523,23 @@ bool share_acknowledge(struct share_session *session, const struct share_partiti
         acknowledgement->message = "this broker holds no acquired records of the partition";
         return true;
     }
+    /* Each repetition would cost a pass over the ranges, all in the same turn. */
+    if (p->acknowledging_request == session->request_number) {
+        acknowledgement->error = KAFKA_INVALID_REQUEST;
+        acknowledgement->message = "the request lists the partition's acknowledgements twice";
+        return true;
+    }
+    p->acknowledging_request = session->request_number;
+    if (!admit_ranges(p, batches, batch_count)) {
+        acknowledgement->error = KAFKA_UNKNOWN_SERVER_ERROR;
+        acknowledgement->message = "the client has no memory left for so many separate "
+                                   "acknowledgements; raise the broker's client.memory.max.bytes";
+        return true;
+    }
     struct in_flight_actor actor = share_group_actor(p->group, session->owner);
     struct in_flight_outcome outcome =
         in_flight_acknowledge(&p->records, &actor, batches, batch_count);
+    update_charge(p);
     acknowledgement->error = outcome.error;
     acknowledgement->message = outcome.message;
     for (int type = 0; type < SHARE_ACK_TYPES; type++) {

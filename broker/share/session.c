@@ -2,10 +2,13 @@
  * It lists the partitions that the member fetches from, and identifies the member's locks. */
 #include <string.h>
 
+#include "broker/memory/budget.h"
 #include "broker/share/share_internal.h"
 #include "common/base/assert.h"
 
 enum { DEAD_LETTER_SHARE_VERSION = 2, WARNING_INTERVAL_MS = 60000 };
+/* A session may list partitions that do not exist, and one response has a result for each. */
+enum { SESSION_PARTITIONS_MAX = 50000 };
 enum { KEY_BYTES = sizeof(struct uuid) + sizeof(int32_t) };
 _Static_assert(sizeof(struct share_partition_key) == KEY_BYTES, "a hash key must have no padding");
 
@@ -101,7 +104,8 @@ bool share_session_add(struct share_session *session, const struct share_partiti
 {
     struct share_session_part *part = find_part(session, key);
     if (part == NULL) {
-        if (!memory_admit(session->charge.account, MEMORY_SHARE_SESSIONS, part_bytes())) {
+        if (HASH_COUNT(session->parts) == SESSION_PARTITIONS_MAX ||
+            !memory_admit(session->charge.account, MEMORY_SHARE_SESSIONS, part_bytes())) {
             return false;
         }
         memory_charge_add(&session->charge, part_bytes());
@@ -194,10 +198,16 @@ void share_session_close(struct share_session *session)
     share_group_free_if_unused(group);
 }
 
-static bool has_free_slot(struct shares *shares)
+/* One connection can open any number of sessions. So that it cannot lock out other principals, a
+ * further eighth of the limit serves those that hold less than an eighth of the sessions' memory.
+ */
+static bool has_free_slot(struct shares *shares, const struct memory_account *account)
 {
     int32_t limit = settings_int(shares->config.settings->values, "group.share.max.share.sessions");
-    if (shares->statistics.sessions < limit) {
+    int64_t excess = shares->statistics.sessions - limit;
+    if (excess < 0 || (excess < limit / 8 && account != NULL &&
+                       memory_account_bytes(account, MEMORY_SHARE_SESSIONS) <
+                           memory_budget_usage(shares->env, MEMORY_SHARE_SESSIONS).bytes / 8)) {
         return true;
     }
     if (logger_limit_is_first(&shares->session_warnings, env_now_ms(shares->env),
@@ -216,7 +226,7 @@ static struct share_session *session_new(struct shares *shares, struct share_gro
 {
     int64_t bytes = named_bytes(sizeof(struct share_session), key->member_id, 1);
     int64_t group_bytes = group == NULL ? named_bytes(sizeof *group, key->group_id, 2) : 0;
-    if (!has_free_slot(shares) ||
+    if (!has_free_slot(shares, key->account) ||
         !memory_admit(key->account, MEMORY_SHARE_SESSIONS, bytes + group_bytes)) {
         return NULL;
     }
@@ -263,6 +273,7 @@ int16_t share_session_attach(struct shares *shares, const struct share_session_k
     }
     session->epoch = key->epoch == INT32_MAX ? 1 : key->epoch + 1;
     session->request = request;
+    session->request_number = ++shares->last_request_number;
     *out = session;
     return KAFKA_NONE;
 }
@@ -317,6 +328,7 @@ struct shares *shares_new(struct env *env, const struct shares_config *config)
     list_init(&shares->disconnected);
     list_init(&shares->read_aheads);
     list_init(&shares->lookups);
+    list_init(&shares->waiting_letters);
     return shares;
 }
 

@@ -111,8 +111,8 @@ struct share_session_part {
     uint64_t offer; /* The partition's last offer of records to this session. */
 };
 
-/* Adds a partition unless the session has it, and makes it due. Returns false if the client has no
- * memory left. */
+/* Adds a partition unless the session has it, and makes it due. Returns false if the session is
+ * full or the client has no memory left. */
 bool share_session_add(struct share_session *session, const struct share_partition_key *key);
 void share_session_forget(struct share_session *session, const struct share_partition_key *key);
 bool share_session_is_empty(const struct share_session *session);
@@ -153,10 +153,11 @@ struct share_acknowledgement {
 /* Applies validated acknowledgements, like in_flight_acknowledge(). Returns true if the result is
  * final; otherwise `done` runs later.
  *
- * Errors on return, with nothing changed: INVALID_RECORD_STATE, INVALID_REQUEST, and
- * UNKNOWN_TOPIC_OR_PARTITION if the share partition is not loaded. In `done`, when the change may
- * still be stored: COORDINATOR_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION
- * and UNKNOWN_SERVER_ERROR. */
+ * Errors on return, with nothing changed: INVALID_RECORD_STATE; INVALID_REQUEST, also for a
+ * request's second call for a partition; UNKNOWN_TOPIC_OR_PARTITION if the share partition is not
+ * loaded; UNKNOWN_SERVER_ERROR if memory is short. In `done`, when the change may still be stored:
+ * COORDINATOR_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION and
+ * UNKNOWN_SERVER_ERROR. */
 bool share_acknowledge(struct share_session *session, const struct share_partition_key *key,
                        const struct share_fetch_request_acknowledgement_batch *batches,
                        int32_t batch_count, struct share_acknowledgement *acknowledgement);

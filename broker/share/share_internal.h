@@ -12,19 +12,27 @@
 #include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
 
+/* A partition needs room in its account to acquire new offsets while it has more ranges than the
+ * first number, and for acknowledgements that may take it beyond the second. */
+enum { FREE_RANGES_TO_ACQUIRE = 64, FREE_RANGES_TO_ACKNOWLEDGE = 1024 };
+
 struct shares {
     struct env *env;
     struct shares_config config;
     struct share_group *groups; /* A hash table keyed by group ID. */
     uint64_t last_owner;
+    uint64_t last_request_number;
     struct list disconnected; /* Sessions that wait for `close_disconnected`. */
     struct turn close_disconnected;
     struct list read_aheads; /* Those that hold batches, the least recently used first. */
     int64_t read_ahead_bytes;
     struct env_timer read_ahead_expiry;
-    struct list lookups; /* The searches by time that the logs have not finished. */
+    struct list lookups;         /* The searches by time that the logs have not finished. */
+    struct list waiting_letters; /* The struct dead_letters that wait for a slot, oldest first. */
+    int32_t used_letter_slots;
     struct share_statistics statistics;
     struct logger_limit state_warnings;
+    struct logger_limit truncation_warnings;
     struct logger_limit session_warnings;
 };
 
@@ -52,6 +60,7 @@ struct share_session {
     struct list due;
     int64_t checked_offset;        /* The metadata offset at which all partitions were last due. */
     struct share_request *request; /* NULL unless a request is attached. */
+    uint64_t request_number;       /* That of the latest request. It is unique in the broker. */
     struct memory_charge charge;
     char member_id[];
 };
@@ -95,7 +104,8 @@ struct share_partition {
     /* The start offset depends on when it was chosen, so a later leader could not choose it again.
      */
     bool is_start_volatile;
-    bool needs_write; /* The start offset must be stored, even if no range has changed. */
+    int64_t store_start_at_ms; /* When such an offset is stored even if nothing is delivered. */
+    bool needs_write;          /* The start offset must be stored, even if no range has changed. */
     bool needs_state_check;
     /* The only call to the share coordinator, and the acknowledgements that wait for it or for the
      * next write. */
@@ -104,12 +114,13 @@ struct share_partition {
     struct share_state_batch *written;
     struct list sent;
     struct list queued;
+    uint64_t acknowledging_request; /* The number of the last request with acknowledgements. */
     struct start_lookup *lookup;
     struct read_ahead ahead;
     struct dead_letters *dead_letters; /* NULL unless some are being written. */
     int64_t creation_failed_ms; /* Since when the dead-letter topic cannot be created, or 0. */
     struct replica_watch watch;
-    struct env_timer lock_timer;
+    struct env_timer lock_timer; /* Also fires at store_start_at_ms. */
     struct env_post advance;
     uint64_t offer; /* Counts the changes after which records were available. */
     struct env_post continue_offer;

@@ -148,6 +148,51 @@ static void test_outage_and_crash_lose_nothing(void **state)
     share_fixture_free(f);
 }
 
+struct backlog {
+    struct replica *replica;
+    int64_t largest; /* The most dead letters that were appended but not committed. */
+};
+
+static bool measure_backlog(void *ctx)
+{
+    struct backlog *backlog = ctx;
+    int64_t count =
+        log_assigned_end(replica_log(backlog->replica)) - replica_high_watermark(backlog->replica);
+    backlog->largest = count > backlog->largest ? count : backlog->largest;
+    return false;
+}
+
+/* Each batch in progress takes megabytes that are charged to no client. */
+static void test_partitions_wait_for_their_turn(void **state)
+{
+    (void)state;
+    enum { COUNT = 24 };
+    struct share_fixture *f = fixture_with_topic(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    struct share_fetch_request_acknowledgement_batch batch = {0, 0, {&(int8_t){3}, 1}};
+    struct share_fetch_request_partition partition = {.acknowledgement_batches = {&batch, 0}};
+    struct share_fetch_request_topic topics[COUNT];
+    set_config(f, IMAGE_RESOURCE_TOPIC, TOPIC, "flush.messages", "1");
+    for (int i = 0; i < COUNT; i++) {
+        const char *name = arena_printf(&f->txn->arena, "u%d", i);
+        topics[i] = (struct share_fetch_request_topic){brokers_create_topic(f->cluster, name),
+                                                       {&partition, 1}};
+        initialize_state(f, &topics[i].topic_id, 1, -1);
+        produce_batch(f, name, 1, 10);
+    }
+    a->request.topics.items = topics;
+    a->request.topics.count = COUNT;
+    while (fetch(a)[0] != '\0') {
+    }
+    partition.acknowledgement_batches.count = 1;
+    send_fetch(a, "");
+    struct backlog backlog = {brokers_replica(f->cluster, 1, TOPIC), 0};
+    sim_run_until(f->cluster->sim, measure_backlog, &backlog, 2000, 0);
+    assert_int_equal(leader_statistics(f)->dead_letters_written, COUNT);
+    assert_in_range(backlog.largest, 1, 16);
+    share_fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +200,7 @@ int main(void)
         cmocka_unit_test(test_copies),
         cmocka_unit_test(test_misconfigured_topics_and_creation),
         cmocka_unit_test(test_outage_and_crash_lose_nothing),
+        cmocka_unit_test(test_partitions_wait_for_their_turn),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

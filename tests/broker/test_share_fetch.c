@@ -183,6 +183,91 @@ static void test_session_limit(void **state)
     share_fixture_free(f);
 }
 
+static void test_session_reserve(void **state)
+{
+    (void)state;
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    struct share_consumer *b = consumer_new(f, "b");
+    assert_int_equal(settings_override(brokers_get(f->cluster, 1)->settings->values,
+                                       "group.share.max.share.sessions", SETTING_LAYER_BROKER, "8",
+                                       NULL),
+                     ERR_NONE);
+    disconnect(b);
+    b->conn = raw_conn_new_as(brokers_get(f->cluster, 1), 9092, "bob");
+    for (int i = 0; i <= 8; i++) {
+        a->request.member_id = wire_str(arena_printf(&f->txn->arena, "a%d", i));
+        a->request.share_session_epoch = SHARE_EPOCH_OPEN;
+        EXPECT(fetch(a), i < 8 ? "" : "SHARE_SESSION_LIMIT_REACHED");
+    }
+    EXPECT(fetch(b), "");
+    b->request.member_id = wire_str("c");
+    b->request.share_session_epoch = SHARE_EPOCH_OPEN;
+    EXPECT(fetch(b), "SHARE_SESSION_LIMIT_REACHED");
+    share_fixture_free(f);
+}
+
+static void test_session_size_is_limited(void **state)
+{
+    (void)state;
+    enum { COUNT = 17000 };
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    struct share_fetch_request_topic topic = {
+        f->topic_id, {arena_array(&f->txn->arena, COUNT, sizeof *topic.partitions.items), COUNT}};
+    a->request.topics.items = &topic;
+    a->request.topics.count = 1;
+    for (int i = 0; i < 3; i++) {
+        for (int k = 0; k < COUNT; k++) {
+            topic.partitions.items[k].partition_index = i * COUNT + k;
+        }
+        EXPECT(acknowledge(a, ""), i < 2 ? "" : "SHARE_SESSION_LIMIT_REACHED");
+    }
+    share_fixture_free(f);
+}
+
+/* Each repetition would cost a pass over the partition's ranges, all in one turn. */
+static void test_request_acknowledges_a_partition_once(void **state)
+{
+    (void)state;
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    int8_t accept = SHARE_ACK_ACCEPT;
+    struct share_fetch_request_acknowledgement_batch batches[] = {{0, 0, {&accept, 1}},
+                                                                  {1, 1, {&accept, 1}}};
+    struct share_fetch_request_partition partitions[] = {
+        {.acknowledgement_batches = {&batches[0], 1}},
+        {.acknowledgement_batches = {&batches[1], 1}}};
+    struct share_fetch_request_topic topic = {f->topic_id, {partitions, 2}};
+    produce_batch(f, "t", 2, 10);
+    EXPECT(fetch(a), "0-1x1");
+    a->request.topics.items = &topic;
+    a->request.topics.count = 1;
+    EXPECT(acknowledge(a, ""), "INVALID_REQUEST");
+    EXPECT(stored_state(f), "0+1");
+    a->request.topics.count = 0;
+    EXPECT(acknowledge(a, "1-1:1"), "");
+    share_fixture_free(f);
+}
+
+static void test_ranges_need_memory(void **state)
+{
+    (void)state;
+    enum { COUNT = 4000 };
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    char alternating[COUNT + 8] = "0-3999:";
+    for (size_t i = strlen(alternating); i < sizeof alternating - 1; i++) {
+        alternating[i] = i % 2 ? '1' : '2';
+    }
+    produce_batch(f, "t", COUNT, 1);
+    EXPECT(fetch(a), "0-3999x1");
+    set_config(f, IMAGE_RESOURCE_BROKER, "", "client.memory.max.bytes.per.principal", "200000");
+    EXPECT(acknowledge(a, alternating), "UNKNOWN_SERVER_ERROR");
+    EXPECT(acknowledge(a, "0-3999:1"), "");
+    share_fixture_free(f);
+}
+
 static void test_long_poll(void **state)
 {
     (void)state;
@@ -304,6 +389,49 @@ static void test_latest_is_not_forgotten(void **state)
     a = consumer_new(f, "a");
     a->request.max_wait_ms = 10000;
     EXPECT(fetch(a), "6-8x1");
+    share_fixture_free(f);
+}
+
+static void test_latest_of_an_idle_partition_survives_a_crash(void **state)
+{
+    (void)state;
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    set_group_config(f, "share.auto.offset.reset", "latest");
+    produce_batch(f, "t", 3, 10);
+    EXPECT(fetch(consumer_new(f, "a")), "");
+    brokers_run(f->cluster, 61000);
+    brokers_kill(f->cluster, 1);
+    brokers_start(f->cluster, 1);
+    brokers_run(f->cluster, 2000);
+    produce_batch(f, "t", 3, 10);
+    EXPECT(fetch(consumer_new(f, "a")), "3-5x1");
+    share_fixture_free(f);
+}
+
+static void count_truncation_warnings(void *ctx, const struct logger_record *record)
+{
+    *(int *)ctx += strstr(record->message, "up to offset 5, but its log ends at 2") != NULL;
+}
+
+/* An unclean election leaves this state. As in Kafka, the records that take the offsets of the lost
+ * ones are skipped until the group is reset. */
+static void test_start_offset_beyond_the_log_end(void **state)
+{
+    (void)state;
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct share_consumer *a = consumer_new(f, "a");
+    int warnings = 0;
+    *sim_node_env(brokers_get(f->cluster, 1)->node)->logger =
+        (struct logger){LOGGER_WARN, count_truncation_warnings, &warnings};
+    produce_batch(f, "t", 2, 10);
+    initialize_state(f, &f->topic_id, 2, 5);
+    EXPECT(fetch(a), "");
+    assert_int_equal(warnings, 1);
+    produce_batch(f, "t", 5, 10);
+    EXPECT(fetch(a), "5-6x1");
+    disconnect(a);
+    initialize_state(f, &f->topic_id, 3, 2);
+    EXPECT(fetch(consumer_new(f, "a")), "2-6x1");
     share_fixture_free(f);
 }
 
@@ -461,11 +589,17 @@ int main(void)
         cmocka_unit_test(test_renewal),
         cmocka_unit_test(test_sessions),
         cmocka_unit_test(test_session_limit),
+        cmocka_unit_test(test_session_reserve),
+        cmocka_unit_test(test_session_size_is_limited),
+        cmocka_unit_test(test_request_acknowledges_a_partition_once),
+        cmocka_unit_test(test_ranges_need_memory),
         cmocka_unit_test(test_long_poll),
         cmocka_unit_test(test_members_take_turns),
         cmocka_unit_test(test_partitions_take_turns),
         cmocka_unit_test(test_backlog_and_quota),
         cmocka_unit_test(test_latest_is_not_forgotten),
+        cmocka_unit_test(test_latest_of_an_idle_partition_survives_a_crash),
+        cmocka_unit_test(test_start_offset_beyond_the_log_end),
         cmocka_unit_test(test_by_duration_and_log_start),
         cmocka_unit_test(test_read_committed),
         cmocka_unit_test(test_compacted_topic),
