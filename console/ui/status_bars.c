@@ -304,9 +304,17 @@ static int hint_cells(const struct key_binding *b)
     return text_cells(keys_name(b->keys[0], name)) + 1 + text_cells(b->label) + 2;
 }
 
-static bool precedes(const struct key_binding *a, const struct key_binding *b)
+/* Few groups have configs, so that hint must not displace the filter's in a view of groups. */
+static int hint_position(const struct view *v, const struct key_binding *b)
 {
-    return a->hint < b->hint || (a->hint == b->hint && a < b);
+    bool is_rare = b->input == INPUT_DESCRIBE && view_supports_key(v->ops, INPUT_MEMBERS);
+    return is_rare ? KEYS_HINT_ALWAYS - 1 : b->hint;
+}
+
+static bool precedes(const struct view *v, const struct key_binding *a, const struct key_binding *b)
+{
+    int order = hint_position(v, a) - hint_position(v, b);
+    return order < 0 || (order == 0 && a < b);
 }
 
 /* Returns the view's hint that follows `after`, or its first hint if `after` is NULL. */
@@ -318,7 +326,7 @@ static const struct key_binding *next_hint(const struct view *v, const struct ke
     for (const struct key_binding *b = table; b < table + count; b++) {
         if (b->hint > 0 && view_supports_key(v->ops, b->input) &&
             (b->input != INPUT_TRANSACTIONS || view_blocking_transaction(v) != NULL) &&
-            (after == NULL || precedes(after, b)) && (next == NULL || precedes(b, next))) {
+            (after == NULL || precedes(v, after, b)) && (next == NULL || precedes(v, b, next))) {
             next = b;
         }
     }

@@ -2,6 +2,7 @@
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/group_rebalance.h"
+#include "console/model/group_type.h"
 
 static void name_value(const struct row *row, struct cell *c)
 {
@@ -106,26 +107,29 @@ static void progress_value(const struct row *row, struct cell *c)
     }
 }
 
-static const struct column columns[] = {
-    {"group", 16, 0, TEXT_NAME, 0, name_value},
-    {"state", 8, 0, TEXT_LEFT, 0, state_value},
-    {"type", 7, 0, TEXT_LEFT, 7, type_value},
-    {"protocol", 8, 24, TEXT_LEFT, 8, protocol_value},
-    {"coordinator", 11, 0, TEXT_RIGHT, 6, coordinator_value},
-    {"members", 7, 0, TEXT_RIGHT, 0, members_value},
-    {"lag", 8, 0, TEXT_RIGHT, 0, lag_value},
-    {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
-    {"rec/s", 5, 0, TEXT_RIGHT, 5, rate_value},
-    {"ETA", 4, 0, TEXT_RIGHT, 5, eta_value},
-    {"status", 12, 48, TEXT_LEFT, 1, progress_value},
-};
+#define COLUMNS(type_rank)                                                                         \
+    {"group", 16, 0, TEXT_NAME, 0, name_value}, {"state", 8, 0, TEXT_LEFT, 0, state_value},        \
+        {"type", 7, 0, TEXT_LEFT, type_rank, type_value},                                          \
+        {"protocol", 8, 24, TEXT_LEFT, 8, protocol_value},                                         \
+        {"coordinator", 11, 0, TEXT_RIGHT, 6, coordinator_value},                                  \
+        {"members", 7, 0, TEXT_RIGHT, 0, members_value}, {"lag", 8, 0, TEXT_RIGHT, 0, lag_value},  \
+        {"behind", 6, 0, TEXT_RIGHT, 2, behind_value}, {"rec/s", 5, 0, TEXT_RIGHT, 5, rate_value}, \
+        {"ETA", 4, 0, TEXT_RIGHT, 5, eta_value}, {"status", 12, 48, TEXT_LEFT, 1, progress_value},
+
+static const struct column columns[] = {COLUMNS(7)};
+/* The type of a share or streams group explains its row, so it stays on a narrow screen. */
+static const struct column columns_with_type[] = {COLUMNS(2)};
 
 static void load(struct view *v)
 {
+    v->table.columns = columns;
     for (int i = 0; i < v->model->group_count; i++) {
         const struct model_group *g = &v->model->groups[i];
         if (model_reason_of_group(v->scope.reason, g)) {
             table_add(&v->table, (struct row){{g->group, 0}, g, v->model});
+        }
+        if (group_type_of(g)->has_share_state || group_type_of(g)->has_topology) {
+            v->table.columns = columns_with_type;
         }
     }
 }
