@@ -68,10 +68,23 @@ static int32_t count_tasks(const struct model *m, const struct subtopology *s)
     return most;
 }
 
-/* Sets writers[i] to the number of tasks that write to m->topics[i]. */
+static bool has_input(const struct subtopology *s, const char *topic)
+{
+    for (int i = topology_input_count(s) - 1; i >= 0; i--) {
+        if (strcmp(s->topics[i].name, topic) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Sets writers[i] to the number of tasks that write to m->topics[i]. The coordinator sizes a sink
+ * before a join resizes its writer's repartition topics, so such a writer gives no count. */
 static void count_writers(const struct model *m, const struct subtopology *s, int32_t *writers)
 {
-    int32_t tasks = count_tasks(m, s);
+    int inputs = topology_input_count(s);
+    bool may_be_resized = inputs > 1 && s->topics[inputs - 1].role == TOPIC_REPARTITION_SOURCE;
+    int32_t tasks = may_be_resized ? 0 : count_tasks(m, s);
     for (int i = 0; i < s->topic_count; i++) {
         const struct model_topic *sink = s->topics[i].role == TOPIC_REPARTITION_SINK
                                              ? model_find_topic(m, s->topics[i].name)
@@ -97,6 +110,9 @@ static void derive_subtopology(const struct model *m, struct subtopology *s, con
         if (t->role == TOPIC_REPARTITION_SOURCE && t->declared == 0 && has_one_input &&
             listed != NULL) {
             t->required = MAX(writers[listed - m->topics], 0);
+        } else if (t->role == TOPIC_CHANGELOG && listed != NULL &&
+                   listed->partition_count != tasks && has_input(s, t->name)) {
+            t->required = 0; /* A table's source is also its changelog, but is not internal. */
         }
     }
 }

@@ -295,6 +295,45 @@ static void test_reasons_for_not_being_ready(void **state)
     }
 }
 
+/* Returns the obstacle of an empty group with two subtopologies of three topics each. */
+static const struct group_obstacle *obstacle_of(struct scenario s, struct topology_topic topics[6])
+{
+    struct subtopology subtopologies[] = {{"0", topics, 3}, {"1", topics + 3, 3}};
+    struct model_topology topology = {.subtopologies = subtopologies, 2};
+    struct model_group g = {.topology = &topology};
+    s.state = "Empty";
+    show(s);
+    struct model *m = model_copy(ui.model);
+    group_obstacle_update(m, &g);
+    void *copy = g.obstacle == NULL ? NULL : arena_dup(&arena, g.obstacle, sizeof *g.obstacle);
+    model_unref(m);
+    return copy;
+}
+
+/* The remedy for a wrong partition count is to delete the topic, so it must not be a guess. */
+static void test_partition_counts_that_cannot_be_derived(void **state)
+{
+    (void)state;
+    /* With topology.optimization, a table's source is also its changelog. */
+    struct topology_topic optimized[] = {
+        {"secret.orders", TOPIC_SOURCE, 0, 0},           {"secret.refunds", TOPIC_SOURCE, 0, 0},
+        {"secret.refunds", TOPIC_CHANGELOG, 0, 0},       {REPARTITION, TOPIC_SOURCE, 0, 0},
+        {"secret.orders", TOPIC_REPARTITION_SINK, 0, 0}, {CHANGELOG, TOPIC_CHANGELOG, 0, 0}};
+    assert_null(obstacle_of((struct scenario){.partitions = {4, 2, 4, 4, 1}}, optimized));
+    /* The coordinator sizes a sink before a join narrows its writer's repartition topic (Kafka
+     * 4.3.1's InternalTopicManager). Here, secret.orders stands for that sink. */
+    struct topology_topic joined[] = {{"secret.refunds", TOPIC_SOURCE, 0, 0},
+                                      {REPARTITION, TOPIC_REPARTITION_SOURCE, 0, 0},
+                                      {"secret.orders", TOPIC_REPARTITION_SINK, 0, 0},
+                                      {"secret.orders", TOPIC_REPARTITION_SOURCE, 0, 0},
+                                      {REPARTITION, TOPIC_REPARTITION_SINK, 0, 0},
+                                      {CHANGELOG, TOPIC_CHANGELOG, 0, 0}};
+    assert_null(obstacle_of((struct scenario){.partitions = {4, 2, 2, 4, 1}}, joined));
+    assert_int_equal(obstacle_of((struct scenario){.partitions = {4, 2, 2, 2, 1}}, joined)->kind,
+                     OBSTACLE_PARTITION_COUNT);
+    arena_free(&arena);
+}
+
 static void test_a_huge_topology_fails_only_its_group(void **state)
 {
     (void)state;
@@ -367,6 +406,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_tasks, start, stop),
         cmocka_unit_test_setup_teardown(test_reasons_for_not_being_ready, start, stop),
+        cmocka_unit_test_setup_teardown(test_partition_counts_that_cannot_be_derived, start, stop),
         cmocka_unit_test_setup_teardown(test_a_huge_topology_fails_only_its_group, start, stop),
         cmocka_unit_test_setup_teardown(test_a_share_group_depends_on_its_share_state, start, stop),
         cmocka_unit_test_setup_teardown(test_recording_and_redaction, start, stop),
