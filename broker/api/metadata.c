@@ -7,9 +7,8 @@
 
 #include "broker/api/handlers.h"
 #include "broker/api/throttling.h"
+#include "broker/rpc/topic_creator.h"
 
-/* Each auto-created topic is a request to the controller. */
-enum { AUTO_CREATE_TOPICS_MAX = 100, AUTO_CREATE_PARTITIONS_MAX = 10000 };
 enum { PARTITIONS_PER_STEP = 8 };
 
 struct fill {

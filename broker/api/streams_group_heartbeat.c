@@ -100,7 +100,20 @@ static void create_topic(struct request *request, const struct missing_internal_
     topic_creator_create(request->api->topic_creator, &creation);
 }
 
-/* Creates all missing topics or, if the member may not create one of them, none. */
+/* Returns how many of the topics this heartbeat covers. Later heartbeats create the others. */
+static int32_t max_creations(const struct missing_internal_topic *topics, int32_t count)
+{
+    int64_t partitions = 0;
+    for (int32_t i = 0; i < count; i++) {
+        partitions += topics[i].partitions;
+        if (i == AUTO_CREATE_TOPICS_MAX || (i > 0 && partitions > AUTO_CREATE_PARTITIONS_MAX)) {
+            return i;
+        }
+    }
+    return count;
+}
+
+/* Creates the next missing topics or, if the member may not create every missing one, none. */
 static void create_internal_topics(struct request *request, int64_t retry_ms,
                                    struct wire_str *detail)
 {
@@ -117,7 +130,8 @@ static void create_internal_topics(struct request *request, int64_t retry_ms,
             add_problem(&denied, arena, wire_str_dup(arena, topics[i].spec->name));
         }
     }
-    for (int32_t i = 0; denied.count == 0 && i < count; i++) {
+    count = denied.count == 0 ? max_creations(topics, count) : 0;
+    for (int32_t i = 0; i < count; i++) {
         const char *name = wire_str_dup(arena, topics[i].spec->name);
         const char *error = topic_creator_last_error(request->api->topic_creator, name);
         if (error == NULL) {

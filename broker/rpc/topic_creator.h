@@ -9,6 +9,9 @@
 
 struct topic_creator;
 
+/* What one request of a client may create, because each topic is a call to the controller. */
+enum { AUTO_CREATE_TOPICS_MAX = 100, AUTO_CREATE_PARTITIONS_MAX = 10000 };
+
 struct topic_creation_config {
     struct wire_str name;
     struct wire_str value;

@@ -380,6 +380,39 @@ static void test_failed_creation(void **state)
     group_fixture_free(f);
 }
 
+/* Kafka creates all topics at once, and fails if they have more than 10,000 partitions. */
+static void test_creations_per_heartbeat_are_limited(void **state)
+{
+    (void)state;
+    struct group_fixture *f = start(NULL);
+    request_t *join = join_of(f, "a");
+    topic_t *logs = ALLOC_ITEMS(&f->arena, first_of(join)->state_changelog_topics, 102);
+    for (int i = 0; i < 102; i++) {
+        logs[i].name = wire_str(arena_printf(&f->arena, "log%03d", i));
+    }
+    create_topic(f, "small", 1);
+    first_of(join)->source_topics.items[0] = wire_str("small");
+    send_request(f, join);
+    wait_ms(f, 2000);
+    assert_string_equal(detail_of(f, beat(f, "a", 2, NO_LIST)),
+                        "Internal topics are missing: log100, log101");
+    wait_ms(f, 1000);
+    EXPECT_TASKS(beat(f, "a", 3, NO_LIST), 4, 0x1);
+
+    join = join_of(f, "a");
+    join->group_id = wire_str("wide");
+    for (int i = 0; i < 2; i++) {
+        APPEND(first_of(join)->repartition_source_topics) =
+            (topic_t){.name = wire_str(i == 0 ? "r0" : "r1"), 6000, .replication_factor = 3};
+    }
+    send_request(f, join);
+    wait_ms(f, 4000); /* This group has the initial delay. */
+    const char *detail = detail_of(f, send_request(f, join));
+    assert_non_null(strstr(detail, "Creation failed: r0 ("));
+    assert_null(strstr(detail, "r1 ("));
+    group_fixture_free(f);
+}
+
 static void test_invalid_topologies(void **state)
 {
     (void)state;
@@ -721,6 +754,7 @@ int main(void)
         cmocka_unit_test(test_internal_topics),
         cmocka_unit_test(test_copartitioning),
         cmocka_unit_test(test_failed_creation),
+        cmocka_unit_test(test_creations_per_heartbeat_are_limited),
         cmocka_unit_test(test_invalid_topologies),
         cmocka_unit_test(test_topology_is_fixed),
         cmocka_unit_test(test_standbys),
