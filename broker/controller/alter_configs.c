@@ -11,6 +11,8 @@
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
 enum { REQUEST_CONFIG_BYTES_MAX = 2 << 20, ORDINARY_KEY_BYTES_MAX = 64 };
 enum { RESOURCE_CONFIGS_MAX = 1000, RESOURCE_CONFIG_BYTES_MAX = 1 << 20 };
+/* A group need not exist to have configs, so nothing else limits their total. */
+enum { GROUP_CONFIGS_MAX_MIB = 64 };
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
@@ -270,6 +272,15 @@ static int16_t apply_entry(struct change *change, struct wire_str key, enum oper
         image_config_value(change->controller->image, change->type, change->name, name);
     bool same =
         new_value == NULL ? current == NULL : current != NULL && strcmp(current, new_value) == 0;
+    bool grows = new_value != NULL && (current == NULL || strlen(new_value) > strlen(current));
+    if (grows && change->type == IMAGE_RESOURCE_GROUP &&
+        image_group_config_bytes(change->controller->image) >= GROUP_CONFIGS_MAX_MIB << 20) {
+        err_set(&change->text,
+                "the configs of all groups have reached their limit of %d MiB; delete those of "
+                "groups that are no longer used",
+                GROUP_CONFIGS_MAX_MIB);
+        return KAFKA_POLICY_VIOLATION;
+    }
     /* As in Kafka, setting a store's location to its current value makes the broker reload it. */
     bool reloads = new_value != NULL && strstr(name, "store.location") != NULL;
     if (!same || reloads) {

@@ -10,6 +10,17 @@ static size_t size_of(struct wire_str s)
     return s.size < 0 ? 0 : (size_t)s.size;
 }
 
+/* Returns what one config adds to image_group_config_bytes(), or 0 if it is not set. */
+static size_t group_config_bytes(const struct configs_node *node, struct wire_str key)
+{
+    enum { OVERHEAD_BYTES = 256 };
+    bool found = false;
+    int32_t at = configs_find(&node->pub, key.data, size_of(key), &found);
+    return found && node->pub.type == IMAGE_RESOURCE_GROUP
+               ? OVERHEAD_BYTES + 2 * strlen(node->pub.name) + strlen(node->items[at].value)
+               : 0;
+}
+
 enum err apply_config(struct apply_ctx *ctx, const void *msg)
 {
     const struct config_record *record = msg;
@@ -27,9 +38,11 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
         bytes_free(&scratch);
     }
     delta_configs(ctx->delta, type, node->pub.name);
+    ctx->image->group_config_bytes -= group_config_bytes(node, record->name);
     if (record->value.size >= 0) {
         configs_set(node, record->name.data, size_of(record->name), record->value.data,
                     size_of(record->value));
+        ctx->image->group_config_bytes += group_config_bytes(node, record->name);
         return ERR_NONE;
     }
     configs_unset(node, record->name.data, size_of(record->name));

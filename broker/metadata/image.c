@@ -254,6 +254,11 @@ size_t image_topic_count(const struct image *image)
     return image->topics.count;
 }
 
+size_t image_group_config_bytes(const struct image *image)
+{
+    return image->group_config_bytes;
+}
+
 size_t image_configs_count(const struct image *image)
 {
     return image->configs.count;

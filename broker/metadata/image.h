@@ -180,6 +180,8 @@ bool image_in_transaction(const struct image *image);
 size_t image_topic_count(const struct image *image);
 size_t image_partition_count(const struct image *image);
 size_t image_configs_count(const struct image *image); /* The resources that have configs. */
+/* Returns an estimate of the memory that the configs of all groups occupy. */
+size_t image_group_config_bytes(const struct image *image);
 size_t image_broker_count(const struct image *image);
 
 /* In all iterators, `each` returns false to stop. It must not modify or free the image. */

@@ -72,6 +72,7 @@ struct image {
     struct pmap broker_index; /* maps brokers to partitions; see partitions_by_broker.c */
     int64_t next_producer_id;
     size_t partition_count;
+    size_t group_config_bytes;
     int64_t offset;
     int32_t epoch;
     int64_t timestamp_ms;

@@ -103,6 +103,7 @@ void test_retention_check(void **state);
 void test_configs_precedence(void **state);
 void test_configs_of_several_topics(void **state);
 void test_configs_validation(void **state);
+void test_configs_of_groups_are_bounded(void **state);
 void test_configs_canonical(void **state);
 void test_configs_stored_unsupported(void **state);
 void test_configs_take_effect(void **state);

@@ -235,6 +235,28 @@ void test_configs_validation(void **state)
 
 /* DescribeConfigs returns values in normalized form, such as "7" for " +007 ". The expected values
  * are the responses of Apache Kafka 4.4.0. */
+void test_configs_of_groups_are_bounded(void **state)
+{
+    enum { NAME_BYTES = 30000, GROUPS_MAX = 1114 };
+    static const char KEY[] = "share.delivery.count.limit";
+    static char name[NAME_BYTES + 1];
+    (void)state;
+    struct one_broker *b = one_broker_new(42, NULL);
+    struct raw_conn *c = raw_conn_new(b);
+    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, "g", KEY, "3", NULL), 0);
+    for (int i = 0; i < GROUPS_MAX; i++) {
+        snprintf(name, sizeof name, "%0*d", NAME_BYTES, i);
+        assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, name, KEY, "3", NULL), 0);
+    }
+    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, "h", KEY, "3", "limit of 64 MiB"),
+                     KAFKA_POLICY_VIOLATION);
+    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, "g", KEY, "4", NULL), 0);
+    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, name, KEY, NULL, NULL), 0);
+    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, "h", KEY, "3", NULL), 0);
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
 void test_configs_canonical(void **state)
 {
     (void)state;
