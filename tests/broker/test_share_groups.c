@@ -355,6 +355,25 @@ static void test_offsets_and_lag(void **state)
     group_fixture_free(f);
 }
 
+/* A consumer that has been removed from the group can still acknowledge records. */
+static void test_second_reset_replaces_progress(void **state)
+{
+    struct group_fixture *f = fixture_new(NULL);
+    (void)state;
+    start_empty_group(f);
+    assert_int_equal(reset(f, 0, 0), KAFKA_NONE);
+    struct write_share_group_state_request_partition progress = {
+        .state_epoch = describe_share(f)->group_epoch, .start_offset = 3};
+    struct write_share_group_state_request_topic topic = {
+        describe_offsets(f, -1)->topics.items->topic_id, {&progress, 1}};
+    call(f, WIRE_WRITE_SHARE_GROUP_STATE, 1,
+         &(struct write_share_group_state_request){describe_share(f)->group_id, {&topic, 1}});
+    assert_int_equal(offset_of(f, 0).start_offset, 3);
+    assert_int_equal(reset(f, 0, 0), KAFKA_NONE);
+    assert_int_equal(offset_of(f, 0).start_offset, 0);
+    group_fixture_free(f);
+}
+
 static void test_failed_deletion_keeps_the_group(void **state)
 {
     struct group_fixture *f = fixture_new("group.share.initialize.retry.interval.ms=2000");
@@ -509,6 +528,7 @@ int main(void)
         cmocka_unit_test(test_topics_grow_and_are_recreated),
         cmocka_unit_test(test_initialization_is_repeated_after_failover),
         cmocka_unit_test(test_offsets_and_lag),
+        cmocka_unit_test(test_second_reset_replaces_progress),
         cmocka_unit_test(test_failed_deletion_keeps_the_group),
         cmocka_unit_test(test_changes_take_turns),
         cmocka_unit_test(test_simple_assignor),

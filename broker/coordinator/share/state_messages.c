@@ -34,6 +34,7 @@ static const struct {
     NUMBER("leader_epoch", leader_epoch),
     NUMBER("start_offset", start_offset),
     NUMBER("delivery_complete_count", delivery_complete_count),
+    NUMBER("is_reset", is_reset),
     NUMBER("error_code", error),
 };
 

@@ -110,8 +110,9 @@ static int16_t initialize_state(struct operation *op)
     struct share_state value = op->requested;
     struct memory_account *account = op->call->account;
     /* A delayed copy of the first initialization, which is at offset -1 or 0, must not erase the
-     * acknowledgements since then. Before a reset the members leave, which raises the epoch. */
-    if (op->stored != NULL && op->stored->has_progress &&
+     * acknowledgements since then. Kafka does not mark a reset, but its members have left before
+     * one, which raises the epoch. */
+    if (op->stored != NULL && op->stored->has_progress && !value.is_reset &&
         value.state_epoch == op->stored->value.state_epoch && value.start_offset <= 0) {
         return KAFKA_NONE;
     }

@@ -6,6 +6,7 @@ request initialize_share_group_state_request versions 0-0 flexible 0- key 83
       partition int32 0-
       state_epoch int32 0-
       start_offset int64 0-
+      is_reset bool 0- tag 10000 0-  # an administrator has asked for this offset
 response initialize_share_group_state_response versions 0-0 flexible 0- key 83
   results []result 0-
     topic_id uuid 0-

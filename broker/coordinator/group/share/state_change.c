@@ -290,10 +290,12 @@ int16_t share_change_start(struct modern_batch *batch, struct share_change_reque
         } else if (partition_set_starts_topic(&change->partitions, i)) {
             offset = first_offset(group, &id.topic_id);
         }
-        change->call.partitions[i] = (struct share_state){.topic_id = id.topic_id,
-                                                          .partition = id.partition,
-                                                          .state_epoch = group->base.epoch,
-                                                          .start_offset = offset};
+        change->call.partitions[i] =
+            (struct share_state){.topic_id = id.topic_id,
+                                 .partition = id.partition,
+                                 .state_epoch = group->base.epoch,
+                                 .start_offset = offset,
+                                 .is_reset = request->start_offsets != NULL};
     }
     list_init(&change->owner);
     list_init(&change->deferred);
