@@ -2,7 +2,7 @@
  * ControllerApis. */
 #include "broker/api/handlers.h"
 
-enum { CONFIG_RESOURCE_GROUP = 32 };
+enum { CONFIG_RESOURCE_GROUP = 32, CONFIG_DELETE = 1 };
 
 static int16_t authorize_config(struct request *request, enum acl_operation operation, int8_t type,
                                 struct wire_str name)
@@ -12,6 +12,27 @@ static int16_t authorize_config(struct request *request, enum acl_operation oper
                              type == IMAGE_RESOURCE_TOPIC ? ACL_TOPIC : ACL_GROUP, name);
     }
     return api_authorize(request, operation, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+/* The brokers write a group's dead letters with their own rights. Without this check, which Kafka
+ * lacks, a tenant could send records to another tenant's dead-letter topic. */
+static int16_t authorize_dead_letters(struct request *request, int8_t type, struct wire_str key,
+                                      struct wire_str topic)
+{
+    if (type != CONFIG_RESOURCE_GROUP || !wire_str_is(key, "errors.deadletterqueue.topic.name")) {
+        return KAFKA_NONE;
+    }
+    /* The name is parsed as the setting's users parse it, which trims it. */
+    static const struct setting_def NAME = {.name = "", .type = SETTING_STRING, .unit = ""};
+    struct setting_value value;
+    if (topic.size > 0 &&
+        setting_parse(&NAME, wire_str_dup(&request->arena, topic), &value, NULL) == ERR_NONE) {
+        topic = wire_str(arena_strdup(&request->arena, value.string));
+        setting_value_free(&value);
+    }
+    return topic.size <= 0 || api_is_allowed(request, ACL_ALTER_CONFIGS, ACL_TOPIC, topic)
+               ? KAFKA_NONE
+               : api_authorize(request, ACL_WRITE, ACL_TOPIC, topic);
 }
 
 int16_t access_describe_config(struct request *request, void *element)
@@ -24,8 +45,14 @@ int16_t access_describe_config(struct request *request, void *element)
 int16_t access_replace_config(struct request *request, void *element)
 {
     const struct alter_configs_request_resource *resource = element;
-    return authorize_config(request, ACL_ALTER_CONFIGS, resource->resource_type,
-                            resource->resource_name);
+    int16_t error = authorize_config(request, ACL_ALTER_CONFIGS, resource->resource_type,
+                                     resource->resource_name);
+    for (int32_t i = 0; i < resource->configs.count && error == KAFKA_NONE; i++) {
+        const struct alter_configs_request_config *config = &resource->configs.items[i];
+        error =
+            authorize_dead_letters(request, resource->resource_type, config->name, config->value);
+    }
+    return error;
 }
 
 int16_t access_alter_config(struct request *request, void *element)
@@ -34,8 +61,17 @@ int16_t access_alter_config(struct request *request, void *element)
     bool is_controller_logger = resource->resource_type == API_BROKER_LOGGER &&
                                 request->context.listener == API_CONTROLLER &&
                                 request->envelope == NULL;
-    return authorize_config(request, is_controller_logger ? ACL_CLUSTER_ACTION : ACL_ALTER_CONFIGS,
-                            resource->resource_type, resource->resource_name);
+    int16_t error =
+        authorize_config(request, is_controller_logger ? ACL_CLUSTER_ACTION : ACL_ALTER_CONFIGS,
+                         resource->resource_type, resource->resource_name);
+    for (int32_t i = 0; i < resource->configs.count && error == KAFKA_NONE; i++) {
+        const struct incremental_alter_configs_request_config *config = &resource->configs.items[i];
+        if (config->config_operation != CONFIG_DELETE) {
+            error = authorize_dead_letters(request, resource->resource_type, config->name,
+                                           config->value);
+        }
+    }
+    return error;
 }
 
 /* A client that may describe a topic learns that it does not exist, even without Delete. */

@@ -125,6 +125,43 @@ static void test_skip_damage_needs_delete(void **state)
     one_broker_free(b);
 }
 
+static void expect_dead_letter_topic(struct raw_conn *c, const char *topic, int16_t error)
+{
+    struct wire_str key = wire_str("errors.deadletterqueue.topic.name");
+    struct incremental_alter_configs_request_resource change = {
+        IMAGE_RESOURCE_GROUP,
+        wire_str("g"),
+        {&(struct incremental_alter_configs_request_config){key, 0, wire_str(topic)}, 1}};
+    struct alter_configs_request_resource replacement = {
+        IMAGE_RESOURCE_GROUP,
+        wire_str("g"),
+        {&(struct alter_configs_request_config){key, wire_str(topic)}, 1}};
+    const struct incremental_alter_configs_response *changed =
+        raw_conn_call(c, WIRE_INCREMENTAL_ALTER_CONFIGS, 1,
+                      &(struct incremental_alter_configs_request){{&change, 1}, false}, &arena);
+    const struct alter_configs_response *replaced =
+        raw_conn_call(c, WIRE_ALTER_CONFIGS, 2,
+                      &(struct alter_configs_request){{&replacement, 1}, false}, &arena);
+    assert_int_equal(changed->responses.items->error_code, error);
+    assert_int_equal(replaced->responses.items->error_code, error);
+}
+
+static void test_dead_letter_topic_needs_write(void **state)
+{
+    (void)state;
+    struct one_broker *b = one_broker_new(
+        4, (const char *[]){AUTHORIZER, SUPER_USERS, "allow.everyone.if.no.acl.found=true", NULL});
+    struct raw_conn *c = raw_conn_new_as(b, 9092, "alice");
+    create_acl(b, ACL_ALLOW, ACL_READ);
+    expect_dead_letter_topic(c, "t2", KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    expect_dead_letter_topic(c, " \tt2 ", KAFKA_TOPIC_AUTHORIZATION_FAILED);
+    expect_dead_letter_topic(c, "", KAFKA_NONE);
+    create_acl(b, ACL_ALLOW, ACL_WRITE);
+    expect_dead_letter_topic(c, "t2", KAFKA_NONE);
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
 static int16_t partition_error(const struct fetch_response *response)
 {
     assert_int_equal(response->responses.count, 1);
@@ -390,6 +427,7 @@ int main(void)
         cmocka_unit_test(test_every_api_declares_its_rule),
         cmocka_unit_test(test_no_rights),
         cmocka_unit_test(test_skip_damage_needs_delete),
+        cmocka_unit_test(test_dead_letter_topic_needs_write),
         cmocka_unit_test(test_allow_everyone_if_no_acl_found),
         cmocka_unit_test(test_fetch_sessions_and_delayed_fetches),
         cmocka_unit_test(test_forwarding),

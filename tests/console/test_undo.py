@@ -115,6 +115,11 @@ def offsets():
     return {'%(topic)s-%(partition)d' % row: row['committed'] for row in run('group describe g --sample 0')[0]['offsets']}
 
 
+def share_offsets():
+    groups = [group for group in run('group list --details --sample 0') if group['group'] == 'workers']
+    return {'%(topic)s-%(partition)d' % row: row['committed'] for group in groups for row in group['offsets']}
+
+
 def acls():
     return {'%(principal)s %(permission)s %(operation)s %(resource)s' % row: True for row in run('acl list')}
 
@@ -281,6 +286,7 @@ ACTIONS = {
                                           commands('cluster downgrade-feature group.version=0 transaction.version=0 --confirm cluster'),
                                           confirm='cluster'),
     'group reset': Reversible('g 2 t', offsets, commands('group reset g 7 t-0'), commands('group reset g 5 t')),
+    'group create-share': Reversible('workers 2 t', share_offsets, commands('group reset workers 7 t-0')),
     'user create': Reversible('carol', credentials, commands('user set-password carol scram-sha-256 iterations=8192'),
                               confirm='carol'),
     'acl allow': Reversible('dave read,write topic:a', acls, commands('acl delete dave read'), conflicts=False),
