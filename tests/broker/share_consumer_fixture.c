@@ -73,8 +73,8 @@ void set_share_version(struct share_fixture *f, int16_t level)
 void initialize_state(struct share_fixture *f, const struct uuid *topic_id, int32_t state_epoch,
                       int64_t start_offset)
 {
-    struct initialize_share_group_state_request_partition partition = {0, state_epoch,
-                                                                       start_offset};
+    struct initialize_share_group_state_request_partition partition = {0, state_epoch, start_offset,
+                                                                       .is_reset = false};
     struct initialize_share_group_state_request_topic topic = {*topic_id, {&partition, 1}};
     struct initialize_share_group_state_request r = {wire_str("g"), {&topic, 1}};
     const struct initialize_share_group_state_response *out =
