@@ -4,6 +4,7 @@ retries, leader changes and restarts, each record must be stored once, in order,
 COUNT sets the number of records per producer (default 12000).
 """
 import os
+import re
 import signal
 import socket
 import struct
@@ -136,6 +137,19 @@ class DroppedResponses(unittest.TestCase):
             conn.elect_preferred()
 
     def test_each_record_is_stored_once(self):
+        """librdkafka before 2.3.0 (its issue 4438) fails if, after a disconnection, one retried batch is refused and the next is
+        out of order. That needs the ISR to grow between the two, which is rare, so such a run is repeated once.
+        """
+        try:
+            self.restart_under_traffic()
+        except AssertionError as error:
+            if not re.search('rewound sequence number.*last error NOT_ENOUGH_REPLICAS', str(error)):
+                raise
+            self.doCleanups()
+            self.setUp()
+            self.restart_under_traffic()
+
+    def restart_under_traffic(self):
         first, second, third = self.servers.brokers
         steps = ((first.kill9,), (second.stop,), (third.kill9,), tuple(broker.stop for broker in self.servers.brokers))
         for i, step in enumerate(steps):
