@@ -350,7 +350,7 @@ const struct metric_def metric_table[METRICS] = {
         {"kafka_server_group_coordinator_metrics_protocol_streams_group_count", "gauge", "",
          "Streams groups (KIP-1071).", NULL},
     [METRIC_STREAMS_GROUPS_NOT_READY] =
-        {"kafka_server_group_coordinator_metrics_state_not_ready_streams_group_count", "gauge", "",
+        {"kafka_server_group_coordinator_metrics_state_notready_streams_group_count", "gauge", "",
          "Streams groups whose members get no tasks, because topics are missing or have the wrong "
          "number of partitions.",
          NULL},

@@ -132,7 +132,9 @@ class Prometheus(unittest.TestCase):
             else:
                 self.assertIn('%s{%s}' % (name, ','.join(sorted(labels))), observed)
             served.setdefault(name, set()).update(labels)
-        served['barnabas_damaged_range_bytes'] = DOCUMENTED['barnabas_damaged_range_bytes']  # See test_damage.py.
+        # See test_damage.py and interop/client_telemetry.py.
+        for name in 'barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total':
+            served[name] = DOCUMENTED[name]
         self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)
 
     def check_exposition(self, endpoint):
