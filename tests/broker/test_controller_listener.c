@@ -97,6 +97,7 @@ static void test_all_forwarded_apis_are_accepted(void **state)
                                             WIRE_SASL_AUTHENTICATE,
                                             WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS,
                                             WIRE_DESCRIBE_ACLS,
+                                            WIRE_DESCRIBE_DELEGATION_TOKEN,
                                             WIRE_DESCRIBE_CONFIGS,
                                             WIRE_DESCRIBE_CLUSTER};
     struct one_broker *b = one_broker_new(25, two_listeners);
@@ -168,18 +169,15 @@ static void test_invalid_envelopes(void **state)
     struct raw_conn *c = raw_conn_new_at(b, 9093);
     struct arena arena = {0};
     struct envelope envelope;
-    static const int16_t not_forwarded[] = {WIRE_FETCH,    WIRE_PRODUCE,  WIRE_BROKER_HEARTBEAT,
-                                            WIRE_ENVELOPE, WIRE_METADATA, WIRE_VOTE};
+    static const int16_t not_forwarded[] = {
+        WIRE_FETCH,    WIRE_PRODUCE, WIRE_BROKER_HEARTBEAT,    WIRE_ENVELOPE,
+        WIRE_METADATA, WIRE_VOTE,    WIRE_SHARE_GROUP_DESCRIBE};
     for (size_t i = 0; i < sizeof not_forwarded / sizeof not_forwarded[0]; i++) {
         const struct wire_message *message = wire_api_of(not_forwarded[i])->request;
         build_envelope(&envelope, not_forwarded[i], wire_message_max(message),
                        request_new(not_forwarded[i], &arena));
         expect_rejected(c, &envelope, KAFKA_INVALID_REQUEST);
     }
-    build_envelope(&envelope, WIRE_SHARE_GROUP_DESCRIBE, 1,
-                   request_new(WIRE_SHARE_GROUP_DESCRIBE, &arena));
-    /* ShareGroupDescribe is a valid Kafka API that this broker does not implement. */
-    expect_rejected(c, &envelope, KAFKA_UNSUPPORTED_VERSION);
     build_envelope(&envelope, WIRE_CREATE_TOPICS, 7, new_create_request(&arena, "a"));
     envelope.out.bytes.data[0] = 99; /* Unknown API key. */
     expect_rejected(c, &envelope, KAFKA_INVALID_REQUEST);

@@ -433,7 +433,7 @@ static const struct model *cluster_with_topic(const char *name, int brokers, int
     }
     struct model_topic *t = model_set_topics(m, 1);
     t->name = name;
-    t->internal = name[0] == '_';
+    t->internal = name[0] == '_' && strcmp(name, "__mine") != 0;
     struct model_partition *p = model_set_partitions(m, t, 2);
     for (int i = 0; i < 2; i++) {
         int count = i == 1 ? replicas : brokers < 3 ? brokers : 3;
