@@ -141,6 +141,8 @@ static const char *object_kind(const struct generator *g, struct place place)
     }
     if (is_in(name, "group_id group_ids groups groups_names coordinator_keys")) {
         return api_is_in(g, "JoinGroup SyncGroup Heartbeat LeaveGroup DescribeGroups") ? "classic"
+               : strstr(wire_api_of(g->recipe->key)->name, "Share") != NULL            ? "share"
+               : strstr(wire_api_of(g->recipe->key)->name, "Streams") != NULL          ? "streams"
                : api_is_in(g, "ConsumerGroupHeartbeat ConsumerGroupDescribe")          ? "consumer"
                                                                                        : "offsets";
     }
@@ -226,7 +228,9 @@ static struct wire_str sample_string(const struct generator *g, struct place pla
     if (kind != NULL && !(has_alternative(g, "resource_type") && place.object == 0)) {
         return wire_str(arena_printf(g->arena, "%s-%d", kind, place.object));
     }
-    if (strcmp(field->name, "member_id") == 0 && !api_is_in(g, "ConsumerGroupHeartbeat")) {
+    if (strcmp(field->name, "member_id") == 0 &&
+        !api_is_in(g, "ConsumerGroupHeartbeat ShareGroupHeartbeat ShareFetch ShareAcknowledge "
+                      "StreamsGroupHeartbeat")) {
         if (!api_is_in(g, "JoinGroup SyncGroup Heartbeat LeaveGroup")) {
             return field->flags & WIRE_DEFAULT_NULL ? WIRE_STR_NULL : wire_str("");
         }

@@ -197,6 +197,14 @@ static void add_transactions(struct populated_broker *b)
     submit_generated(b, WIRE_ADD_OFFSETS_TO_TXN, 3, NULL);
 }
 
+/* A reset creates an empty share group, with state for one partition. */
+static void add_share_group(struct populated_broker *b)
+{
+    const struct alter_share_group_offsets_response *reset =
+        submit_generated(b, WIRE_ALTER_SHARE_GROUP_OFFSETS, 0, NULL);
+    assert_int_equal(reset->error_code, KAFKA_NONE);
+}
+
 struct populated_broker *populated_broker_new(int32_t size)
 {
     static const char *const settings[] = {
@@ -205,6 +213,7 @@ struct populated_broker *populated_broker_new(int32_t size)
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "allow.everyone.if.no.acl.found=true",
         "transaction.state.log.num.partitions=1",
+        "share.coordinator.state.topic.num.partitions=1",
         "group.initial.rebalance.delay.ms=200",
         "group.consumer.max.session.timeout.ms=900000",
         "group.consumer.session.timeout.ms=900000",
@@ -224,6 +233,7 @@ struct populated_broker *populated_broker_new(int32_t size)
     add_offsets(b);
     add_classic_groups(b);
     add_consumer_groups(b);
+    add_share_group(b);
     add_transactions(b);
     b->is_populated = true;
     return b;
