@@ -50,8 +50,9 @@ def keys_read(tree):
                 pairs = PAIR.findall(text)
                 text = PAIR.sub("", text)
             read.update(KEY.findall(text))
-    # A group's setting is read together with the broker setting that provides its default.
-    read.update(key.removeprefix("group.") for key in KEY.findall(text_of(tree, GROUP_SYNONYMS)))
+            if path == GROUP_SYNONYMS:
+                # A group's setting is read together with the broker setting that provides its default.
+                read.update(key.removeprefix("group.") for key in KEY.findall(text))
     for topic, brokers in pairs:
         if topic in read:
             read.update(KEY.findall(brokers))
