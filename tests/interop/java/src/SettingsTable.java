@@ -10,6 +10,7 @@ import org.apache.kafka.common.config.ConfigException;
 import org.apache.kafka.coordinator.group.GroupConfig;
 import org.apache.kafka.server.config.DynamicBrokerConfig;
 import org.apache.kafka.server.config.DynamicConfig;
+import org.apache.kafka.server.metrics.ClientMetricsConfigs;
 import org.apache.kafka.storage.internals.log.LogConfig;
 
 public class SettingsTable {
@@ -55,6 +56,10 @@ public class SettingsTable {
         intend("extra", "log.journal.bytes");
         // Kafka does not detect hung disks.
         intend("extra", "log.dir.hang.timeout.ms");
+        // Kafka does not limit the number of delegation tokens.
+        intend("extra", "delegation.token.max.per.principal");
+        // Kafka checks these values too, but not in their definitions.
+        intend("stricter", "interval.ms", "streams.assignor.name");
         // Kafka has no scrubber.
         intend("extra", "log.scrubber.backoff.ms", "log.scrubber.io.max.bytes.per.second");
         // These settings are not dynamic in Barnabas, which binds its listeners only at startup.
@@ -144,16 +149,14 @@ public class SettingsTable {
 
     public static void main(String[] args) throws Exception {
         Process process = new ProcessBuilder(args[0], "--help=settings").redirectErrorStream(true).start();
-        String[] help = new String(process.getInputStream().readAllBytes()).split("\n(TOPIC|GROUP) SETTINGS\n");
-        if (process.waitFor() != 0 || help.length != 3) throw new AssertionError("unexpected output: " + help[0]);
+        String[] help = new String(process.getInputStream().readAllBytes()).split("\n(TOPIC|GROUP|SUBSCRIPTION) SETTINGS\n");
+        if (process.waitFor() != 0 || help.length != 4) throw new AssertionError("unexpected output: " + help[0]);
         Map<String, ConfigKey> broker = new HashMap<>(KafkaConfig.configDef().configKeys());
         broker.putAll(DynamicConfig.Broker.configKeys());
         compareTable(help[0], broker, true);
         compareTable(help[1], LogConfig.configKeys(), false);
-        // The help lists only the group settings that Barnabas implements.
-        Map<String, ConfigKey> group = new HashMap<>(GroupConfig.CONFIG_DEF.configKeys());
-        group.keySet().removeIf(name -> !help[2].contains("\n" + name + " = "));
-        compareTable(help[2], group, false);
+        compareTable(help[2], GroupConfig.CONFIG_DEF.configKeys(), false);
+        compareTable(help[3], ClientMetricsConfigs.configDef().configKeys(), false);
         for (String difference : intended) {
             if (found.remove(difference) == null) found.put(difference, "listed as intended, but not found");
         }
