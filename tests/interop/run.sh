@@ -182,7 +182,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try reassignment python3 -B $HERE/reassignment.py
     [ -z "$HAVE_JAVA" ] || try voter-changes python3 -B $HERE/voter_changes.py
     [ -z "$HAVE_JAVA" ] || try replication-throttle python3 -B $HERE/replication_throttle.py
-    [ -z "$HAVE_JAVA" ] || try hung-disk python3 -B $HERE/hung_disk_in_mixed_cluster.py
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try hung-disk python3 -B $HERE/hung_disk_in_mixed_cluster.py
     [ -z "$HAVE_JAVA" ] || [ ! -x "$CACHE/python/bin/python" ] || try log-dir-moves "$CACHE/python/bin/python" -B $HERE/log_dir_moves.py
     [ ! -x "$CACHE/python/bin/python" ] || clients+=(python)
     [ ! -x "$CACHE/go/bin/failover_client" ] || clients+=(go)
@@ -198,12 +198,12 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try console-vs-tools python3 -B $HERE/compare_console_with_kafka_tools.py
     [ -z "$HAVE_JAVA" ] || try console-security env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_secure_connection.py
     [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try console-properties env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_client_properties.py
-    [ -z "$HAVE_JAVA" ] || try console-acls env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_security.py
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try console-acls env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_security.py
     [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try console-clients env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_clients.py
-    [ -z "$HAVE_JAVA" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try console-groups env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kip848_groups.py
     [ ! -x "$CACHE/python/bin/python" ] || try secure-transactions "$CACHE/python/bin/python" -B $HERE/secure_transactions.py
     [ ! -x "$CACHE/python/bin/python" ] || console_transaction_tests console ''
-    [ -z "$HAVE_JAVA" ] || try console-incidents env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kafka_incidents.py
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try console-incidents env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kafka_incidents.py
 }
 
 # console_transaction_tests PREFIX JARS: runs against Apache Kafka if JARS is not empty.

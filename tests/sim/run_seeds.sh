@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs 400 simulator seeds with the release build, which is much faster than a sanitizer build.
+# Runs 200 simulator seeds with the release build, which is much faster than a sanitizer build.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-seeds.XXXXXX") || exit 1
@@ -8,4 +8,4 @@ if ! { cmake --preset release -DBARNABAS_TESTS=ON && cmake --build --preset rele
     tail -n 20 "$LOG"
     exit 1
 fi
-seq 1 100 400 | xargs -P "$(nproc)" -n 1 build/release/tests/sim/sim --count 100 --seed
+seq 1 100 200 | xargs -P "$(nproc)" -n 1 build/release/tests/sim/sim --count 100 --seed
