@@ -168,7 +168,9 @@ static void cancel_call(struct rpc_call *call)
     if (call->connection != NULL) {
         node_client_cancel(call->connection->peer, call);
     } else if (call->handler_state != NULL) {
-        handler_of(call)->cancel(call->handler_state);
+        const struct rpc_handler *handler = handler_of(call);
+        ASSERT(handler != NULL);
+        handler->cancel(call->handler_state);
     }
 }
 

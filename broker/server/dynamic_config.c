@@ -18,7 +18,7 @@
 static void warn_not_applied(const struct broker *broker, const struct image_configs *configs,
                              const char *key, const struct err_text *text)
 {
-    const struct resource_config *resource = resource_config_of(configs->type);
+    const struct resource_config *resource = resource_config_of((int)configs->type);
     logger_warn(env_logger(broker->env),
                 "settings: cannot apply a dynamic config: %s. To remove it, run: barnabas %s "
                 "alter-config %s%s%s",
@@ -32,7 +32,7 @@ static void warn_not_applied(const struct broker *broker, const struct image_con
 void dynamic_config_check_overrides(const struct broker *broker,
                                     const struct image_configs *configs)
 {
-    const struct resource_config *resource = resource_config_of(configs->type);
+    const struct resource_config *resource = resource_config_of((int)configs->type);
     for (int32_t i = 0; resource != NULL && i < configs->count; i++) {
         const struct image_config *config = &configs->items[i];
         struct err_text text = {""};

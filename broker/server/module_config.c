@@ -317,7 +317,7 @@ static int16_t check_config(void *ctx, enum image_resource type, const char *nam
                    ? KAFKA_NONE
                    : KAFKA_INVALID_REQUEST;
     }
-    const struct resource_config *resource = resource_config_of(type);
+    const struct resource_config *resource = resource_config_of((int)type);
     enum err error = resource->check(broker->settings, key, value, text);
     if (error != ERR_NONE) {
         return type == IMAGE_RESOURCE_CLIENT_METRICS && error != ERR_INVALID ? KAFKA_INVALID_REQUEST
@@ -334,7 +334,7 @@ static int16_t check_combination(void *ctx, const struct image *image, enum imag
                                  const char *name, struct err_text *text)
 {
     const struct broker *broker = ctx;
-    const struct resource_config *resource = resource_config_of(type);
+    const struct resource_config *resource = resource_config_of((int)type);
     struct override from = {image_configs(image, type, name)};
     bool valid =
         resource == NULL || resource->check_combination == NULL ||
@@ -345,7 +345,7 @@ static int16_t check_combination(void *ctx, const struct image *image, enum imag
 static bool is_list(void *ctx, enum image_resource type, const char *key)
 {
     const struct broker *broker = ctx;
-    const struct resource_config *resource = resource_config_of(type);
+    const struct resource_config *resource = resource_config_of((int)type);
     const struct setting_def *def =
         settings_table_resolve(resource != NULL ? resource->table(broker->settings)
                                                 : settings_table_of(broker->settings->values),
@@ -356,7 +356,7 @@ static bool is_list(void *ctx, enum image_resource type, const char *key)
 static const char *default_value(void *ctx, enum image_resource type, const char *key)
 {
     const struct broker *broker = ctx;
-    const struct resource_config *resource = resource_config_of(type);
+    const struct resource_config *resource = resource_config_of((int)type);
     struct setting_info info;
     if (resource != NULL) {
         return resource->default_value(broker->settings, key);

@@ -224,7 +224,7 @@ static void values_reach_the_scrape_and_the_console(void **state)
     int32_t id = subscribe_to_producers();
     for (enum batch_codec codec = BATCH_NONE; codec <= BATCH_ZSTD; codec++) {
         struct bytes plain = {0};
-        add_metric(&plain, PRODUCER "request.latency.avg", "", 10.5 - codec, false);
+        add_metric(&plain, PRODUCER "request.latency.avg", "", 10.5 - (int)codec, false);
         add_metric(&plain, PRODUCER "request.latency.max", "", __builtin_nan(""), false);
         add_metric(&plain, PRODUCER "record.retry.total", "a\"b", 2, true);
         add_metric(&plain, "not.subscribed", "", 1, false);

@@ -505,13 +505,15 @@ static bool detail_header(const struct view *v, int index, struct cell *line)
 {
     const struct model_client *c = detailed_client(v);
     char label[TEXT_MAX];
-    bool has_report = c != NULL && c->reported_ms != 0;
-    if (index > 1 + has_report || (index > 0 && c == NULL)) {
-        return false;
-    }
     if (c == NULL) {
         text_add(line->text, "the client has disconnected, or is not among the busiest");
-    } else if (c->user == NULL && index == 0) {
+        return index == 0;
+    }
+    bool has_report = c->reported_ms != 0;
+    if (index > (has_report ? 2 : 1)) {
+        return false;
+    }
+    if (c->user == NULL && index == 0) {
         text_add(line->text, "client id %s at %s; rates are those of its commits",
                  client_label(c->client_id, label), c->host);
     } else if (index == 0) {

@@ -14,7 +14,8 @@
 
 struct streams_group *streams_group_find(struct group_shard *shard, struct wire_str id)
 {
-    return streams_group_of(modern_group_find(&streams_protocol, shard, id));
+    const struct modern_group *group = modern_group_find(&streams_protocol, shard, id);
+    return group != NULL ? streams_group_of(group) : NULL;
 }
 
 const char *streams_disabled_reason(const struct groups *service)

@@ -59,7 +59,7 @@ struct streams_group {
 
 static inline struct streams_group *streams_group_of(const struct modern_group *group)
 {
-    return group != NULL ? group->base->membership : NULL;
+    return group->base->membership;
 }
 
 static inline const struct streams_member *streams_member_of(const struct modern_member *member)
