@@ -81,6 +81,7 @@ void scheduler_client_unref(struct scheduler_client *client)
     }
     struct tenant *tenant = client->tenant;
     scheduler_client_set_quota(client, NULL, NULL);
+    heap_free(&client->later_turns);
     mem_free(client);
     if (--tenant->client_count == 0) {
         ASSERT(!heap_node_linked(&tenant->node) && list_empty(&tenant->waiting_jobs));
@@ -270,8 +271,17 @@ static struct scheduler_client *dequeue(struct turn *turn)
         env_post_cancel(tenant->scheduler->env, &turn->post);
         return client;
     }
+    if (turn != client->first_turn) {
+        heap_remove(&client->later_turns, &turn->node);
+        return client;
+    }
     heap_remove(&tenant->turns.waiting, &turn->node);
-    if (tenant->turns.waiting.count == 0) {
+    client->first_turn = NULL;
+    if (client->later_turns.count > 0) {
+        client->first_turn = CONTAINER_OF(heap_first(&client->later_turns), struct turn, node);
+        heap_remove(&client->later_turns, &client->first_turn->node);
+        heap_push(&tenant->turns.waiting, &client->first_turn->node, client->virtual_us);
+    } else if (tenant->turns.waiting.count == 0) {
         heap_remove(&tenant->scheduler->tenants.waiting, &tenant->node);
     }
     return client;
@@ -367,7 +377,12 @@ void scheduler_request_turn(struct env *env, struct scheduler_client *client, st
     }
     struct tenant *tenant = client->tenant;
     limit_credit(client);
-    heap_push(&tenant->turns.waiting, &turn->node, client->virtual_us);
+    if (client->first_turn == NULL) {
+        client->first_turn = turn;
+        heap_push(&tenant->turns.waiting, &turn->node, client->virtual_us);
+    } else {
+        heap_push(&client->later_turns, &turn->node, 0);
+    }
     if (!heap_node_linked(&tenant->node)) {
         heap_push(&scheduler->tenants.waiting, &tenant->node, tenant->virtual_us);
     }

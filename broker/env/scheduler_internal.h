@@ -30,6 +30,10 @@ struct scheduler_client {
     struct tenant *tenant;
     int refs;
     int64_t virtual_us;
+    /* Only the client's oldest pending turn is in its tenant's queue. Otherwise each turn that it
+     * takes would make the keys of all its others outdated. The later ones all have the key 0. */
+    struct turn *first_turn;
+    struct heap later_turns;
     bool has_priority;
     bool last_turn_was_long;
     char *quota_user; /* NULL unless a request_percentage quota applies. */
