@@ -69,6 +69,12 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       pending_io_ms int64 0-  # The age of the oldest unfinished write or sync, or 0.
       damage_events int64 0-  # Damaged ranges found, repaired or skipped. See DescribeLogDirs.
       is_hung bool 0- tag 0 0-  # Writes have not completed for log.dir.hang.timeout.ms.
+    remote_storage remote_storage 0- null 0- tag 0 0- default null  # Null without tiered storage.
+      # The uptime_ms since which the object store, or __remote_log_metadata, has failed, or -1.
+      failing_since_ms int64 0-
+      error_message string 0- null 0-  # The cause of that failure.
+      # A new replica on this broker copies only local_only_bytes, and not the leader's local log.
+      skips_tiered_segments bool 0-
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.
@@ -101,6 +107,17 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         # The uptime_ms since which the follower has lagged, or -1. The time lag is the latest
         # uptime_ms minus this, so it keeps growing while the partition is not reported again.
         behind_since_ms int64 0-
+      # Null unless is_leader, and the topic has remote.storage.enable. Values are -1 until the
+      # broker has read the remote log metadata. Sizes are also -1 without DESCRIBE on the cluster.
+      remote_log remote_log 0- null 0- tag 0 0- default null
+        local_log_start_offset int64 0-
+        remote_end_offset int64 0-  # The offset after the last one in remote storage.
+        remote_bytes int64 0-
+        local_only_bytes int64 0-  # Of the local segments that are not copied, with the active one.
+        copy_lag_bytes int64 0-  # The same without the active segment.
+        # The uptime_ms since which copies or deletions of this partition have failed, or -1.
+        failing_since_ms int64 0-
+        error_message string 0- null 0-  # The cause. Null without DESCRIBE on the cluster.
 
   # Section 4: the groups of the __consumer_offsets partitions that this broker has loaded. The
   # section is reset when that list changes, so a group that moves is not reported as deleted.
