@@ -199,8 +199,16 @@ struct env_queue *env_disk_queue_open(struct env *env, enum env_worker worker, c
 void env_disk_set_bulk_threads(struct env *env, const char *dir_path, int threads)
 {
     ASSERT(threads >= 0);
-    if (env->ops->set_bulk_threads != NULL) {
-        env->ops->set_bulk_threads(env, dir_path, threads);
+    if (env->ops->set_threads != NULL) {
+        env->ops->set_threads(env, ENV_WORKER_BULK, dir_path, threads);
+    }
+}
+
+void env_set_threads(struct env *env, enum env_worker worker, int threads)
+{
+    ASSERT(worker < ENV_WORKERS && threads >= 0);
+    if (env->ops->set_threads != NULL) {
+        env->ops->set_threads(env, worker, NULL, threads);
     }
 }
 

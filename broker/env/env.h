@@ -98,6 +98,10 @@ enum env_worker {
     ENV_WORKER_LIFECYCLE, /* creation, truncation and closing of partition logs */
     ENV_WORKER_CLIENT,    /* long computations for clients; see struct client_job */
     ENV_WORKER_JOURNAL,   /* commits through the write-ahead journal */
+    /* Only the next three kinds use the object store, because it can block for minutes. */
+    ENV_WORKER_REMOTE_COPY,   /* copies of segments to remote storage */
+    ENV_WORKER_REMOTE_READ,   /* reads and lookups in remote segments */
+    ENV_WORKER_REMOTE_DELETE, /* deletions from remote storage */
     ENV_WORKERS
 };
 
@@ -124,6 +128,8 @@ struct env_queue *env_disk_queue_open(struct env *env, enum env_worker worker,
 /* Sets the number of the log directory's ENV_WORKER_BULK jobs that may run at once. 0 selects the
  * default, which depends on the number of CPUs. The simulator chooses its own number. */
 void env_disk_set_bulk_threads(struct env *env, const char *dir_path, int threads);
+/* Does the same for a pool that env_queue_open() uses. Threads start on demand. */
+void env_set_threads(struct env *env, enum env_worker worker, int threads);
 /* Frees the queue after its last job has completed. */
 void env_queue_close(struct env *env, struct env_queue *queue);
 /* Queues a job. Its `run` and `done` must be set, and it must stay at the same address until `done`
@@ -245,19 +251,6 @@ enum err env_fs_read_file(struct env_fs *fs, const char *path, size_t limit, str
 enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, size_t size,
                         struct err_text *text);
 
-struct env_download {
-    const char *url;     /* an http:// or https:// URL */
-    const char *ca_file; /* the trusted certificates in PEM format, or NULL for the system's */
-    size_t max_bytes;
-    int32_t timeout_ms;
-    const _Atomic bool *cancelled; /* Another thread may set this flag to abort the download. */
-};
-
-/* Appends the body of an HTTP GET response to `out`. Any status but 200 is an error. The simulator
- * returns ERR_UNSUPPORTED. */
-enum err env_fs_download(struct env_fs *fs, const struct env_download *download, struct bytes *out,
-                         struct err_text *text);
-
 /* A connection handle. The generation keeps a stale handle from matching a new connection. A zeroed
  * handle means no connection. */
 typedef struct env_conn {
@@ -376,12 +369,14 @@ void env_close(struct env *env, env_conn conn, bool flush_first);
 
 /* The rest of this header is for implementations of the interface. */
 
-struct running_job; /* See disk_stall.h. */
+struct running_job;         /* See disk_stall.h. */
+struct object_store_config; /* See object_store.h. */
 
 struct env_ops {
     uint64_t (*random)(struct env *env);
     struct env_queue *(*queue_open)(struct env *env, enum env_worker worker, const char *dir_path);
-    void (*set_bulk_threads)(struct env *env, const char *dir_path, int threads); /* may be NULL */
+    /* May be NULL. dir_path is NULL for a shared pool. */
+    void (*set_threads)(struct env *env, enum env_worker worker, const char *dir_path, int threads);
     void (*queue_close)(struct env *env, struct env_queue *queue);
     void (*job_submit)(struct env *env, struct env_queue *queue, struct env_job *job);
     void (*each_running_job)(struct env *env, void (*each)(void *ctx, struct running_job *job),
@@ -398,6 +393,8 @@ struct env_ops {
     void (*close)(struct env *env, env_conn conn, bool flush_first);
     bool (*file_stayed_cached)(const struct env_file *file, int64_t at, size_t size,
                                int64_t since_ms);
+    struct object_store *(*object_store_open)(struct env *env,
+                                              const struct object_store_config *config);
     const struct env_tls_ops *tls;         /* See tls.h. NULL if TLS is not available. */
     const struct env_offload_ops *offload; /* See offload.h. NULL without network threads. */
 };
@@ -466,8 +463,7 @@ struct env_fs_ops {
     enum err (*lock)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*space)(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
-    enum err (*download)(const struct env_download *download, struct bytes *out,
-                         struct err_text *text); /* may be NULL */
+    const struct env_http_ops *http; /* See http.h. NULL if HTTP is not available. */
 };
 
 struct env_fs {

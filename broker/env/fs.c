@@ -201,13 +201,3 @@ enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, s
     mem_free(tmp);
     return e;
 }
-
-enum err env_fs_download(struct env_fs *fs, const struct env_download *download, struct bytes *out,
-                         struct err_text *text)
-{
-    if (fs->ops->download == NULL) {
-        err_set(text, "HTTP is not available in this environment");
-        return ERR_UNSUPPORTED;
-    }
-    return fs->ops->download(download, out, text);
-}

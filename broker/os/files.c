@@ -23,6 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/env/http.h"
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -537,5 +538,5 @@ const struct env_fs_ops os_fs_ops = {
     .list = fs_list,
     .lock = fs_lock,
     .space = fs_space,
-    .download = os_download,
+    .http = &os_http_ops,
 };

@@ -13,6 +13,7 @@
 #include "broker/env/scheduler.h"
 #include "broker/os/buf_pool.h"
 #include "broker/os/log_output.h"
+#include "broker/env/object_store.h"
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -78,10 +79,18 @@ static uint64_t os_random(struct env *env)
     return word;
 }
 
+static struct object_store *open_object_store(struct env *env,
+                                              const struct object_store_config *config)
+{
+    (void)env;
+    ASSERT(config->kind == OBJECT_STORE_DIRECTORY);
+    return directory_store_open(config->root);
+}
+
 static const struct env_ops os_ops = {
     .random = os_random,
     .queue_open = os_queue_open,
-    .set_bulk_threads = os_set_bulk_threads,
+    .set_threads = os_set_threads,
     .queue_close = os_queue_close,
     .job_submit = os_job_submit,
     .each_running_job = os_each_running_job,
@@ -94,6 +103,7 @@ static const struct env_ops os_ops = {
     .conn_set_max_frame = os_conn_set_max_frame,
     .close = os_close,
     .file_stayed_cached = os_file_stayed_cached,
+    .object_store_open = open_object_store,
     .tls = &os_tls_ops,
     .offload = &os_offload_ops,
 };

@@ -189,7 +189,7 @@ void os_job_complete(struct os *os, struct env_job *job); /* Calls `done`. Event
 /* Submits a job to the read threads of the log directory that contains `file`. Such jobs run in
  * parallel. */
 void os_file_job_submit(struct os *os, const struct env_file *file, struct env_job *job);
-void os_set_bulk_threads(struct env *env, const char *dir_path, int threads);
+void os_set_threads(struct env *env, enum env_worker worker, const char *dir_path, int threads);
 struct env_queue *os_pool_queue_open(struct os_thread_pool *pool);
 struct env_queue *os_queue_open(struct env *env, enum env_worker worker, const char *dir_path);
 void os_queue_close(struct env *env, struct env_queue *queue);
@@ -307,6 +307,8 @@ void os_tls_add_samples(const struct os *os, struct samples *out);
 /* Adds the process's resource use. This reads /proc, so it must not run on the event loop. */
 void os_process_add_samples(struct samples *out);
 
-enum err os_download(const struct env_download *download, struct bytes *out, struct err_text *text);
+extern const struct env_http_ops os_http_ops;
+/* Closes the connections that the calling thread has kept for reuse. */
+void os_http_close_connections(void);
 
 #endif

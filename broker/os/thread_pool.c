@@ -69,6 +69,10 @@ static const struct {
     /* One client can keep these threads busy, so they give way to the event loop and the disks. */
     [ENV_WORKER_CLIENT] = {"client", 0, 0, 10},
     [ENV_WORKER_JOURNAL] = {"wal", 1, 700, 0},
+    /* Checksums and TLS for old data also give way. The settings give these pools their sizes. */
+    [ENV_WORKER_REMOTE_COPY] = {"upload", 0, 0, 10},
+    [ENV_WORKER_REMOTE_READ] = {"remote", 0, 0, 5},
+    [ENV_WORKER_REMOTE_DELETE] = {"expire", 0, 0, 5},
     [OS_POOL_TLS] = {"tls", 0, 0, 0},
 };
 
@@ -193,6 +197,7 @@ static void *worker_main(void *arg)
         run_one(pool);
     }
     pthread_mutex_unlock(&pool->lock);
+    os_http_close_connections();
     return NULL;
 }
 
@@ -365,17 +370,21 @@ static struct os_disk *find_or_add_disk(struct os *os, const char *dir_path)
     return disk;
 }
 
-struct env_queue *os_queue_open(struct env *env, enum env_worker worker, const char *dir_path)
+static struct os_thread_pool *find_pool(struct env *env, enum env_worker worker,
+                                        const char *dir_path)
 {
     struct os *os = (struct os *)env;
-    return os_pool_queue_open(dir_path == NULL ? &os->pools[worker]
-                                               : &find_or_add_disk(os, dir_path)->pools[worker]);
+    return dir_path == NULL ? &os->pools[worker] : &find_or_add_disk(os, dir_path)->pools[worker];
 }
 
-void os_set_bulk_threads(struct env *env, const char *dir_path, int threads)
+struct env_queue *os_queue_open(struct env *env, enum env_worker worker, const char *dir_path)
 {
-    struct os_disk *disk = find_or_add_disk((struct os *)env, dir_path);
-    struct os_thread_pool *pool = &disk->pools[ENV_WORKER_BULK];
+    return os_pool_queue_open(find_pool(env, worker, dir_path));
+}
+
+void os_set_threads(struct env *env, enum env_worker worker, const char *dir_path, int threads)
+{
+    struct os_thread_pool *pool = find_pool(env, worker, dir_path);
     pthread_mutex_lock(&pool->lock);
     pool->size = threads > 0 ? (unsigned)threads : default_pool_size();
     pthread_mutex_unlock(&pool->lock);

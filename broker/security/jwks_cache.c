@@ -1,5 +1,6 @@
 #include "broker/security/jwks_cache.h"
 
+#include "broker/env/http.h"
 #include "common/base/logger_limit.h"
 #include "common/base/mem.h"
 
@@ -37,18 +38,24 @@ struct jwks_cache {
     struct err_text why;
 };
 
+static enum err download_document(struct jwks_cache *cache, struct env_fs *fs)
+{
+    struct http_request request = {.method = "GET",
+                                   .url = cache->config.jwks_url,
+                                   .ca_file = jaas_option(&cache->jaas, "ssl.truststore.location"),
+                                   .max_response_bytes = DOCUMENT_MAX_BYTES,
+                                   .timeout_ms = DOWNLOAD_TIMEOUT_MS,
+                                   .cancelled = {&cache->stopping}};
+    return http_download(fs, &request, &cache->document, &cache->why);
+}
+
 static void load_keys(struct env_job *job, struct env_fs *fs)
 {
     struct jwks_cache *cache = CONTAINER_OF(job, struct jwks_cache, job);
-    struct env_download download = {.url = cache->config.jwks_url,
-                                    .ca_file = jaas_option(&cache->jaas, "ssl.truststore.location"),
-                                    .max_bytes = DOCUMENT_MAX_BYTES,
-                                    .timeout_ms = DOWNLOAD_TIMEOUT_MS,
-                                    .cancelled = &cache->stopping};
     const char *path = cache->config.jwks_path;
     enum err error =
         path != NULL ? env_fs_read_file(fs, path, DOCUMENT_MAX_BYTES, &cache->document, &cache->why)
-                     : env_fs_download(fs, &download, &cache->document, &cache->why);
+                     : download_document(cache, fs);
     if (error == ERR_NONE) {
         cache->loaded = jwks_parse(cache->document.data, cache->document.size, &cache->why);
     }

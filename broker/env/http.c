@@ -1,0 +1,30 @@
+#include "broker/env/http.h"
+
+bool http_is_cancelled(const struct http_request *request)
+{
+    return (request->cancelled[0] != NULL && *request->cancelled[0]) ||
+           (request->cancelled[1] != NULL && *request->cancelled[1]);
+}
+
+enum err http_send(struct env_fs *fs, const struct http_request *request,
+                   struct http_response *response, struct bytes *out, struct err_text *text)
+{
+    *response = (struct http_response){.content_length = -1};
+    if (fs->ops->http == NULL) {
+        err_set(text, "HTTP is not available in this environment");
+        return ERR_UNSUPPORTED;
+    }
+    return fs->ops->http->send(fs, request, response, out, text);
+}
+
+enum err http_download(struct env_fs *fs, const struct http_request *request, struct bytes *out,
+                       struct err_text *text)
+{
+    struct http_response response;
+    enum err e = http_send(fs, request, &response, out, text);
+    if (e == ERR_NONE && response.status != 200) {
+        err_set(text, "the server responded with HTTP status %d", response.status);
+        e = response.status == 404 ? ERR_NOT_FOUND : ERR_IO;
+    }
+    return e;
+}

@@ -1,0 +1,58 @@
+/* A blocking HTTP client for jobs, and the clock and pause that signing and retrying need.
+ *
+ * Connections are reused, redirects are not followed, and the proxy variables of libcurl apply.
+ * The simulator has no HTTP. */
+#ifndef BROKER_ENV_HTTP_H
+#define BROKER_ENV_HTTP_H
+
+#include "broker/env/env.h"
+
+enum {
+    HTTP_CANCEL_POLL_MS = 50,
+    HTTP_STALL_MS = 30000, /* Any request fails if it transfers almost nothing for this long. */
+    HTTP_ERROR_BODY_MAX_BYTES = 16384
+};
+
+struct http_request {
+    const char *method;
+    const char *url;            /* An http:// or https:// URL, which is sent as it is. */
+    const char *const *headers; /* "name: value" lines that end with NULL. May be NULL. */
+    const void *body;           /* For PUT and POST. */
+    size_t body_size;
+    const char *ca_file; /* The trusted certificates in PEM format, or NULL for the system's. */
+    bool skips_verification;
+    bool bypasses_proxy;
+    size_t max_response_bytes;        /* For the body of a response with a 2xx status. */
+    int64_t timeout_ms;               /* 0 means no limit. */
+    const _Atomic bool *cancelled[2]; /* Another thread may set either flag. They may be NULL. */
+};
+
+/* A header that is missing or too long is "". */
+struct http_response {
+    int status;
+    int64_t content_length; /* -1 if it is not stated */
+    char content_range[80];
+    char etag[160];
+};
+
+bool http_is_cancelled(const struct http_request *request);
+/* Sends one request, and appends the body of the response to `out`. Any status is a success; the
+ * body of one that is not 2xx is cut off at HTTP_ERROR_BODY_MAX_BYTES. After an error, `out` may
+ * have received a part of the body.
+ *
+ * Errors: ERR_CANCELLED, ERR_TIMEOUT, ERR_UNREACHABLE (no connection), ERR_INVALID (a bad URL or an
+ * untrusted certificate), ERR_TOO_LARGE (`response` is set), ERR_UNSUPPORTED and ERR_IO. */
+enum err http_send(struct env_fs *fs, const struct http_request *request,
+                   struct http_response *response, struct bytes *out, struct err_text *text);
+/* Like http_send(), but any status other than 200 is an error, which is ERR_NOT_FOUND for 404. */
+enum err http_download(struct env_fs *fs, const struct http_request *request, struct bytes *out,
+                       struct err_text *text);
+
+struct env_http_ops {
+    enum err (*send)(struct env_fs *fs, const struct http_request *request,
+                     struct http_response *response, struct bytes *out, struct err_text *text);
+    int64_t (*wall_ms)(struct env_fs *fs); /* Returns Unix time. */
+    void (*sleep)(struct env_fs *fs, int64_t duration_ms);
+};
+
+#endif

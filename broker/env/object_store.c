@@ -1,0 +1,193 @@
+/* The part of every object store that does not depend on its kind. */
+#include "broker/env/object_store.h"
+
+#include <string.h>
+
+#include "common/base/assert.h"
+
+struct object_store *object_store_open(struct env *env, const struct object_store_config *config)
+{
+    return env->ops->object_store_open(env, config);
+}
+
+void object_store_cancel(struct object_store *store)
+{
+    store->cancelled = true;
+}
+
+void object_store_close(struct object_store *store)
+{
+    if (store != NULL) {
+        store->ops->close(store);
+    }
+}
+
+bool object_call_is_cancelled(const struct object_call *call)
+{
+    return call->store->cancelled || (call->cancelled != NULL && *call->cancelled);
+}
+
+bool object_key_is_valid(const char *key)
+{
+    if (strlen(key) > OBJECT_KEY_MAX_BYTES) {
+        return false;
+    }
+    for (const char *part = key;; part++) {
+        size_t length = strcspn(part, "/");
+        if (length <= 2 && strspn(part, ".") == length) {
+            return false;
+        }
+        part += length;
+        if (*part == '\0') {
+            return true;
+        }
+    }
+}
+
+static enum err begin_call(const struct object_call *call, const char *key, struct err_text *text)
+{
+    call->store->counters.calls++;
+    if (!object_key_is_valid(key)) {
+        err_set(text,
+                "a key has at most %d bytes, and no part of it is empty, '.' or '..'; check "
+                "rsm.config.key.prefix",
+                OBJECT_KEY_MAX_BYTES);
+        return ERR_INVALID;
+    }
+    return object_call_is_cancelled(call) ? ERR_CANCELLED : ERR_NONE;
+}
+
+/* A key with a long topic name is shortened in the middle, so that the remedy is not cut off. Its
+ * end has the topic id, the partition and the segment. */
+static enum err end_call(const struct object_call *call, enum err e, const char *operation,
+                         const char *key, struct err_text *text)
+{
+    enum { HEAD_BYTES = 40, TAIL_BYTES = 90 };
+    if (e == ERR_NONE) {
+        return e;
+    }
+    if (e == ERR_CANCELLED && object_call_is_cancelled(call)) {
+        err_set(text, "the operation was cancelled");
+    }
+    call->store->counters.errors += e != ERR_CANCELLED;
+    size_t length = strlen(key);
+    if (length > HEAD_BYTES + TAIL_BYTES) {
+        err_wrap(text, "cannot %s %.*s...%s in %s", operation, HEAD_BYTES, key,
+                 key + length - TAIL_BYTES, call->store->location);
+    } else {
+        err_wrap(text, "cannot %s %s in %s", operation, key, call->store->location);
+    }
+    return e;
+}
+
+enum err object_store_put(const struct object_call *call, const char *key,
+                          const struct object_source *source, struct err_text *text)
+{
+    ASSERT(source->size >= 0);
+    enum err e = begin_call(call, key, text);
+    if (e == ERR_NONE) {
+        e = call->store->ops->put(call, key, source, text);
+    }
+    call->store->counters.uploaded_bytes += e == ERR_NONE ? source->size : 0;
+    return end_call(call, e, "write", key, text);
+}
+
+static enum err read_memory(void *ctx, uint8_t *to, size_t size, struct err_text *text)
+{
+    (void)text;
+    const uint8_t **next = ctx;
+    memcpy(to, *next, size);
+    *next += size;
+    return ERR_NONE;
+}
+
+enum err object_store_put_bytes(const struct object_call *call, const char *key, const void *data,
+                                size_t size, struct err_text *text)
+{
+    const uint8_t *next = data;
+    struct object_source source = {.size = (int64_t)size, .read = read_memory, .ctx = &next};
+    return object_store_put(call, key, &source, text);
+}
+
+enum err object_store_get(const struct object_call *call, const char *key, int64_t at, size_t size,
+                          struct bytes *out, struct err_text *text)
+{
+    ASSERT(at >= 0 && size > 0 && size <= (uint64_t)(INT64_MAX - at));
+    size_t before = out->size;
+    enum err e = begin_call(call, key, text);
+    if (e == ERR_NONE) {
+        e = call->store->ops->get(call, key, at, size, out, text);
+    }
+    if (e != ERR_NONE) {
+        out->size = before;
+    }
+    ASSERT(out->size - before <= size);
+    call->store->counters.downloaded_bytes += (int64_t)(out->size - before);
+    return end_call(call, e, "read", key, text);
+}
+
+enum err object_store_size(const struct object_call *call, const char *key, int64_t *size,
+                           struct err_text *text)
+{
+    enum err e = begin_call(call, key, text);
+    if (e == ERR_NONE) {
+        e = call->store->ops->size(call, key, size, text);
+    }
+    return end_call(call, e, "get the size of", key, text);
+}
+
+enum err object_store_delete(const struct object_call *call, const char *key, struct err_text *text)
+{
+    enum err e = begin_call(call, key, text);
+    if (e == ERR_NONE) {
+        e = call->store->ops->remove(call, key, text);
+    }
+    return end_call(call, e, "delete", key, text);
+}
+
+enum err object_store_abort_uploads(const struct object_call *call, const char *key,
+                                    struct err_text *text)
+{
+    enum err e = begin_call(call, key, text);
+    if (e == ERR_NONE) {
+        e = call->store->ops->abort_uploads(call, key, text);
+    }
+    return end_call(call, e, "abort the unfinished uploads of", key, text);
+}
+
+static enum err check_round_trip(const struct object_call *call, const char *key,
+                                 struct err_text *text)
+{
+    static const char CONTENT[] = "barnabasd writes and deletes this object when it starts.\n";
+    const size_t size = sizeof CONTENT - 1;
+    struct bytes copy = {0};
+    enum err e = object_store_put_bytes(call, key, CONTENT, size, text);
+    if (e == ERR_NONE) {
+        e = object_store_get(call, key, 1, size, &copy, text);
+    }
+    if (e == ERR_NONE && (copy.size != size - 1 || memcmp(copy.data, CONTENT + 1, size - 1) != 0)) {
+        err_set(text, "the store returned other bytes than were written; check the store and any "
+                      "proxy in front of it");
+        e = end_call(call, ERR_CORRUPT, "read", key, text);
+    }
+    bytes_free(&copy);
+    return e;
+}
+
+enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text)
+{
+    const struct object_store_ops *ops = call->store->ops;
+    enum err e = ops->check_location != NULL ? ops->check_location(call, text) : ERR_NONE;
+    if (e != ERR_NONE) {
+        call->store->counters.errors += e != ERR_CANCELLED;
+        err_wrap(text, "cannot use %s", call->store->location);
+        return e;
+    }
+    e = object_store_abort_uploads(call, key, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    e = check_round_trip(call, key, text);
+    enum err deleted = object_store_delete(call, key, e == ERR_NONE ? text : NULL);
+    return e != ERR_NONE ? e : deleted;
+}

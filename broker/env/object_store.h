@@ -1,0 +1,150 @@
+/* An object store for tiered storage (KIP-405): S3, a directory, or the simulator's store.
+ *
+ * The calls that take a struct object_call block, so only jobs may make them. Submit such jobs to
+ * the ENV_WORKER_REMOTE_* pools. Any number of jobs may use one store at once.
+ *
+ * A key is a NUL-terminated string of at most OBJECT_KEY_MAX_BYTES bytes. No part between its
+ * slashes is empty, "." or "..". Keys can come from other brokers, so a bad one is only an error.
+ *
+ * A call retries temporary failures a few times, and then returns one of these errors:
+ *   ERR_NOT_FOUND    The bucket exists, but the object does not.
+ *   ERR_ACCESS       There are no credentials, or the store rejects them or denies the operation.
+ *   ERR_INVALID      The key, the bucket or a setting is wrong.
+ *   ERR_CORRUPT      A checksum, size or range differs from the expected one.
+ *   ERR_CANCELLED    The call or the store was cancelled.
+ *   any other        The store is unreachable, slow, full or failing. Try again later.
+ * `text` (if not NULL) receives the operation, the location, the key, the cause and the remedy, and
+ * never a secret. A put or a deletion that failed may still take effect, even later. */
+#ifndef BROKER_ENV_OBJECT_STORE_H
+#define BROKER_ENV_OBJECT_STORE_H
+
+#include "broker/env/env.h"
+
+enum { OBJECT_KEY_MAX_BYTES = 1024 };
+
+bool object_key_is_valid(const char *key);
+
+enum object_store_kind { OBJECT_STORE_DIRECTORY, OBJECT_STORE_S3 };
+
+/* A string that is not set is NULL. See broker/config/remote_storage_config.h for the settings. */
+struct s3_config {
+    const char *bucket;
+    const char *region;
+    const char *endpoint_url; /* NULL selects Amazon S3 in `region`. */
+    bool path_style;          /* The bucket is in the path, and not in the host name. */
+    bool verify_certificate;
+    const char *ca_file;
+    const char *access_key_id; /* If NULL, the store searches for credentials (s3/credentials.h). */
+    const char *secret_access_key;
+    const char *credentials_file; /* A properties file that is read again when it may be stale. */
+    const char *storage_class;
+    const char *server_side_encryption;
+    const char *kms_key_id;
+    int32_t part_bytes;         /* An upload holds one part in memory. */
+    int64_t call_timeout_ms;    /* For one request with its retries; 0 means no limit. */
+    int64_t attempt_timeout_ms; /* For each attempt; 0 means no limit while data moves. */
+};
+
+struct object_store_config {
+    enum object_store_kind kind;
+    const char *root; /* OBJECT_STORE_DIRECTORY: an existing directory, which all brokers share. */
+    struct s3_config s3;
+};
+
+/* Totals since the store was opened. Any thread may read them. */
+struct object_store_counters {
+    _Atomic int64_t calls;
+    _Atomic int64_t errors; /* Failed calls, except for ERR_CANCELLED. */
+    _Atomic int64_t retries;
+    _Atomic int64_t uploaded_bytes;
+    _Atomic int64_t downloaded_bytes;
+};
+
+/* Each implementation embeds this struct as its first member, and sets the first two fields. */
+struct object_store {
+    const struct object_store_ops *ops;
+    const char *location; /* For messages: "bucket logs at https://s3.example.com". */
+    _Atomic bool cancelled;
+    struct object_store_counters counters;
+};
+
+/* Creates a store without any I/O, and copies what it needs from `config`. Event loop only. */
+struct object_store *object_store_open(struct env *env, const struct object_store_config *config);
+/* Makes all running and later calls fail with ERR_CANCELLED within about 100 ms, on any thread.
+ * Only a file operation that hangs in the kernel, as on a hard NFS mount, cannot be interrupted. */
+void object_store_cancel(struct object_store *store);
+/* Frees the store, which no job may be using. NULL is allowed. */
+void object_store_close(struct object_store *store);
+
+struct object_call {
+    struct object_store *store;
+    struct env_fs *fs;             /* The argument of the calling job's `run`. */
+    const _Atomic bool *cancelled; /* Optional. Another thread may set it to cancel this call. */
+};
+
+bool object_call_is_cancelled(const struct object_call *call);
+
+/* The content of a new object. */
+struct object_source {
+    int64_t size;
+    /* Stores exactly the next `size` bytes in `to`. The store asks for each byte once and in order,
+     * at most OBJECT_READ_MAX_BYTES at a time, on the calling thread. An error ends the put, which
+     * returns it with its text; the object is then not created, even if these were its last bytes.
+     */
+    enum err (*read)(void *ctx, uint8_t *to, size_t size, struct err_text *text);
+    void *ctx;
+};
+
+enum { OBJECT_READ_MAX_BYTES = 1 << 20 };
+
+/* Creates or replaces an object; readers never see a part of it. On success the object is durable,
+ * the store has confirmed its size, and an S3 server has verified the checksum of every part. The
+ * call holds at most s3_config.part_bytes in memory, or OBJECT_READ_MAX_BYTES for a directory.
+ * Two puts of the same key must not run at the same time. */
+enum err object_store_put(const struct object_call *call, const char *key,
+                          const struct object_source *source, struct err_text *text);
+enum err object_store_put_bytes(const struct object_call *call, const char *key, const void *data,
+                                size_t size, struct err_text *text);
+/* Appends the object's bytes [at, at + size) to `out`, with one request; `size` must be positive.
+ * Appends fewer bytes, or none, only if the object ends earlier. `out` grows only by what arrives,
+ * and is not reallocated if it has the capacity. After an error its size is unchanged. */
+enum err object_store_get(const struct object_call *call, const char *key, int64_t at, size_t size,
+                          struct bytes *out, struct err_text *text);
+enum err object_store_size(const struct object_call *call, const char *key, int64_t *size,
+                           struct err_text *text);
+/* Deletes an object durably. Succeeds if the object does not exist. */
+enum err object_store_delete(const struct object_call *call, const char *key,
+                             struct err_text *text);
+/* Discards what interrupted puts of `key` have left behind, on any broker: multipart uploads or
+ * temporary files. Such a put fails if it is still running. To remove every trace of a key whose
+ * put may not have finished, call this first and object_store_delete() second. */
+enum err object_store_abort_uploads(const struct object_call *call, const char *key,
+                                    struct err_text *text);
+/* Checks that the bucket or directory exists, and that every call above is allowed, by writing,
+ * reading and deleting the small object `key`. Each node needs a key of its own. */
+enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text);
+
+/* The rest of this header is for implementations of the interface. */
+
+/* The functions above validate the key, count the call, and put the operation, the location and the
+ * key before the text of an error. An implementation sets only the cause and the remedy. */
+struct object_store_ops {
+    enum err (*put)(const struct object_call *call, const char *key,
+                    const struct object_source *source, struct err_text *text);
+    enum err (*get)(const struct object_call *call, const char *key, int64_t at, size_t size,
+                    struct bytes *out, struct err_text *text);
+    enum err (*size)(const struct object_call *call, const char *key, int64_t *size,
+                     struct err_text *text);
+    enum err (*remove)(const struct object_call *call, const char *key, struct err_text *text);
+    enum err (*abort_uploads)(const struct object_call *call, const char *key,
+                              struct err_text *text);
+    /* Checks that the bucket or directory exists. May be NULL. */
+    enum err (*check_location)(const struct object_call *call, struct err_text *text);
+    void (*close)(struct object_store *store);
+};
+
+/* Creates a store that keeps each object in the file ROOT/KEY, as the file system backend of
+ * Aiven's plug-in does. It uses only env_fs. */
+struct object_store *directory_store_open(const char *root);
+
+#endif

@@ -1,0 +1,214 @@
+/* Implements broker/env/http.h with libcurl.
+ *
+ * Each thread keeps one multi handle, which holds its open connections, until the thread ends. The
+ * multi interface is used because curl_easy_perform() checks for cancellation only once a second.
+ */
+#include <curl/curl.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "broker/env/http.h"
+#include "broker/os/os_internal.h"
+
+enum { CONNECT_TIMEOUT_MS = 10000, STALL_BYTES_PER_SECOND = 100, BUFFER_BYTES = 256 * 1024 };
+
+struct transfer {
+    const struct http_request *request;
+    CURL *curl;
+    struct bytes *out;
+    size_t received_bytes;
+    bool is_too_large;
+    char cause[CURL_ERROR_SIZE];
+};
+
+static _Thread_local CURLM *thread_connections;
+
+void os_http_close_connections(void)
+{
+    if (thread_connections != NULL) {
+        curl_multi_cleanup(thread_connections);
+        thread_connections = NULL;
+    }
+}
+
+static int get_status(CURL *curl)
+{
+    long status = 0;
+    curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    return (int)status;
+}
+
+static size_t on_data(char *data, size_t item_bytes, size_t count, void *ctx)
+{
+    struct transfer *transfer = ctx;
+    size_t limit = get_status(transfer->curl) / 100 == 2 ? transfer->request->max_response_bytes
+                                                         : HTTP_ERROR_BODY_MAX_BYTES;
+    size_t room = limit > transfer->received_bytes ? limit - transfer->received_bytes : 0;
+    transfer->is_too_large = item_bytes * count > room;
+    size_t size = transfer->is_too_large ? room : item_bytes * count;
+    bytes_append(transfer->out, data, size);
+    transfer->received_bytes += size;
+    return size;
+}
+
+static struct curl_slist *make_headers(const struct http_request *request)
+{
+    /* Without this line, libcurl waits for "100 Continue" before it sends a large body. */
+    struct curl_slist *headers = curl_slist_append(NULL, "Expect:");
+    for (size_t i = 0; request->headers != NULL && request->headers[i] != NULL; i++) {
+        headers = curl_slist_append(headers, request->headers[i]);
+    }
+    return headers;
+}
+
+static void set_method(CURL *curl, const struct http_request *request)
+{
+    if (strcmp(request->method, "PUT") == 0 || strcmp(request->method, "POST") == 0) {
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body_size);
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body_size > 0 ? request->body : "");
+    }
+    curl_easy_setopt(curl, CURLOPT_NOBODY, (long)(strcmp(request->method, "HEAD") == 0));
+    curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
+}
+
+static void set_options(struct transfer *transfer)
+{
+    const struct http_request *request = transfer->request;
+    CURL *curl = transfer->curl;
+    set_method(curl, request);
+    curl_easy_setopt(curl, CURLOPT_URL, request->url);
+    curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, "barnabasd/" BARNABAS_VERSION);
+    curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* Do not wait for a name lookup that hangs. */
+    curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,
+                     (long)(request->timeout_ms < INT32_MAX ? request->timeout_ms : INT32_MAX));
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
+    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, (long)STALL_BYTES_PER_SECOND);
+    curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)(HTTP_STALL_MS / 1000));
+    curl_easy_setopt(curl, CURLOPT_BUFFERSIZE, (long)BUFFER_BYTES);
+    curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, transfer->cause);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, request->skips_verification ? 0L : 1L);
+    curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, request->skips_verification ? 0L : 2L);
+    if (request->ca_file != NULL) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, request->ca_file);
+        curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    }
+    if (request->bypasses_proxy) {
+        curl_easy_setopt(curl, CURLOPT_PROXY, "");
+    }
+}
+
+static CURLcode perform(const struct transfer *transfer)
+{
+    CURLM *multi = thread_connections;
+    CURLcode code = CURLE_ABORTED_BY_CALLBACK;
+    CURLMcode state = curl_multi_add_handle(multi, transfer->curl);
+    while (state == CURLM_OK && !http_is_cancelled(transfer->request)) {
+        int count = 0;
+        state = curl_multi_perform(multi, &count);
+        const CURLMsg *done = curl_multi_info_read(multi, &count);
+        if (done != NULL) {
+            code = done->data.result;
+            break;
+        }
+        if (state == CURLM_OK) {
+            state = curl_multi_poll(multi, NULL, 0, HTTP_CANCEL_POLL_MS, NULL);
+        }
+    }
+    curl_multi_remove_handle(multi, transfer->curl);
+    return state == CURLM_OK ? code : CURLE_FAILED_INIT;
+}
+
+static void copy_header(CURL *curl, const char *name, char *to, size_t size)
+{
+    struct curl_header *header = NULL;
+    if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK &&
+        strlen(header->value) < size) {
+        snprintf(to, size, "%s", header->value);
+    }
+}
+
+static void read_response(CURL *curl, struct http_response *response)
+{
+    curl_off_t length = -1;
+    curl_easy_getinfo(curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
+    response->status = get_status(curl);
+    response->content_length = length;
+    copy_header(curl, "Content-Range", response->content_range, sizeof response->content_range);
+    copy_header(curl, "ETag", response->etag, sizeof response->etag);
+}
+
+static enum err translate_error(CURLcode code)
+{
+    switch (code) {
+    case CURLE_ABORTED_BY_CALLBACK:
+        return ERR_CANCELLED;
+    case CURLE_OPERATION_TIMEDOUT:
+        return ERR_TIMEOUT;
+    case CURLE_COULDNT_RESOLVE_PROXY:
+    case CURLE_COULDNT_RESOLVE_HOST:
+    case CURLE_COULDNT_CONNECT:
+        return ERR_UNREACHABLE;
+    case CURLE_UNSUPPORTED_PROTOCOL:
+    case CURLE_URL_MALFORMAT:
+    case CURLE_PEER_FAILED_VERIFICATION:
+    case CURLE_SSL_CACERT_BADFILE:
+        return ERR_INVALID;
+    default:
+        return ERR_IO;
+    }
+}
+
+static enum err send_request(struct env_fs *fs, const struct http_request *request,
+                             struct http_response *response, struct bytes *out,
+                             struct err_text *text)
+{
+    (void)fs;
+    struct transfer transfer = {.request = request, .curl = curl_easy_init(), .out = out};
+    if (transfer.curl != NULL && thread_connections == NULL) {
+        thread_connections = curl_multi_init();
+    }
+    if (transfer.curl == NULL || thread_connections == NULL) {
+        curl_easy_cleanup(transfer.curl);
+        err_set(text, "libcurl cannot be initialised");
+        return ERR_IO;
+    }
+    struct curl_slist *headers = make_headers(request);
+    curl_easy_setopt(transfer.curl, CURLOPT_HTTPHEADER, headers);
+    set_options(&transfer);
+    CURLcode code = perform(&transfer);
+    read_response(transfer.curl, response);
+    curl_easy_cleanup(transfer.curl);
+    curl_slist_free_all(headers);
+    if (code == CURLE_OK || (transfer.is_too_large && response->status / 100 != 2)) {
+        return ERR_NONE;
+    }
+    if (transfer.is_too_large) {
+        err_set(text, "the response exceeds %zu bytes", request->max_response_bytes);
+        return ERR_TOO_LARGE;
+    }
+    err_set(text, "%s", transfer.cause[0] != '\0' ? transfer.cause : curl_easy_strerror(code));
+    return translate_error(code);
+}
+
+static int64_t get_wall_ms(struct env_fs *fs)
+{
+    (void)fs;
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static void sleep_for(struct env_fs *fs, int64_t duration_ms)
+{
+    (void)fs;
+    uv_sleep((unsigned)duration_ms);
+}
+
+const struct env_http_ops os_http_ops = {
+    .send = send_request, .wall_ms = get_wall_ms, .sleep = sleep_for};
