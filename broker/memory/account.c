@@ -53,6 +53,7 @@ static const struct use_spec {
     [MEMORY_SHARE_STATE] = {"share_state", "share-group state", POOL_STATE},
     [MEMORY_PRODUCER_STATE] = {"producer_state", "producer state", POOL_STATE},
     [MEMORY_TELEMETRY] = {"telemetry", "client metrics", POOL_STATE},
+    [MEMORY_REMOTE_SEGMENTS] = {"remote_segments", "metadata of remote segments", POOL_STATE},
     [MEMORY_ACCOUNTS] = {"accounts", "accounts", POOL_STATE},
 };
 

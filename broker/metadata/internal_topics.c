@@ -40,6 +40,22 @@ const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT] = {
                  {"retention.ms", .value = "-1"}}},
 };
 
+/* Unlike Kafka, this also keeps the cluster's defaults for retention.bytes and unclean elections
+ * from removing records. */
+const struct internal_topic remote_log_metadata_topic = {
+    .name = REMOTE_LOG_METADATA_TOPIC,
+    .keys = "tiered partitions",
+    .contents = "the metadata of remote segments",
+    .partitions_setting = "rlmm.config.remote.log.metadata.topic.num.partitions",
+    .replication_factor_setting = "rlmm.config.remote.log.metadata.topic.replication.factor",
+    .configs = {
+        {"cleanup.policy", .value = "delete"},
+        {"remote.storage.enable", .value = "false"},
+        {"retention.ms", .setting = "rlmm.config.remote.log.metadata.topic.retention.ms"},
+        {"retention.bytes", .value = "-1"},
+        {"unclean.leader.election.enable", .value = "false"},
+        {"min.insync.replicas", .setting = "rlmm.config.remote.log.metadata.topic.min.isr"}}};
+
 const struct internal_topic *internal_topic_by_name(const char *name)
 {
     for (int i = 0; i < INTERNAL_TOPIC_COUNT; i++) {

@@ -7,7 +7,7 @@
 
 /* The values are the key types of FindCoordinator. */
 enum coordinator_type { COORDINATOR_GROUP, COORDINATOR_TRANSACTION, COORDINATOR_SHARE };
-enum { INTERNAL_TOPIC_COUNT = 3, INTERNAL_TOPIC_CONFIGS_MAX = 5 };
+enum { INTERNAL_TOPIC_COUNT = 3, INTERNAL_TOPIC_CONFIGS_MAX = 6 };
 
 /* A topic config with which the topic is created: a fixed value, or that of a broker setting. */
 struct internal_topic_config {
@@ -29,6 +29,11 @@ struct internal_topic {
 
 /* Indexed by enum coordinator_type. */
 extern const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT];
+
+/* The topic for the metadata of remote segments (KIP-405). It is created like an internal topic,
+ * but it has no coordinator, and clients see an ordinary topic, as in Kafka. */
+#define REMOTE_LOG_METADATA_TOPIC "__remote_log_metadata"
+extern const struct internal_topic remote_log_metadata_topic;
 
 /* Returns NULL if the topic is not internal. */
 const struct internal_topic *internal_topic_by_name(const char *name);

@@ -2,7 +2,7 @@
 
 PRIMITIVES = ('bool', 'int8', 'int16', 'uint16', 'int32', 'uint32', 'int64', 'float64', 'string',
               'bytes', 'records', 'uuid')
-KINDS = ('request', 'response', 'metadata', 'data', 'coordinator-key', 'coordinator-value')
+KINDS = ('request', 'response', 'metadata', 'data', 'coordinator-key', 'coordinator-value', 'remote-metadata')
 LAST = 32767  # the upper bound of an open-ended version range
 NONE = (1, 0)
 FIRST_PRIVATE_TAG = 10000  # see schema/README.md

@@ -3,8 +3,8 @@
 
     tests/interop/compare_schemas.py JAR_OR_DIRECTORY...
 
-Kafka's schemas are common/message/*.json and common/metadata/*.json in its jars. Directories are searched
-recursively. The exit code is 0 if the schemas match, 1 if they differ, and 2 if none were found.
+Kafka's schemas are common/message/*.json, common/metadata/*.json and message/Remote*.json in its jars.
+Directories are searched recursively. The exit code is 0 if the schemas match, 1 if they differ, and 2 if none were found.
 """
 import argparse
 import glob
@@ -42,7 +42,7 @@ def sources(paths):
         elif path.endswith('.jar'):
             with zipfile.ZipFile(path) as jar:
                 for name in sorted(jar.namelist()):
-                    if re.fullmatch(r'common/(message|metadata)/\w+\.json', name):
+                    if re.fullmatch(r'(common/(message|metadata)/|message/Remote)\w+\.json', name):
                         yield '%s:%s' % (path, name), jar.read(name).decode('utf-8')
         else:
             with open(path, encoding='utf-8') as file:
@@ -88,7 +88,7 @@ class Compare:
     def message(self, ours, theirs):
         where = ours.name
         kind = theirs['type']
-        self.check(where, 'the kind', ours.kind, kind)
+        self.check(where, 'the kind', ours.kind.removeprefix('remote-'), kind)
         self.check(where, 'the key', ours.key, theirs.get('apiKey', -1))
         self.check(where, 'the versions', format_range(ours.range), format_range(versions(theirs['validVersions'])))
         self.check(where, 'flexible', format_range(ours.flexible),

@@ -1,0 +1,11 @@
+remote-metadata remote_log_segment_metadata_update_record versions 0-0 flexible 0- key 1
+  remote_log_segment_id segment_id 0-
+    topic_id_partition partition 0-
+      name string 0-
+      id uuid 0-
+      partition int32 0-
+    id uuid 0-
+  broker_id int32 0-
+  event_timestamp_ms int64 0-
+  custom_metadata bytes 0- null 0- default null
+  remote_log_segment_state int8 0-
