@@ -36,6 +36,7 @@ struct sim *sim_new(const struct sim_options *options)
     list_init(&sim->links);
     list_init(&sim->maybe_unused);
     list_init(&sim->scripts);
+    sim->bucket = sim_bucket_new();
     return sim;
 }
 
@@ -68,6 +69,7 @@ void sim_free(struct sim *sim)
         sim_fiber_free(sim->fibers[i]);
     }
     mem_free(sim->fibers);
+    sim_bucket_free(sim->bucket);
     heap_free(&sim->queue);
     bytes_free(&sim->segment);
     mem_free(sim->paths);
@@ -391,6 +393,7 @@ static const struct env_ops ops = {
     .conn_set_max_frame = sim_conn_set_max_frame,
     .close = sim_close,
     .file_stayed_cached = sim_file_stayed_cached,
+    .object_store_open = sim_store_open,
 };
 
 static void logger_sink(void *ctx, const struct logger_record *record)

@@ -292,6 +292,10 @@ bool sim_task_wait(struct sim_task *task, int64_t delay_us);
 /* Crashes the node from inside a job. */
 void sim_task_crash(struct sim_task *task);
 
+struct sim_bucket *sim_bucket_new(void);
+void sim_bucket_free(struct sim_bucket *bucket);
+struct object_store *sim_store_open(struct env *env, const struct object_store_config *config);
+
 struct sim_end;
 
 struct sim_slot {
@@ -373,6 +377,7 @@ struct sim {
     struct bytes segment; /* Scratch buffer for an outgoing packet. */
     uint64_t link_count;
     struct list scripts;
+    struct sim_bucket *bucket; /* The objects of the simulated object store. */
     struct sim_fiber **fibers; /* Pool of idle fibers. */
     size_t fiber_count;
     size_t fiber_capacity;

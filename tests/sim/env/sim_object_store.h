@@ -1,0 +1,66 @@
+/* The simulated object store. All nodes of a struct sim share one bucket, whatever their settings.
+ *
+ * Each request waits for its latency and then takes effect atomically. It counts as a file
+ * operation for sim_node_crash_at_op. A put makes two requests, and reads its source between them.
+ * About half of the puts are multipart uploads, which remain if the put fails or its node crashes.
+ * Only those can be aborted. A put or deletion may take effect as its node crashes. */
+#ifndef TESTS_SIM_ENV_SIM_OBJECT_STORE_H
+#define TESTS_SIM_ENV_SIM_OBJECT_STORE_H
+
+#include "tests/sim/env/sim.h"
+
+enum sim_store_op {
+    SIM_STORE_PUT,
+    SIM_STORE_GET,
+    SIM_STORE_SIZE,
+    SIM_STORE_DELETE,
+    SIM_STORE_ABORT,
+    SIM_STORE_OPS
+};
+#define SIM_STORE_ANY_OP ((1U << SIM_STORE_OPS) - 1)
+
+/* For example, {.op_mask = SIM_STORE_ANY_OP, .error = ERR_UNREACHABLE} is an outage. */
+struct sim_store_fault {
+    /* A request is affected if it meets all four conditions. */
+    unsigned op_mask;
+    const struct sim_node *node; /* NULL matches all nodes. */
+    const char *key_part;        /* Borrowed; NULL matches all keys. */
+    uint32_t one_in;             /* The request is chosen with probability 1/one_in; 0 means 1. */
+    /* The effects. */
+    bool hangs; /* The request waits until the fault is replaced or its call is cancelled. */
+    int64_t delay_max_us; /* The request takes up to this much longer. */
+    enum err error;
+    bool takes_effect; /* A put or deletion takes effect although it returns `error`. */
+};
+
+/* Replaces the store's fault. A zeroed struct removes it. */
+void sim_store_set_fault(struct sim *sim, struct sim_store_fault fault);
+/* Calls `changed` whenever a node has created (SIM_STORE_PUT) or deleted an object. The callback
+ * may inspect the simulator and call sim_at, but must not change nodes. */
+void sim_store_watch(struct sim *sim,
+                     void (*changed)(void *ctx, struct sim_node *node, enum sim_store_op op,
+                                     const char *key),
+                     void *ctx);
+
+struct sim_store_totals {
+    uint64_t calls[SIM_STORE_OPS];
+    uint64_t injected_errors;
+    uint64_t aborted_uploads;
+    size_t objects;            /* The number that exist now. */
+    size_t unfinished_uploads; /* The number of multipart uploads that exist now. */
+};
+
+struct sim_store_totals sim_store_totals(const struct sim *sim);
+
+/* The following functions access the bucket directly, without latency or faults. */
+/* Returns the object's content, which is valid until the next event, or NULL if there is none. The
+ * caller may modify it to simulate damage. */
+struct bytes *sim_store_peek(struct sim *sim, const char *key);
+void sim_store_put(struct sim *sim, const char *key, const void *data, size_t size);
+void sim_store_remove(struct sim *sim, const char *key);
+/* Calls `each` for every object in the order of the keys, and then with a NULL `content` for every
+ * unfinished upload. The callback must not add or remove objects. */
+void sim_store_walk(struct sim *sim,
+                    void (*each)(void *ctx, const char *key, struct bytes *content), void *ctx);
+
+#endif
