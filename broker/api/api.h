@@ -87,6 +87,7 @@ struct api_context {
     bool acls_loaded;              /* The node has caught up with the metadata log at least once. */
     struct quorum *quorum;         /* NULL until the log directories are formatted. */
     struct replica_manager *replicas;
+    struct tier *tier; /* NULL unless tiered storage is enabled. */
     struct groups *groups;
     struct transactions *transactions;
     struct share_coordinator *share_coordinator;

@@ -229,8 +229,15 @@ struct topic_settings {
     int64_t min_compaction_lag_ms;
     int32_t min_insync_replicas;
     bool unclean_leader_election_enable;
-    int64_t retention_bytes; /* -1: no limit */
-    int64_t retention_ms;    /* -1: no limit */
+    bool remote_storage_enable;
+    bool remote_log_copy_disable;
+    bool remote_log_delete_on_disable;
+    int64_t remote_copy_lag_bytes; /* -1: the local retention */
+    int64_t remote_copy_lag_ms;    /* -1: the local retention */
+    int64_t local_retention_bytes; /* -1: no limit; -2: retention_bytes */
+    int64_t local_retention_ms;    /* -1: no limit; -2: retention_ms */
+    int64_t retention_bytes;       /* -1: no limit */
+    int64_t retention_ms;          /* -1: no limit */
     int32_t segment_bytes;
     int32_t segment_index_bytes;
     int64_t segment_jitter_ms;

@@ -7,17 +7,18 @@ const struct setting_def table_remote[] = {
     TEXT("follower.fetch.last.tiered.offset.enable", BOOL, "false", IGNORED, CLUSTER,
          "Controls whether an empty follower starts replicating after the last offset in tiered "
          "storage, instead of at the start of the leader's local log."),
-    NUMBER("log.local.retention.bytes", LONG, "-2", -2, INT64_MAX, "bytes", IGNORED, CLUSTER,
+    NUMBER("log.local.retention.bytes", LONG, "-2", -2, INT64_MAX, "bytes", IMPLEMENTED, CLUSTER,
            "The maximum size of a partition's local segments when tiered storage is enabled. A "
            "value of -2 means that log.retention.bytes is used."),
-    NUMBER("log.local.retention.ms", LONG, "-2", -2, INT64_MAX, "ms", IGNORED, CLUSTER,
+    NUMBER("log.local.retention.ms", LONG, "-2", -2, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long segments are kept on local disk when tiered storage is enabled. A "
            "value of -2 means that log.retention.ms is used."),
-    NUMBER("log.remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IGNORED, CLUSTER,
-           "Delays copying a segment to remote storage until the log contains this many bytes of "
-           "newer data."),
-    NUMBER("log.remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IGNORED, CLUSTER,
-           "The age that a log segment must reach before it is copied to remote storage."),
+    NUMBER("log.remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IMPLEMENTED, CLUSTER,
+           "A segment is copied to remote storage when the local log has this many newer bytes, or "
+           "when it reaches the lag in time. A value of -1 means the local retention size."),
+    NUMBER("log.remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
+           "A segment is copied to remote storage when it reaches this age, or the lag in bytes. "
+           "A value of -1 means the local retention time."),
     NUMBER("remote.fetch.max.wait.ms", INT, "500", 1, INT32_MAX, "ms", IGNORED, CLUSTER,
            "Specifies how long the broker waits for a read from remote storage before it responds "
            "to a Fetch request."),
@@ -33,17 +34,18 @@ const struct setting_def table_remote[] = {
            HIDDEN,
            "Specifies how long an unused index file of a remote log segment stays in the local "
            "cache. A value of -1 means no limit."),
-    NUMBER("remote.log.manager.copier.thread.pool.size", INT, "10", 1, INT32_MAX, "", IGNORED,
+    NUMBER("remote.log.manager.copier.thread.pool.size", INT, "10", 1, INT32_MAX, "", IMPLEMENTED,
            CLUSTER, "The number of threads that copy segments to remote storage."),
     NUMBER("remote.log.manager.copy.max.bytes.per.second", LONG, "9223372036854775807", 1,
-           INT64_MAX, "bytes per second", IGNORED, CLUSTER,
+           INT64_MAX, "bytes per second", IMPLEMENTED, CLUSTER,
            "The maximum number of bytes per second that are copied to remote storage."),
     NUMBER("remote.log.manager.copy.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
            "The number of rate samples that are kept for throttling copies to remote storage."),
     NUMBER("remote.log.manager.copy.quota.window.size.seconds", INT, "1", 1, INT32_MAX, "s",
            IGNORED, 0, "The duration of each rate sample for throttling copies to remote storage."),
-    NUMBER("remote.log.manager.expiration.thread.pool.size", INT, "10", 1, INT32_MAX, "", IGNORED,
-           CLUSTER, "The number of threads that delete expired segments from remote storage."),
+    NUMBER("remote.log.manager.expiration.thread.pool.size", INT, "10", 1, INT32_MAX, "",
+           IMPLEMENTED, CLUSTER,
+           "The number of threads that delete expired segments from remote storage."),
     NUMBER("remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", 1,
            INT64_MAX, "bytes per second", IGNORED, CLUSTER,
            "The maximum number of bytes per second that are read from remote storage."),
@@ -56,15 +58,15 @@ const struct setting_def table_remote[] = {
            CLUSTER,
            "The number of threads that look up the highest offset in remote storage for the "
            "partitions that this broker follows."),
-    NUMBER("remote.log.manager.task.interval.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
+    NUMBER("remote.log.manager.task.interval.ms", LONG, "30000", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how often the remote log manager checks for segments to copy to, or delete "
            "from, remote storage."),
     NUMBER("remote.log.manager.task.retry.backoff.max.ms", LONG, "30000", 1, INT64_MAX, "ms",
-           IGNORED, HIDDEN,
+           IMPLEMENTED, HIDDEN,
            "The maximum backoff before the remote log manager retries a failed task."),
-    NUMBER("remote.log.manager.task.retry.backoff.ms", LONG, "500", 1, INT64_MAX, "ms", IGNORED,
+    NUMBER("remote.log.manager.task.retry.backoff.ms", LONG, "500", 1, INT64_MAX, "ms", IMPLEMENTED,
            HIDDEN, "The initial backoff before the remote log manager retries a failed task."),
-    REAL("remote.log.manager.task.retry.jitter", "0.2", 0, 0.5, "", IGNORED, HIDDEN,
+    REAL("remote.log.manager.task.retry.jitter", "0.2", 0, 0.5, "", IMPLEMENTED, HIDDEN,
          "The random jitter, as a fraction of the backoff, that is applied when the remote log "
          "manager retries a failed task."),
     NUMBER("remote.log.manager.thread.pool.size", INT, "2", 1, INT32_MAX, "", IGNORED, 0,
@@ -75,9 +77,9 @@ const struct setting_def table_remote[] = {
            "one remote log segment."),
     TEXT("remote.log.metadata.manager.class.name", STRING,
          "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager",
-         UNSUPPORTED(NO_TIERED_STORAGE), 0,
-         "The Java class that implements RemoteLogMetadataManager, which stores the metadata of "
-         "remote log segments."),
+         UNSUPPORTED(NO_PLUGINS), 0,
+         "The Java class that stores the metadata of remote log segments. The default selects the "
+         "built-in code, which uses the topic __remote_log_metadata."),
     TEXT("remote.log.metadata.manager.class.path", STRING, NULL, IGNORED, 0,
          "The Java class path from which the RemoteLogMetadataManager plug-in is loaded."),
     TEXT(
@@ -90,14 +92,15 @@ const struct setting_def table_remote[] = {
            "threads are busy."),
     NUMBER("remote.log.reader.threads", INT, "10", 1, INT32_MAX, "", IGNORED, CLUSTER,
            "The number of threads that read log segments from remote storage."),
-    TEXT("remote.log.storage.manager.class.name", STRING, NULL, UNSUPPORTED(NO_TIERED_STORAGE), 0,
-         "The Java class that implements RemoteStorageManager, which copies log segments to and "
-         "from remote storage."),
+    CHOICE("remote.log.storage.manager.class.name", STRING, NULL,
+           "io.aiven.kafka.tieredstorage.RemoteStorageManager", IMPLEMENTED, 0,
+           "The Java class that copies log segments to and from remote storage. The class of "
+           "Aiven's plug-in selects the built-in code, which is also used if this is not set."),
     TEXT("remote.log.storage.manager.class.path", STRING, NULL, IGNORED, 0,
          "The Java class path from which the RemoteStorageManager plug-in is loaded."),
     TEXT("remote.log.storage.manager.impl.prefix", STRING, "rsm.config.", IGNORED, 0,
          "The name prefix of the settings that are passed to the RemoteStorageManager plug-in."),
-    TEXT("remote.log.storage.system.enable", BOOL, "false", UNSUPPORTED(NO_TIERED_STORAGE), 0,
+    TEXT("remote.log.storage.system.enable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether the broker enables tiered storage, which lets topics keep log segments "
          "in remote storage."),
     END_OF_TABLE,

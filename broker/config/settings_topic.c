@@ -44,10 +44,10 @@ const struct setting_def table_topic[] = {
     TEXT("leader.replication.throttled.replicas", LIST, "", IMPLEMENTED, 0,
          "The replicas whose replication is throttled on the leader side, as a list of "
          "PARTITION:BROKER, or * for all replicas of the topic."),
-    NUMBER("local.retention.bytes", LONG, "-2", -2, INT64_MAX, "bytes", IGNORED, 0,
+    NUMBER("local.retention.bytes", LONG, "-2", -2, INT64_MAX, "bytes", IMPLEMENTED, 0,
            "The maximum size of a partition's local segments when tiered storage is enabled. A "
            "value of -2 means that retention.bytes is used."),
-    NUMBER("local.retention.ms", LONG, "-2", -2, INT64_MAX, "ms", IGNORED, 0,
+    NUMBER("local.retention.ms", LONG, "-2", -2, INT64_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long segments are kept on local disk when tiered storage is enabled. A "
            "value of -2 means that retention.ms is used."),
     NUMBER("max.compaction.lag.ms", LONG, "9223372036854775807", 1, INT64_MAX, "ms", IMPLEMENTED, 0,
@@ -80,14 +80,15 @@ const struct setting_def table_topic[] = {
     TEXT(
         "preallocate", BOOL, "false", IGNORED, 0,
         "Controls whether the broker preallocates the file of a new log segment at its full size."),
-    NUMBER("remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IGNORED, 0,
-           "Delays copying a segment to remote storage until the log contains this many bytes of "
-           "newer data."),
-    NUMBER("remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IGNORED, 0,
-           "The age that a log segment must reach before it is copied to remote storage."),
-    TEXT("remote.log.copy.disable", BOOL, "false", IGNORED, 0,
+    NUMBER("remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IMPLEMENTED, 0,
+           "A segment is copied to remote storage when the local log has this many newer bytes, or "
+           "when it reaches the lag in time. A value of -1 means the local retention size."),
+    NUMBER("remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IMPLEMENTED, 0,
+           "A segment is copied to remote storage when it reaches this age, or the lag in bytes. "
+           "A value of -1 means the local retention time."),
+    TEXT("remote.log.copy.disable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether the broker stops copying new segments of this topic to remote storage."),
-    TEXT("remote.log.delete.on.disable", BOOL, "false", IGNORED, 0,
+    TEXT("remote.log.delete.on.disable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether remote segments are deleted when remote storage is disabled."),
     TEXT("remote.storage.enable", BOOL, "false", UNSUPPORTED(NO_TIERED_STORAGE), 0,
          "Controls whether the topic's segments are copied to remote storage."),

@@ -1,1 +1,1 @@
-module(replica USES rpc log metrics metadata memory env wire base)
+module(replica USES tier rpc log metrics metadata memory env wire base)

@@ -35,6 +35,7 @@ void replica_reload_config(struct replica *replica, const char *topic, struct co
     replica_load_config(replica, topic, cache);
     if (replica->state == REPLICA_ONLINE) {
         log_configure(replica->log, &replica->settings->log);
+        tiering_update(replica);
         if (replica->following != NULL) {
             /* Restart fetching, because topics with flush.messages=1 use a separate fetcher and
              * that config may have changed. */

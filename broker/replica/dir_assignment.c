@@ -456,6 +456,7 @@ static void reset_for_reopen(struct replica *replica)
     replica->manager->opening++;
     replica->high_watermark = 0;
     replica->recreate_count++;
+    tiering_update(replica);
     dir_assignment_update(replica);
 }
 

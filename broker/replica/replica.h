@@ -24,6 +24,7 @@
 #include "broker/log/log.h"
 #include "broker/metadata/image.h"
 #include "broker/rpc/rpc.h"
+#include "broker/tier/tier.h"
 #include "common/base/uuid.h"
 
 struct replica_manager; /* The replica manager, which owns all of this broker's replicas. */
@@ -31,6 +32,7 @@ struct replica;         /* This broker's replica of one partition. */
 
 struct replica_settings {
     struct log_config log;
+    struct tiered_settings tiered;
     int32_t min_insync_replicas;
     bool unclean_election; /* unclean.leader.election.enable */
     /* The {leader,follower}.replication.throttled.replicas lists, or NULL. The replica manager
@@ -91,6 +93,7 @@ struct replicas_config {
     /* Sends requests to other nodes. Owned by the caller, and must outlive the replica manager. If
      * NULL, the broker neither fetches from leaders nor changes ISRs. */
     struct rpc *rpc;
+    struct tier *tier; /* NULL without tiered storage. It must outlive the replica manager. */
     struct replication_settings replication;
     int64_t retention_check_ms; /* Interval between retention checks; 0 means 30 seconds. */
     int64_t producer_check_ms;  /* Likewise for the expiry of idle producers. */
@@ -174,6 +177,8 @@ int32_t replica_partition(const struct replica *replica);
 const struct uuid *replica_topic_id(const struct replica *replica);
 /* Returns the log, or NULL while the replica is opening, offline or closing. */
 struct log *replica_log(const struct replica *replica);
+/* Returns NULL unless the log is open and its topic is tiered. Valid until the callback returns. */
+struct tiered_partition *replica_tiered(const struct replica *replica);
 /* Returns the replica's log directory, or NULL if none is assigned. */
 struct log_dir *replica_dir(const struct replica *replica);
 /* Returns how often the replica was recreated empty because it was unreadable. Each time, it loses

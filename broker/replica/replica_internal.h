@@ -106,6 +106,7 @@ struct replica {
     struct list misplaced;
     struct dir_move *move; /* NULL unless the replica is moving to another log directory. */
     struct repair *repair; /* NULL unless the log has damaged ranges. */
+    struct tiered_partition *tiered; /* NULL unless the replica is online and tiered. */
     /* True once a directory left by a deleted topic of the same name has been renamed to
      * "-stray". */
     bool stray_removed;
@@ -302,6 +303,13 @@ void replica_replace_log(struct replica *replica);
 bool replicas_any_dir_offline(const struct replica_manager *manager);
 /* Returns true if the metadata names the online replica's log directory. */
 bool dir_assignment_is_committed(const struct replica *replica);
+
+/* Attaches the replica to the tier, detaches it or wakes the tier. Call this after each change of
+ * the replica's state, role or settings, and before its log is closed. */
+void tiering_update(struct replica *replica);
+/* Applies retention to an online replica, and passes on a change of the log start offset, which
+ * was `old_start_offset`. */
+void replica_apply_retention(struct replica *replica, int64_t old_start_offset);
 
 void dir_moves_init(struct replica_manager *manager);
 void dir_moves_stop(struct replica_manager *manager);

@@ -104,11 +104,10 @@ static void on_log_damaged(void *ctx, struct log *log)
 
 /* Each replica applies retention independently. A new log start offset reaches the other replicas
  * through the next Fetch request or response. */
-static void apply_retention(struct replica *replica)
+void replica_apply_retention(struct replica *replica, int64_t old_start_offset)
 {
-    int64_t start = log_start(replica->log);
     log_apply_retention(replica->log, replica->high_watermark);
-    if (log_start(replica->log) == start) {
+    if (log_start(replica->log) == old_start_offset) {
         return;
     }
     if (replica->following != NULL) {
@@ -162,7 +161,7 @@ static void on_maintenance(struct env_timer *timer)
         begin_check(&manager->producers_checked_ms, manager->config.producer_check_ms, now_ms);
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         if (retention && replica->state == REPLICA_ONLINE) {
-            apply_retention(replica);
+            replica_apply_retention(replica, log_start(replica->log));
         } else if (producers && replica->state == REPLICA_ONLINE) {
             log_expire_producers(replica->log);
         } else if (replica->state == REPLICA_FAILED && replica->failure == FAILURE_NO_RESOURCES &&
@@ -208,6 +207,7 @@ static void replica_free(struct replica *replica)
     env_post_cancel(replica->manager->env, &replica->advance_post);
     list_remove(&replica->removed_node);
     list_remove(&replica->misplaced);
+    replica->state = REPLICA_CLOSING;
     replica_end_role(replica);
     dir_move_free(replica);
     compaction_forget_copy(replica);
@@ -381,6 +381,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
         log_configure(log, &replica->settings->log);
         replica->high_watermark = log_recovered_high_watermark(log);
         dir_move_on_log_opened(replica, opened->created);
+        tiering_update(replica);
         replica_begin_role(replica);
         env_post(manager->env, &replica->advance_post);
     }

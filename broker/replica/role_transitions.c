@@ -148,6 +148,7 @@ void replica_begin_leading(struct replica *replica)
     replica->epoch_start = log_assigned_end(replica->log);
     replica->announce_leader = true;
     followers_rebuild(replica, false);
+    tiering_update(replica);
     /* If the leader is the only ISR member, advance the high watermark now, so that clients never
      * see the older value from the checkpoint file. */
     (void)replica_advance_high_watermark(replica);
@@ -190,6 +191,7 @@ void replica_end_role(struct replica *replica)
     followers_free(&replica->followers);
     list_remove(&replica->lag_node);
     isr_set(replica, NULL, 0);
+    tiering_update(replica);
 }
 
 void replica_resign(struct replica *replica)

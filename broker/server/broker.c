@@ -114,6 +114,7 @@ void broker_free(struct broker *broker)
         replicas_free(broker->replicas);
     }
     shares_free(broker->api.shares);
+    tier_free(broker->tier);
     rpc_batcher_free(broker->batcher);
     topic_creator_free(broker->topic_creator);
     broker_client_free(broker->rpc);

@@ -54,6 +54,7 @@ static void publish_image(struct broker *broker, const struct image_delta *delta
     counters_remove_deleted(broker->env->counters, delta);
     internal_topics_check_replication(broker, delta);
     rpc_batcher_image_changed(broker->batcher);
+    tier_apply(broker->tier, delta);
     shares_apply(broker->api.shares, delta);
     share_coordinator_set_image(broker->share_coordinator, broker->image, delta);
     groups_set_image(broker->groups, broker->image, delta);

@@ -43,6 +43,21 @@ static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_byte
     return topic_bytes < limit ? topic_bytes : limit;
 }
 
+static struct tiered_settings tiered_settings_of(const struct topic_settings *topic)
+{
+    int64_t local_ms =
+        topic->local_retention_ms == -2 ? topic->retention_ms : topic->local_retention_ms;
+    int64_t local_bytes =
+        topic->local_retention_bytes == -2 ? topic->retention_bytes : topic->local_retention_bytes;
+    return (struct tiered_settings){
+        .copy_lag_ms = topic->remote_copy_lag_ms < 0 ? local_ms : topic->remote_copy_lag_ms,
+        .copy_lag_bytes =
+            topic->remote_copy_lag_bytes < 0 ? local_bytes : topic->remote_copy_lag_bytes,
+        .is_enabled = topic->remote_storage_enable,
+        .is_copy_disabled = topic->remote_log_copy_disable,
+        .deletes_on_disable = topic->remote_log_delete_on_disable};
+}
+
 void module_config_topic(void *ctx, const char *topic, struct replica_settings *out)
 {
     struct broker *broker = ctx;
@@ -53,6 +68,7 @@ void module_config_topic(void *ctx, const char *topic, struct replica_settings *
     out->unclean_election = topic_settings.unclean_leader_election_enable;
     out->leader_throttled = override_of(&from, "leader.replication.throttled.replicas");
     out->follower_throttled = override_of(&from, "follower.replication.throttled.replicas");
+    out->tiered = tiered_settings_of(&topic_settings);
     out->log = log_config_default();
     set_compression(&topic_settings, &out->log);
     out->log.segment_bytes = topic_settings.segment_bytes;

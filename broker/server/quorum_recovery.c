@@ -20,7 +20,7 @@
 
 /* The lost nodes may have used offsets, epochs and producer ids that no survivor has seen. Skipping
  * ahead keeps them unique. */
-enum { OFFSET_GAP = 100000000, EPOCH_GAP = 100000, PRODUCER_ID_GAP = 100000000 };
+enum { OFFSET_GAP = 100000000, PRODUCER_ID_GAP = 100000000 };
 enum { META_BYTES_MAX = 64 << 10, COPY_BYTES = 1 << 20 };
 
 struct id_list {
@@ -343,8 +343,8 @@ static enum err rewrite_record(void *ctx, const void *record, size_t size_bytes)
     error = wire_decode(&wire_partition_record, version, &in, &partition, &arena);
     if (error == ERR_NONE) {
         remove_lost_from_isr(out->recovery, &partition);
-        partition.leader_epoch += EPOCH_GAP;
-        partition.partition_epoch += EPOCH_GAP;
+        partition.leader_epoch += QUORUM_RECOVERY_EPOCH_GAP;
+        partition.partition_epoch += QUORUM_RECOVERY_EPOCH_GAP;
         error = put_message(out, RECORD_PARTITION, version, &partition);
     }
     arena_free(&arena);
@@ -377,7 +377,7 @@ static void execute(struct recovery *r, const struct endpoint_list *listeners, i
         snprintf(endpoint->host, sizeof endpoint->host, "%s", listeners->items[i].host);
         endpoint->port = listeners->items[i].port;
     }
-    if (r->newest_end.epoch >= INT32_MAX - EPOCH_GAP) {
+    if (r->newest_end.epoch >= INT32_MAX - QUORUM_RECOVERY_EPOCH_GAP) {
         REJECT(r,
                "the newest metadata has epoch %d, too close to the maximum for a recovery; restore "
                "an older copy",
@@ -385,7 +385,7 @@ static void execute(struct recovery *r, const struct endpoint_list *listeners, i
         return;
     }
     struct quorum_log_position end = {r->newest_end.end_offset + OFFSET_GAP,
-                                      r->newest_end.epoch + EPOCH_GAP};
+                                      r->newest_end.epoch + QUORUM_RECOVERY_EPOCH_GAP};
     struct quorum_snapshot_source source = {
         .write = write_records, .state = r, .timestamp_ms = wall_ms};
     if (contains(&r->survivors, self->id)) {

@@ -6,6 +6,9 @@
 #include "broker/config/broker_config.h"
 #include "broker/env/env.h"
 
+/* How far a recovery advances every epoch. */
+enum { QUORUM_RECOVERY_EPOCH_GAP = 100000 };
+
 struct quorum_recovery_options {
     const char *lost; /* The comma-separated ids of the lost nodes, or NULL. */
     /* A directory with one subdirectory for each other surviving node, which holds a copy of its

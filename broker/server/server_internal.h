@@ -168,6 +168,7 @@ struct broker {
     struct rpc *rpc;
     struct rpc_batcher *batcher;
     struct topic_creator *topic_creator;
+    struct tier *tier; /* NULL unless tiered storage is enabled. */
     struct replica_manager *replicas;
     struct groups *groups;
     struct transactions *transactions;

@@ -12,6 +12,7 @@
 #include "broker/server/cluster_id.h"
 #include "broker/log/batch_cache.h"
 #include "broker/server/internal_topics.h"
+#include "broker/server/quorum_recovery.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 #include "broker/telemetry/telemetry.h"
@@ -519,9 +520,30 @@ static void create_share_coordinator(struct broker *broker)
     broker->api.persister = broker->persister;
 }
 
+static bool was_quorum_recovered(void *ctx)
+{
+    const struct broker *broker = ctx;
+    return quorum_epoch(broker->quorum) >= QUORUM_RECOVERY_EPOCH_GAP;
+}
+
+static void create_tier(struct broker *broker)
+{
+    struct tier_config config = {.settings = broker->settings,
+                                 .image = broker->image,
+                                 .rpc = broker->rpc,
+                                 .batcher = broker->batcher,
+                                 .topic_creator = broker->topic_creator,
+                                 .cluster_id = broker->cluster_id,
+                                 .was_quorum_recovered = was_quorum_recovered,
+                                 .ctx = broker};
+    broker->tier = tier_new(broker->env, &config);
+    broker->api.tier = broker->tier;
+}
+
 static void open_quorum(struct broker *broker)
 {
     create_clients(broker);
+    create_tier(broker);
     create_share_coordinator(broker);
     struct replicas_config replicas = {.broker_id = broker->node_id,
                                        .topic_settings = module_config_topic,
@@ -535,6 +557,7 @@ static void open_quorum(struct broker *broker)
                                            broker_lifecycle_report_unreachable_brokers,
                                        .ctx = broker,
                                        .rpc = broker->rpc,
+                                       .tier = broker->tier,
                                        .replication = module_config_replication(broker)};
     replicas.retention_check_ms =
         settings_long(broker->settings->values, "log.retention.check.interval.ms");

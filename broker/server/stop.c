@@ -22,7 +22,8 @@ static void finish_shutdown(struct broker *broker)
 {
     api_statistics_stop(&broker->api);
     if (!api_drain(&broker->api, on_jobs_drained) ||
-        !scheduler_drain(broker->env, on_jobs_drained, broker)) {
+        !scheduler_drain(broker->env, on_jobs_drained, broker) ||
+        !tier_stop(broker->tier, on_jobs_drained, broker)) {
         return;
     }
     for (int i = 0; i < broker->sockets.listener_count; i++) {
@@ -135,6 +136,7 @@ void stop_cancel_tasks(struct broker *broker)
     controller_request_cancel(&broker->controller_registration.request, broker->env);
     controller_request_cancel(&broker->producer_ids.request, broker->env);
     shares_stop(broker->api.shares);
+    (void)tier_stop(broker->tier, NULL, NULL);
     topic_creator_stop(broker->topic_creator);
 }
 

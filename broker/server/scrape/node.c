@@ -34,7 +34,7 @@ static int broker_state(const struct broker *broker)
 
 void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, const int64_t *values)
 {
-    static const enum metric metrics[TOPIC_COUNTERS] = {
+    static const enum metric metrics[] = {
         [COUNTER_MESSAGES_IN] = METRIC_MESSAGES_IN,
         [COUNTER_BYTES_IN] = METRIC_BYTES_IN,
         [COUNTER_BYTES_OUT] = METRIC_BYTES_OUT,
@@ -43,7 +43,7 @@ void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, cons
         [COUNTER_FETCH_REQUESTS] = METRIC_FETCH_REQUESTS,
         [COUNTER_FAILED_FETCH_REQUESTS] = METRIC_FAILED_FETCH_REQUESTS,
     };
-    for (int i = 0; i < TOPIC_COUNTERS; i++) {
+    for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++) {
         samples_add(scrape->samples, metrics[i], labels, values[i]);
     }
 }

@@ -32,7 +32,7 @@ static void unsupported_values_are_rejected(void **state)
         {"listener.name.plaintext.plain.sasl.server.callback.handler.class", "hush"},
         {"create.topic.policy.class.name", "example.Policy"},
         {"alter.config.policy.class.name", "example.Policy"},
-        {"remote.log.storage.system.enable", "true"},
+        {"remote.log.metadata.manager.class.name", "com.example.MetadataManager"},
     };
     struct broker_settings *bs = broker_settings_new();
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {

@@ -1,0 +1,49 @@
+/* Connects the online replicas of tiered topics to the tier module (KIP-405). */
+#include "broker/replica/replica_internal.h"
+
+static struct tiered_replica_state get_state(void *ctx)
+{
+    const struct replica *replica = ctx;
+    return (struct tiered_replica_state){.settings = &replica->settings->tiered,
+                                         .leader_epoch = replica->leader_epoch,
+                                         .is_leader =
+                                             replica->leading && !replica_is_isolated(replica),
+                                         .high_watermark = replica->high_watermark};
+}
+
+static void apply_retention(void *ctx, int64_t start_offset)
+{
+    struct replica *replica = ctx;
+    int64_t old_start_offset = log_start(replica->log);
+    log_advance_start(replica->log, start_offset);
+    replica_apply_retention(replica, old_start_offset);
+}
+
+static void mark_changed(void *ctx)
+{
+    replica_mark_changed(ctx);
+}
+
+void tiering_update(struct replica *replica)
+{
+    static const struct tiered_replica_ops ops = {get_state, apply_retention, mark_changed};
+    struct tier *tier = replica->manager->config.tier;
+    bool is_tiered =
+        tier != NULL && replica->state == REPLICA_ONLINE && replica->settings->tiered.is_enabled;
+    if (is_tiered && replica->tiered != NULL) {
+        tiered_partition_wake(replica->tiered);
+    } else if (is_tiered) {
+        replica->tiered =
+            tiered_partition_attach(tier, replica->topic, &replica->key.topic_id,
+                                    replica->key.partition, replica->log, &ops, replica);
+    } else if (replica->tiered != NULL) {
+        tiered_partition_detach(replica->tiered);
+        replica->tiered = NULL;
+        replica_mark_changed(replica);
+    }
+}
+
+struct tiered_partition *replica_tiered(const struct replica *replica)
+{
+    return replica->tiered;
+}

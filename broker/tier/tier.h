@@ -1,0 +1,121 @@
+/* Tiered storage (KIP-405): copies the closed segments of tiered topics to an object store, applies
+ * retention there, and tells each log which of its local segments it may delete.
+ *
+ * Event-loop thread only. No callback runs inside the call that causes it.
+ *
+ * Source: Kafka's RemoteLogManager. */
+#ifndef BROKER_TIER_TIER_H
+#define BROKER_TIER_TIER_H
+
+#include "broker/env/env.h"
+#include "broker/metadata/image.h"
+
+struct broker_settings;
+struct log;
+struct rpc;
+struct rpc_batcher;
+struct topic_creator;
+
+struct tier;             /* The tiered storage of one broker. */
+struct tiered_partition; /* Its state for one partition. */
+
+/* Everything that the fields point to must outlive the tier. */
+struct tier_config {
+    const struct broker_settings *settings;
+    const struct image *image; /* The committed metadata. */
+    struct rpc *rpc;
+    struct rpc_batcher *batcher;
+    struct topic_creator *topic_creator;
+    const char *cluster_id;
+    /* Returns true if `barnabasd recover-quorum` has ever been used, so that the image may lack
+     * topics and configs that were committed. */
+    bool (*was_quorum_recovered)(void *ctx);
+    void *ctx;
+};
+
+/* Returns NULL unless this node is a broker with remote.log.storage.system.enable. The next three
+ * functions accept NULL. A job checks the object store, and logs what is wrong with it. */
+struct tier *tier_new(struct env *env, const struct tier_config *config);
+/* Applies a change of the image or of dynamic settings, before the replicas see it. The first delta
+ * covers the whole image. */
+void tier_apply(struct tier *tier, const struct image_delta *delta);
+/* Cancels all work, without waiting for the object store. Returns true if no job is running.
+ * Otherwise `done`, unless it is NULL, runs once the last job has ended. May be called repeatedly.
+ */
+bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx);
+/* Frees the tier, after tier_stop() or a simulated crash. Every replica must have been detached. */
+void tier_free(struct tier *tier);
+
+/* A failure that has not been followed by a success. */
+struct tier_failure {
+    int64_t since_ms;    /* The monotonic time of the first failed attempt, or -1. */
+    const char *message; /* Of the last attempt, or NULL. Valid until the callback returns. */
+};
+
+struct tier_status {
+    struct tier_failure store;    /* The object store. */
+    struct tier_failure metadata; /* The topic __remote_log_metadata. */
+};
+
+struct tier_status tier_status(const struct tier *tier);
+
+/* A topic's settings for copying. The retention limits are in its struct log_config. */
+struct tiered_settings {
+    /* remote.copy.lag.ms and remote.copy.lag.bytes, with the local retention in place of -1. A
+     * segment is copied when it reaches either limit. -1 is never reached. */
+    int64_t copy_lag_ms;
+    int64_t copy_lag_bytes;
+    bool is_enabled;         /* remote.storage.enable */
+    bool is_copy_disabled;   /* remote.log.copy.disable */
+    bool deletes_on_disable; /* remote.log.delete.on.disable */
+};
+
+/* The current state of a replica. */
+struct tiered_replica_state {
+    const struct tiered_settings *settings;
+    int32_t leader_epoch;
+    bool is_leader; /* The replica serves as leader, and has no reason to think it was replaced. */
+    int64_t high_watermark;
+};
+
+/* The replica's side of a tiered partition. `replica` is the pointer that was attached. */
+struct tiered_replica_ops {
+    struct tiered_replica_state (*state)(void *replica);
+    /* Raises the log start offset to `start_offset` if it is lower, and applies local retention. */
+    void (*apply_retention)(void *replica, int64_t start_offset);
+    void (*status_changed)(void *replica); /* See tiered_partition_status(). */
+};
+
+/* Starts tiering the open `log` of a replica. `topic` is copied, and `ops` must be static. The log
+ * must stay open until tiered_partition_detach(). */
+struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *topic,
+                                                 const struct uuid *topic_id, int32_t partition,
+                                                 struct log *log,
+                                                 const struct tiered_replica_ops *ops,
+                                                 void *replica);
+/* Ends all use of the replica and its log. The caller must not use `partition` again. If the topic
+ * was deleted or is no longer tiered, its remote segments are deleted in the background. */
+void tiered_partition_detach(struct tiered_partition *partition);
+/* Reports that the replica's role or settings have changed. Other changes are noticed every
+ * remote.log.manager.task.interval.ms. */
+void tiered_partition_wake(struct tiered_partition *partition);
+
+/* Sizes are those of the .log files, and cover only the segments of this replica's leader epochs.
+ */
+struct tiered_partition_status {
+    bool is_known;             /* False until the remote log metadata has been loaded. */
+    int64_t remote_end_offset; /* The offset after the last copied record, or -1. */
+    int64_t remote_bytes;
+    int64_t remote_segments;
+    int64_t local_only_bytes; /* Not yet copied, including the active segment. */
+    int64_t copy_lag_bytes;   /* The same without the active segment. */
+    int64_t copy_lag_segments;
+    int64_t delete_lag_bytes; /* Remote segments that the leader has yet to delete. */
+    int64_t delete_lag_segments;
+    struct tier_failure failure; /* Of copying, or else of deleting. */
+};
+
+/* Takes time linear in the number of local segments that have not been copied. */
+struct tiered_partition_status tiered_partition_status(const struct tiered_partition *partition);
+
+#endif
