@@ -91,7 +91,8 @@ static void set(struct one_broker *b, const char *key, const char *value)
     }
 }
 
-static void configure(struct three_brokers *t, struct one_broker *b, int32_t id)
+static void configure(struct three_brokers *t, struct one_broker *b, int32_t id,
+                      const char *const *overrides)
 {
     struct err_text text = {""};
     char number[8];
@@ -111,12 +112,22 @@ static void configure(struct three_brokers *t, struct one_broker *b, int32_t id)
     set(b, "log.retention.ms", "-1"); /* The records have old timestamps. */
     set(b, "broker.session.timeout.ms", "3000");
     set(b, "broker.heartbeat.interval.ms", "500");
+    for (size_t i = 0; overrides != NULL && overrides[i] != NULL; i++) {
+        if (broker_settings_set(b->settings, overrides[i], &text) != ERR_NONE) {
+            fail_msg("%s", text.text);
+        }
+    }
     if (broker_settings_check(b->settings, &text) != ERR_NONE) {
         fail_msg("%s", text.text);
     }
 }
 
 struct three_brokers *three_brokers_new(uint64_t seed, int count)
+{
+    return three_brokers_new_with(seed, count, NULL);
+}
+
+struct three_brokers *three_brokers_new_with(uint64_t seed, int count, const char *const *overrides)
 {
     struct three_brokers *t = mem_zalloc(sizeof *t);
     struct sim_options options = {.seed = seed};
@@ -130,7 +141,7 @@ struct three_brokers *three_brokers_new(uint64_t seed, int count)
         b->client = t->client;
         b->host = hosts[i];
         b->node = sim_node_new(t->sim, names[i], hosts[i]);
-        configure(t, b, i + 1);
+        configure(t, b, i + 1, overrides);
         start_broker(b);
     }
     for (int i = 0; i < count; i++) {

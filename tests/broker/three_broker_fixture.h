@@ -17,6 +17,9 @@ struct three_brokers {
 
 /* Starts `count` brokers (1 or 3) and waits until they are ready. */
 struct three_brokers *three_brokers_new(uint64_t seed, int count);
+/* `overrides` is NULL or a NULL-terminated list of "KEY=VALUE" settings for every broker. */
+struct three_brokers *three_brokers_new_with(uint64_t seed, int count,
+                                             const char *const *overrides);
 void three_brokers_free(struct three_brokers *t);
 struct one_broker *brokers_get(struct three_brokers *t, int32_t id);
 /* Restarts a broker and waits until it is ready or has failed. */
