@@ -268,7 +268,7 @@ void log_rebuild_derived_files(struct log *log, int64_t base_offset)
     do {
         t->bases[t->base_count] = log->segments[t->base_count]->base_offset;
     } while (t->bases[t->base_count++] < base_offset);
-    t->start_offset = log->start;
+    t->start_offset = log->local_start;
     t->end_offset = segment->end_offset;
     t->size = segment->written;
     t->index_interval_bytes = log->config->index_interval_bytes;

@@ -15,6 +15,8 @@ struct log_config log_config_default(void)
                                .flush_ms = INT64_MAX,
                                .retention_ms = INT64_C(604800000),
                                .retention_bytes = -1,
+                               .local_retention_ms = -1,
+                               .local_retention_bytes = -1,
                                .file_delete_delay_ms = 60000,
                                .cleanup_delete = true,
                                .timestamp_before_max_ms = INT64_MAX,
@@ -121,6 +123,11 @@ const struct log_config *log_configuration(const struct log *log)
 int64_t log_start(const struct log *log)
 {
     return log->start;
+}
+
+int64_t log_local_start(const struct log *log)
+{
+    return log->local_start;
 }
 
 int64_t log_assigned_end(const struct log *log)
@@ -306,7 +313,7 @@ struct log_view log_view_of(const struct log *log)
     return (struct log_view){.config = log->config,
                              .segments = log->segments,
                              .segment_count = log->segment_count,
-                             .start_offset = log->start,
+                             .start_offset = log->local_start,
                              .size_bytes = log->bytes,
                              .now_ms = env_wall_ms(log->env)};
 }

@@ -170,6 +170,13 @@ struct log_config {
     int64_t min_compaction_lag_ms;    /* min.compaction.lag.ms */
     int64_t max_compaction_lag_ms;    /* max.compaction.lag.ms */
     int64_t delete_retention_ms;      /* delete.retention.ms */
+    /* Tiered storage (tiering.h). While copying is enabled, the local limits replace retention.ms
+     * and retention.bytes, which the owner applies with log_advance_start. */
+    int64_t local_retention_ms;    /* local.retention.ms; -1 for no limit, never -2 */
+    int64_t local_retention_bytes; /* local.retention.bytes; likewise */
+    bool tiered;                   /* remote.storage.enable */
+    bool remote_copy_disabled;     /* remote.log.copy.disable */
+    bool remote_delete_on_disable; /* remote.log.delete.on.disable */
     int32_t epoch_limit; /* On open, every leader epoch is below this one. 0 if unknown. */
     bool verify;         /* check every batch on open, even after a clean shutdown */
 };
@@ -233,6 +240,7 @@ void log_close(struct log *log,
 void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *ctx);
 /* Frees the log without touching its files: after log_close, a failed open or a simulated crash. */
 void log_free(struct log *log);
+/* If the log stops being tiered, its log start offset advances to the local one. */
 void log_configure(struct log *log, const struct log_config *config);
 /* If `separate` is true, the log is fsynced in a different batch from ordinary partitions, so that
  * its fsyncs do not delay them. The default is false. */
@@ -245,6 +253,8 @@ void log_set_has_followers(struct log *log, bool has_followers);
 const struct log_config *log_configuration(const struct log *log);
 
 int64_t log_start(const struct log *log);
+/* Returns the first offset that log_read can read. It exceeds log_start only in a tiered log. */
+int64_t log_local_start(const struct log *log);
 int64_t log_assigned_end(const struct log *log);
 int64_t log_end(const struct log *log); /* the log end offset */
 int64_t log_durable_end(const struct log *log);
@@ -321,9 +331,9 @@ struct log_read {
     void (*done)(struct log_read *read);
     void *ctx;
     /* Results, which the log sets when the read completes. */
-    /* ERR_OUT_OF_RANGE if `offset` is below the log start offset or above the limit; ERR_BUSY,
-     * ERR_IO or ERR_CORRUPT if it is damaged (enum log_damage_state); ERR_CLOSED or ERR_CANCELLED.
-     */
+    /* ERR_OUT_OF_RANGE if `offset` is below the local log start offset or above the limit;
+     * ERR_BUSY, ERR_IO or ERR_CORRUPT if it is damaged (enum log_damage_state); ERR_CLOSED or
+     * ERR_CANCELLED. */
     enum err error;
     /* The segment file to send from, or NULL if the result is empty or in `bytes`. The caller owns
      * this reference. */
@@ -362,9 +372,9 @@ struct log_lookup {
     bool awaits_truncation; /* private: the lookup must wait for a running truncation */
     bool awaits_repair;     /* private: the lookup must wait for the repair of a damaged range */
 };
-/* Finds the first record whose timestamp is at least timestamp_ms, for ListOffsets. The resulting
- * offset is -1 if there is none. `done` is always called later, with ERR_CANCELLED if the log was
- * closed or deleted. The caller keeps `lookup` alive until then. */
+/* Finds the first local record whose timestamp is at least timestamp_ms, for ListOffsets. The
+ * resulting offset is -1 if there is none. `done` is always called later, with ERR_CANCELLED if the
+ * log was closed or deleted. The caller keeps `lookup` alive until then. */
 void log_lookup(struct log *log, struct log_lookup *lookup);
 
 struct log_producer {
@@ -391,7 +401,7 @@ int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark);
  * lower bound during that time. */
 bool log_last_stable_known(const struct log *log);
 /* Returns the number of aborted transactions that overlap the offsets [from, to), and calls `each`
- * for every one unless it is NULL. */
+ * for every one unless it is NULL. Only those whose marker is in a local segment are known. */
 size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
                             void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
                             void *ctx);
@@ -409,7 +419,10 @@ void log_end_of_epoch(const struct log *log, int32_t leader_epoch, int32_t *foun
 
 /* Removes the records at and above `offset`, queued ones included, with their index entries, leader
  * epochs and producer state. The end offsets change immediately, and later appends wait for the
- * files to be truncated. An offset at or past the end removes only empty leader epochs. */
+ * files to be truncated. An offset at or past the end removes only empty leader epochs.
+ *
+ * The producer state below the local log start offset is not known. A truncation to there empties
+ * the log, which restarts at its log start offset, or at `offset` if that is lower. */
 void log_truncate(struct log *log, int64_t offset);
 /* Removes all records and restarts the log at `offset`. */
 void log_truncate_fully(struct log *log, int64_t offset);

@@ -97,6 +97,8 @@ struct log_truncation {
     uint64_t checkpoint;
     int64_t stable_offset; /* the last stable offset while the producer state is rebuilt, or 0 */
     struct list deferred;  /* batches appended during the truncation */
+    /* The producer snapshot with which a full truncation restarts the log, or NULL. */
+    struct buf *snapshot;
 };
 
 /* The log's group commit state. */
@@ -209,10 +211,11 @@ struct log {
     enum env_worker commit_worker; /* The thread pool that fsyncs this log. */
     uint32_t journal_marker;       /* identifies the marker file; 0 if there is none */
 
-    int64_t start;    /* log start offset */
-    int64_t assigned; /* end offset including queued batches */
-    int64_t written;  /* log end offset */
-    int64_t durable;  /* end offset of the synced batches */
+    int64_t start;       /* log start offset */
+    int64_t local_start; /* local log start offset; it equals `start` unless the log is tiered */
+    int64_t assigned;    /* end offset including queued batches */
+    int64_t written;     /* log end offset */
+    int64_t durable;     /* end offset of the synced batches */
     int64_t high_watermark;
     int64_t recovered_high_watermark; /* from the checkpoint file */
     int64_t bytes;                    /* total size of the segments */
@@ -374,6 +377,12 @@ size_t snapshot_covered_segments(const struct log *log, size_t count);
 int64_t snapshot_newest_if_sparse(const struct log *log);
 /* Starts a snapshot if none will ever cover the first `count` segments. */
 void snapshot_cover_segments(struct log *log, size_t count);
+/* Stores the content of the snapshot for `offset` in the empty `out`. If that file is missing or
+ * damaged, replays the segments at `bases`, which end at `offset`, and sets *replayed. Returns
+ * ERR_CORRUPT if they are damaged. Worker threads only. */
+enum err snapshot_read_or_replay(struct env_fs *fs, const char *path, const int64_t *bases,
+                                 size_t base_count, int64_t offset, struct bytes *out,
+                                 bool *replayed, struct err_text *text);
 
 /* Flushes a sealed, completely written segment in the background. */
 void roll_submit(struct log *log, struct segment *segment);
@@ -387,6 +396,10 @@ bool log_has_unsaved_epoch(const struct log *log, int64_t offset);
  * rewriting if any were removed. */
 void epoch_checkpoint_truncate(struct log *log, int64_t offset);
 
+/* Like log_truncate_fully, with a log start offset that may be lower than `offset`. Takes over the
+ * reference to `snapshot`, the producer state at `offset`, or NULL if there is none. */
+void truncation_restart(struct log *log, int64_t start_offset, int64_t offset,
+                        struct buf *snapshot);
 /* Replays the producer state again in the background, as a truncation at the log end offset. */
 void log_rebuild_producers(struct log *log);
 /* Submits the pending truncation if nothing blocks it. Returns true while there is a truncation. */
@@ -412,7 +425,7 @@ void producer_memory_recount(struct log *log);
 /* Starts removing the producers that have been idle for producer.id.expiration.ms. */
 void producer_expiry_cancel(struct log *log);
 
-/* Starts deleting the segments below the log start offset, once that offset has been
+/* Starts deleting the segments below the local log start offset, once the log start offset has been
  * checkpointed. */
 void retention_step(struct log *log);
 

@@ -264,7 +264,7 @@ static void lookup_finished(struct task *task)
     /* If the log start offset has advanced, the error may only mean that the segment was
      * deleted. */
     if (log_read_is_stale(log, t->generation, t->layout, task->error) ||
-        (task->error != ERR_NONE && t->start_offset != log->start)) {
+        (task->error != ERR_NONE && t->start_offset != log->local_start)) {
         lookup->offset = -1;
         lookup->awaits_truncation = log_read_hit_truncation(log, task->error);
         dispatch(log, lookup, -1);
@@ -352,7 +352,7 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
         lookup->limit_offset = log->written; /* Records appended during the search are ignored. */
     }
     int64_t limit = lookup->limit_offset;
-    size_t i = log_segment_index(log, log->start);
+    size_t i = log_segment_index(log, log->local_start);
     task->is_first_candidate = lookup->timestamp_ms == LOG_MAX_TIMESTAMP && from_base < 0;
     if (task->is_first_candidate) {
         i = latest_segment(log, i, limit);
@@ -367,19 +367,20 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
     task->layout = log->layout;
     task->timestamp_ms = lookup->timestamp_ms;
     task->largest = lookup->timestamp_ms == LOG_MAX_TIMESTAMP;
-    task->start_offset = log->start;
+    task->start_offset = log->local_start;
     task->limit_offset = limit;
     task->view = consumer_view_of(log, 0);
     task->base_offset = -1;
     const struct segment *segment = NULL;
-    if (i < log->segment_count && log->start < limit && log->segments[i]->base_offset < limit) {
+    if (i < log->segment_count && log->local_start < limit &&
+        log->segments[i]->base_offset < limit) {
         segment = log->segments[i];
         task->base_offset = segment->base_offset;
         task->file_size = segment->written;
         segment_reader_prepare(&task->reader, log, segment);
         task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
         task->from = -1;
-        task->from_offset = largest_floor(segment, log->start, limit);
+        task->from_offset = largest_floor(segment, log->local_start, limit);
         if (damage_hides_timestamps(log, segment)) {
             task->from = 0;
         } else if (!segment->flushed) {

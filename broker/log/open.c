@@ -40,6 +40,7 @@ static void apply_load(struct log *log, struct load *load)
         log->bytes += segment->size;
     }
     log->start = load->opened.start_offset;
+    log->local_start = log->start;
     log->assigned = load->opened.end_offset;
     log->written = log->assigned;
     log->durable = log->assigned;
@@ -50,8 +51,8 @@ static void apply_load(struct log *log, struct load *load)
     producers_swap(log_edit_producers(log), &load->producers);
     log->producers_loaded = true;
     int64_t high_watermark = load->high_watermark;
-    if (high_watermark < log->start) {
-        high_watermark = log->start;
+    if (high_watermark < log->local_start) {
+        high_watermark = log->local_start;
     }
     log->recovered_high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
     log->high_watermark = log->recovered_high_watermark;

@@ -212,7 +212,7 @@ static void read_finished(struct task *task)
         return;
     }
     bool stale = log_read_is_stale(log, t->generation, t->layout, task->error) ||
-                 (task->error != ERR_NONE && read->offset < log->start);
+                 (task->error != ERR_NONE && read->offset < log->local_start);
     read->awaits_truncation = log_read_hit_truncation(log, task->error);
     enum err reported = stale ? ERR_NONE : segment_reader_report(&t->reader, log, &task->text);
     if (task->error == ERR_CORRUPT) {
@@ -369,9 +369,9 @@ static bool dispatch(struct log *log, struct log_read *read, int64_t from_base)
         read->limit_offset = log->written;
     }
     int64_t limit = read->limit_offset;
-    if (read->offset < log->start || read->offset > limit) {
+    if (read->offset < log->local_start || read->offset > limit) {
         err_set(&read->text, "offset %lld of %s is outside the readable range [%lld, %lld]",
-                (long long)read->offset, log->name, (long long)log->start, (long long)limit);
+                (long long)read->offset, log->name, (long long)log->local_start, (long long)limit);
         read->error = ERR_OUT_OF_RANGE;
         return true;
     }

@@ -118,7 +118,7 @@ static void drop_finished(struct task *task)
 
 static bool below_start(const struct log *log, size_t i)
 {
-    return i + 1 < log->segment_count && log->segments[i + 1]->base_offset <= log->start;
+    return i + 1 < log->segment_count && log->segments[i + 1]->base_offset <= log->local_start;
 }
 
 /* Returns true if retention may delete the segment now. Normally it must be flushed first, which
@@ -192,12 +192,13 @@ static void delete_below_start(struct log *log)
 void log_advance_start(struct log *log, int64_t offset)
 {
     ASSERT(log->state == LOG_OPEN);
-    if (log->failed || offset <= log->start) {
+    if (log->failed || offset <= log->local_start) {
         return;
     }
     ASSERT(offset <= log->assigned);
     log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
     log->start = offset;
+    log->local_start = offset;
     damage_list_remove(log, 0, offset);
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);
@@ -248,7 +249,7 @@ static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
     }
     int64_t by_size = policy_start_by_size(&view, high_watermark);
     int64_t start = by_time > by_size ? by_time : by_size;
-    if (start <= log->start) {
+    if (start <= log->local_start) {
         return;
     }
     const struct segment *active = log_active_segment(log);
@@ -256,7 +257,7 @@ static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
         write_queue_roll(log, active->end_offset);
     }
     log_report(log, LOGGER_INFO, "retention advances the log start offset of %s from %lld to %lld",
-               log->name, (long long)log->start, (long long)start);
+               log->name, (long long)log->local_start, (long long)start);
     log_advance_start(log, start);
     write_queue_schedule(log);
 }

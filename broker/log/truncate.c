@@ -262,7 +262,7 @@ static void drop_segments_from(struct log *log, int64_t base_offset)
 static void adopt_file_end(struct log *log, const struct segment *segment)
 {
     log_edit_truncation(log)->file_end_offset = segment->end_offset;
-    int64_t end = segment->end_offset > log->start ? segment->end_offset : log->start;
+    int64_t end = segment->end_offset > log->local_start ? segment->end_offset : log->local_start;
     bool has_deferred = !list_empty(&log->truncation->deferred);
     if (has_deferred) {
         end = batch_next_offset(
@@ -351,7 +351,7 @@ static void truncate_submit(struct log *log)
     task->generation = log->generation;
     task->journal_marker = log->journal_marker;
     task->index_interval_bytes = log->config->index_interval_bytes;
-    task->start_offset = log->start;
+    task->start_offset = log->local_start;
     task->rebuild_producers = !log->producers_loaded;
     task->saves_txns = log->producers->damage.found;
     int64_t keep = -1;
@@ -370,7 +370,8 @@ static void truncate_submit(struct log *log)
         segment_reader_prepare(&task->reader, log, log->segments[task->kept_count - 1]);
     }
     /* If no segment remains, the log ends at its start offset. */
-    task->summary.base_offset = task->keep ? keep : min_i64(log->truncation->offset, log->start);
+    task->summary.base_offset =
+        task->keep ? keep : min_i64(log->truncation->offset, log->local_start);
     log_activate(log)->writer.busy = true;
     log_edit_truncation(log)->running = true;
     log->entry->clean = false;
@@ -543,7 +544,7 @@ void log_truncate(struct log *log, int64_t offset)
         return;
     }
     offset = batch_start(log, offset);
-    if (offset < log->start) {
+    if (offset < log->local_start) {
         log_truncate_fully(log, offset);
         return;
     }
@@ -572,6 +573,7 @@ void log_truncate_fully(struct log *log, int64_t offset)
     log_report(log, LOGGER_INFO, "truncating %s fully; the log restarts at offset %lld", log->name,
                (long long)offset);
     log->start = offset;
+    log->local_start = offset;
     log->assigned = offset;
     log->written = offset;
     log->durable = offset;

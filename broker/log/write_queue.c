@@ -93,7 +93,7 @@ void write_queue_roll(struct log *log, int64_t base_offset)
 static int64_t next_base(const struct log *log)
 {
     const struct segment *active = log_active_segment(log);
-    return active != NULL ? active->end_offset : log->start;
+    return active != NULL ? active->end_offset : log->local_start;
 }
 
 /* Starts a new segment at the batch if it follows a gap of more than 2^31 offsets, which one

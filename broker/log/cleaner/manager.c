@@ -47,8 +47,8 @@ static struct cleanable_range measure_cleanable(const struct log *log, int64_t r
         /* A damaged batch may hold keys that later tombstones and markers still have to cancel. */
         stable = log_damage_at(log, 0)->first_offset;
     }
-    bool checkpoint_is_stale = cleaned < log->start || cleaned > log->assigned;
-    return policy_cleanable(&view, checkpoint_is_stale ? log->start : cleaned,
+    bool checkpoint_is_stale = cleaned < log->local_start || cleaned > log->assigned;
+    return policy_cleanable(&view, checkpoint_is_stale ? log->local_start : cleaned,
                             stable < recovery_point ? stable : recovery_point);
 }
 
@@ -195,7 +195,7 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     struct compaction *c = mem_zalloc(sizeof *c);
     const uint64_t secret[2] = {env_random(log->env), env_random(log->env)};
     c->path = mem_strdup(log->path);
-    c->start_offset = log->start;
+    c->start_offset = log->local_start;
     c->dirty_offset = d->dirty_offset;
     c->read_errors_are_damage = log->owner.events->damaged != NULL;
     c->map_end = d->dirty_offset;

@@ -205,7 +205,7 @@ void removal_init(struct log *log, const struct removal_record *record)
 int64_t log_clean_offset(const struct log *log)
 {
     return max_i64(max_i64(compacted_offset(log), log->removal.copied_clean_offset),
-                   max_i64(log->start, 1));
+                   max_i64(log->local_start, 1));
 }
 
 int64_t log_removed_offset(const struct log *log)
@@ -273,7 +273,7 @@ int64_t log_removal_wait_ms(const struct log *log)
 {
     const struct removal_record *record = &state_of(log)->record;
     bool waits = log->config->compacted &&
-                 max_i64(log->removal.replicas.all, log->start) < record->held.end_offset;
+                 max_i64(log->removal.replicas.all, log->local_start) < record->held.end_offset;
     return waits ? max_i64(env_wall_ms(log->env) - record->waiting.time_ms, 0) : -1;
 }
 
@@ -333,8 +333,9 @@ void removal_on_truncate(struct log *log, int64_t offset)
 bool log_copy_from(struct log *log, int64_t clean_offset, int64_t removed_offset)
 {
     int64_t *copied = &log->removal.copied_clean_offset;
-    *copied = log->assigned == log->start ? clean_offset
-                                          : min_i64(*copied, max_i64(clean_offset, log->assigned));
+    *copied = log->assigned == log->local_start
+                  ? clean_offset
+                  : min_i64(*copied, max_i64(clean_offset, log->assigned));
     if (removed_offset <= log->assigned) {
         return true;
     }

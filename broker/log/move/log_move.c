@@ -143,7 +143,7 @@ static bool source_has_changed(const struct log_move *move, enum err error)
 {
     return move->phase == MOVE_COPYING && (error == ERR_NOT_FOUND || error == ERR_CORRUPT) &&
            (move->hooks.truncated_to != INT64_MAX ||
-            (error == ERR_NOT_FOUND && move->files.segment.base_offset < move->log->start));
+            (error == ERR_NOT_FOUND && move->files.segment.base_offset < move->log->local_start));
 }
 
 static void resume_copying(struct log_move *move)
@@ -276,7 +276,7 @@ static bool submit_copy(struct log_move *move, int64_t max_bytes)
             files->segment = copy;
             files->segment_bytes = segment->written;
             files->segment_end_offset = segment->end_offset;
-            files->log_start_offset = log->start;
+            files->log_start_offset = log->local_start;
             files->log_end_offset = log->written;
             files->read_errors_are_damage = log->owner.events->damaged != NULL;
             files->segment_flushed = segment->flushed;

@@ -255,7 +255,7 @@ static void describe_range(const struct log *log, const struct log_damage *range
 static bool is_new(const struct log *log, const struct log_damage *range)
 {
     const struct log_damage *listed = log_damage_from(log, range->first_offset);
-    return range->next_offset > range->first_offset && range->next_offset > log->start &&
+    return range->next_offset > range->first_offset && range->next_offset > log->local_start &&
            (listed == NULL || listed->first_offset >= range->next_offset);
 }
 

@@ -122,7 +122,7 @@ static void learn_from_patch(struct log *log, struct segment *segment, const str
             segment->max_timestamp = batch.max_timestamp;
             segment->max_timestamp_offset = batch_last_offset(&batch);
         }
-        if (batch.base_offset >= log->start && batch.base_offset < log->assigned &&
+        if (batch.base_offset >= log->local_start && batch.base_offset < log->assigned &&
             epochs_insert(&log->epochs, batch.partition_leader_epoch, batch.base_offset)) {
             log->epoch_file.dirty = true;
             log->epoch_file.end_offset = 0;
@@ -265,7 +265,7 @@ static void submit(struct log *log, struct repair_task *t, struct segment *segme
 /* Decides how to write the patch. Returns ERR_BUSY if the repair has to wait. */
 static enum err plan_write(struct log *log, struct repair_task *t, struct segment *segment)
 {
-    t->placement = patch_place(&t->patch, &t->entry, segment->size, log->start);
+    t->placement = patch_place(&t->patch, &t->entry, segment->size, log->local_start);
     if (segment->size + t->placement.shift_bytes > INT32_MAX) {
         err_set(&t->task.text,
                 "segment %" PRId64 " of %s would exceed 2 GiB; reassign the partition to another "

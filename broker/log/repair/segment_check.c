@@ -134,7 +134,7 @@ bool segment_check_step(struct log *log)
     }
     size_t at = log_segment_index(log, list->check->offset);
     if (at == log->segment_count || log->segments[at]->written == 0 ||
-        log->segments[at]->end_offset <= log->start) {
+        log->segments[at]->end_offset <= log->local_start) {
         end_check(list);
         return list->check_count > 0;
     }

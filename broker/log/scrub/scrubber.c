@@ -223,7 +223,7 @@ static bool report_findings(const struct step_task *t, struct log *log)
     if (t->reader.findings.count == 0 && t->error == ERR_NONE) {
         return true;
     }
-    if (log->state != LOG_OPEN || log->failed || t->scrub.end_offset <= log->start ||
+    if (log->state != LOG_OPEN || log->failed || t->scrub.end_offset <= log->local_start ||
         log_read_is_stale(log, t->generation, t->layout, t->error) ||
         segment_reader_report(&t->reader, log, &text) == ERR_CANCELLED) {
         return false;
@@ -314,7 +314,7 @@ static enum visit visit_log(struct scrubber *s, struct log *log)
         log_check_small_files(log);
         return VISIT_WORKED;
     }
-    s->offset = s->offset > log->start ? s->offset : log->start;
+    s->offset = s->offset > log->local_start ? s->offset : log->local_start;
     size_t i = log_segment_index(log, s->offset);
     while (i < log->segment_count && log->segments[i]->written == 0) {
         i++;

@@ -41,7 +41,7 @@ struct segment_scrub segment_scrub_begin(const struct log *log, const struct seg
     return (struct segment_scrub){.base_offset = segment->base_offset,
                                   .size = segment->written,
                                   .end_offset = segment->end_offset,
-                                  .log_start_offset = log->start,
+                                  .log_start_offset = log->local_start,
                                   .flushed = segment->flushed,
                                   .next_offset = segment->base_offset};
 }
