@@ -1,1 +1,2 @@
-module(tier USES rpc log log_format metrics metadata config memory env wire base)
+add_subdirectory(format)
+module(tier USES tier_format rpc log log_format metrics metadata config memory env wire base)

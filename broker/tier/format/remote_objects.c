@@ -1,0 +1,87 @@
+/* Names and deletes the objects of a remote segment. */
+#include "broker/tier/format/remote_objects.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "common/wire/wire.h"
+
+/* The tags of the custom metadata that the plug-in writes for custom.metadata.fields.include. */
+enum { TAG_KEY_PREFIX = 1, TAG_KEY_STEM = 2 };
+
+/* Replaces *prefix and *stem with the parts of the key that the custom metadata holds. */
+static bool parse_custom_metadata(struct slice custom, struct wire_str *prefix,
+                                  struct wire_str *stem)
+{
+    struct wire_in in = wire_in_of(custom.data, custom.size);
+    for (uint64_t left = wire_get_uvarint(&in); left > 0 && in.error == ERR_NONE; left--) {
+        uint64_t tag = wire_get_uvarint(&in);
+        size_t size = wire_get_uvarint(&in);
+        const uint8_t *value = wire_get_raw(&in, size);
+        if (value == NULL || (tag != TAG_KEY_PREFIX && tag != TAG_KEY_STEM)) {
+            continue;
+        }
+        struct wire_in field = wire_in_of(value, size);
+        size_t length = wire_get_uvarint(&field) - 1;
+        if (field.error != ERR_NONE || length != wire_in_left(&field) ||
+            length > OBJECT_KEY_MAX_BYTES || memchr(field.at, '\0', length) != NULL) {
+            return false;
+        }
+        *(tag == TAG_KEY_PREFIX ? prefix : stem) =
+            (struct wire_str){(const char *)field.at, (int32_t)length};
+    }
+    return in.error == ERR_NONE;
+}
+
+enum err remote_objects_key(const struct remote_storage_config *config,
+                            const struct remote_location *location, enum remote_object object,
+                            char key[OBJECT_KEY_MAX_BYTES + 1], struct err_text *text)
+{
+    static const char *const SUFFIXES[] = {[REMOTE_OBJECT_LOG] = "log",
+                                           [REMOTE_OBJECT_INDEXES] = "indexes",
+                                           [REMOTE_OBJECT_MANIFEST] = "rsm-manifest"};
+    char topic_id[UUID_TEXT_BYTES];
+    char segment_id[UUID_TEXT_BYTES];
+    char computed[OBJECT_KEY_MAX_BYTES + 1];
+    snprintf(computed, sizeof computed, "%s-%s/%" PRId32 "/%020" PRId64 "-%s", location->topic,
+             uuid_format(&location->topic_id, topic_id), location->partition,
+             location->start_offset, uuid_format(&location->segment_id, segment_id));
+    struct wire_str prefix = wire_str(config->key_prefix);
+    struct wire_str stem = wire_str(computed);
+    const char *problem = NULL;
+    if (location->custom_metadata.size > 0 &&
+        !parse_custom_metadata(location->custom_metadata, &prefix, &stem)) {
+        problem = "its custom metadata is not in the format of Aiven's plug-in";
+    } else if (snprintf(key, OBJECT_KEY_MAX_BYTES + 1, "%.*s%.*s.%s", prefix.size, prefix.data,
+                        stem.size, stem.data, SUFFIXES[object]) > OBJECT_KEY_MAX_BYTES) {
+        problem = "the key is too long; shorten rsm.config.key.prefix";
+    } else if (memmem(stem.data, (size_t)stem.size, topic_id, strlen(topic_id)) == NULL) {
+        /* A forged record must not expose or delete the objects of another topic. */
+        problem = "its custom metadata names an object of another topic";
+    }
+    if (problem != NULL) {
+        err_set(text, "remote segment %s at offset %" PRId64 " has no valid object key: %s",
+                segment_id, location->start_offset, problem);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+enum err remote_objects_delete(const struct remote_call *call,
+                               const struct remote_location *location, bool unfinished,
+                               struct err_text *text)
+{
+    /* This is the reverse of the upload's order, so a manifest never outlasts the other objects. */
+    static const enum remote_object ORDER[] = {REMOTE_OBJECT_MANIFEST, REMOTE_OBJECT_INDEXES,
+                                               REMOTE_OBJECT_LOG};
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < sizeof ORDER / sizeof ORDER[0]; i++) {
+        char key[OBJECT_KEY_MAX_BYTES + 1];
+        e = remote_objects_key(call->config, location, ORDER[i], key, text);
+        if (e == ERR_NONE && unfinished) {
+            e = object_store_abort_uploads(&call->objects, key, text);
+        }
+        e = e == ERR_NONE ? object_store_delete(&call->objects, key, text) : e;
+    }
+    return e;
+}

@@ -1,0 +1,2 @@
+unit_test(test_remote_objects SOURCES test_remote_objects.c USES tier_format simenv env wire base)
+target_compile_definitions(test_remote_objects PRIVATE PLUGIN_OBJECTS="${CMAKE_CURRENT_SOURCE_DIR}/plugin_objects")
