@@ -44,6 +44,8 @@ enum err broker_settings_check_values(const struct broker_settings *bs,
 /* Checks that every SASL listener can authenticate clients and that this node can log in to other
  * nodes. The listeners must have been parsed. */
 void sasl_check_settings(const struct broker_settings *bs, struct config_report *report);
+/* Checks the rsm.config.* settings, if this node uses them. The roles must have been parsed. */
+void remote_storage_check_settings(const struct broker_settings *bs, struct config_report *report);
 
 /* Returns the name of an invalid authorizer setting, with a message in `text`, or else NULL. */
 const char *broker_settings_check_authorizer(const struct broker_settings *bs,

@@ -385,6 +385,7 @@ bool broker_settings_load(struct broker_settings *bs, const struct config_source
         if (broker_settings_check_all(bs, has_topology, report) == ERR_NONE && has_topology) {
             (void)sasl_each_keytab(bs, note_keytab, &loader, NULL);
         }
+        loader_check_remote_storage_files(&loader);
     }
     mem_free(loader.entries);
     arena_free(&loader.arena);

@@ -41,5 +41,7 @@ void loader_add_environment(struct config_loader *loader);
 
 /* Reports that an entry from a properties file or the environment is not a setting. */
 void loader_report_unknown(struct config_loader *loader, const struct config_entry *entry);
+/* Checks that the files which the rsm.config.* settings name can be read. */
+void loader_check_remote_storage_files(struct config_loader *loader);
 
 #endif

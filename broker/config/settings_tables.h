@@ -7,6 +7,7 @@
 extern const struct setting_def table_cluster[];
 extern const struct setting_def table_group[];
 extern const struct setting_def table_log[];
+extern const struct setting_def table_object_store[];
 extern const struct setting_def table_per_group[];
 extern const struct setting_def table_remote[];
 extern const struct setting_def table_security[];

@@ -98,7 +98,8 @@ const struct setting_def table_remote[] = {
            "Aiven's plug-in selects the built-in code, which is also used if this is not set."),
     TEXT("remote.log.storage.manager.class.path", STRING, NULL, IGNORED, 0,
          "The Java class path from which the RemoteStorageManager plug-in is loaded."),
-    TEXT("remote.log.storage.manager.impl.prefix", STRING, "rsm.config.", IGNORED, 0,
+    TEXT("remote.log.storage.manager.impl.prefix", STRING, "rsm.config.",
+         UNSUPPORTED("the settings of the object store must start with rsm.config."), 0,
          "The name prefix of the settings that are passed to the RemoteStorageManager plug-in."),
     TEXT("remote.log.storage.system.enable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether the broker enables tiered storage, which lets topics keep log segments "

@@ -580,6 +580,7 @@ enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology
         config_report_check(report, at(bs, invalid, &text), &text);
     }
     check_numbers(bs, report);
+    remote_storage_check_settings(bs, report);
     if (report->totals[CONFIG_ERROR] > 0) {
         return error != ERR_NONE ? error : ERR_INVALID;
     }

@@ -26,6 +26,17 @@ bool object_key_is_valid(const char *key);
 
 enum object_store_kind { OBJECT_STORE_DIRECTORY, OBJECT_STORE_S3 };
 
+/* Where the S3 store looks for credentials that the settings do not give, in this order. */
+enum s3_credential_source {
+    S3_CREDENTIALS_ANY,
+    S3_CREDENTIALS_ENVIRONMENT,
+    S3_CREDENTIALS_WEB_IDENTITY,
+    S3_CREDENTIALS_PROFILE,
+    S3_CREDENTIALS_CONTAINER,
+    S3_CREDENTIALS_INSTANCE,
+    S3_CREDENTIAL_SOURCES
+};
+
 /* A string that is not set is NULL. See broker/config/remote_storage_config.h for the settings. */
 struct s3_config {
     const char *bucket;
@@ -34,9 +45,11 @@ struct s3_config {
     bool path_style;          /* The bucket is in the path, and not in the host name. */
     bool verify_certificate;
     const char *ca_file;
-    const char *access_key_id; /* If NULL, the store searches for credentials (s3/credentials.h). */
+    const char *access_key_id;
     const char *secret_access_key;
-    const char *credentials_file; /* A properties file that is read again when it may be stale. */
+    const char *session_token;
+    const char *credentials_file; /* A properties file that may change. */
+    enum s3_credential_source credential_source;
     const char *storage_class;
     const char *server_side_encryption;
     const char *kms_key_id;

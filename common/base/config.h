@@ -70,8 +70,8 @@ void settings_table_free(struct settings_table *table);
  * settings that have the SETTING_SCOPED flag. `prefix` ("listener.name.") must end with a dot and
  * outlive the table. Such values are stored under their full name. */
 void settings_table_scope(struct settings_table *table, const char *prefix);
-/* Returns the definition of the setting `name`, which may have a listener prefix. Returns NULL if
- * the setting is unknown. */
+/* Returns the definition of the setting `name`, which may have a listener prefix. A '*' in the name
+ * of a definition matches any text. Returns NULL if the setting is unknown. */
 const struct setting_def *settings_table_resolve(const struct settings_table *table,
                                                  const char *name);
 size_t settings_table_count(const struct settings_table *table);

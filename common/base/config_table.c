@@ -1,5 +1,6 @@
 #include "common/base/config.h"
 
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,11 +88,24 @@ void settings_table_scope(struct settings_table *table, const char *prefix)
     table->scope = prefix;
 }
 
+static const struct setting_def *find_by_pattern(const struct settings_table *table,
+                                                 const char *name)
+{
+    for (size_t i = 0; i < table->count; i++) {
+        const char *pattern = table->rows[i]->name;
+        if (strchr(pattern, '*') != NULL && fnmatch(pattern, name, 0) == 0) {
+            return table->rows[i];
+        }
+    }
+    return NULL;
+}
+
 const struct setting_def *settings_table_resolve(const struct settings_table *table,
                                                  const char *name)
 {
     if (table->scope == NULL || strncmp(name, table->scope, strlen(table->scope)) != 0) {
-        return settings_table_find(table, name);
+        const struct setting_def *def = settings_table_find(table, name);
+        return def != NULL ? def : find_by_pattern(table, name);
     }
     const char *scope = name + strlen(table->scope);
     for (const char *dot = strchr(scope, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {

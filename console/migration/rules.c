@@ -88,6 +88,9 @@ static const struct limitation static_only = {
 static const struct limitation unknown = {
     MIGRATION_WARNING, "this dynamic config is unknown and will have no effect",
     "Delete it with the alter-config command of its topic, group, broker or cluster."};
+static const struct limitation tiering_option = {
+    MIGRATION_BLOCKER, "the built-in tiered storage does not have this option of the plug-in",
+    "Return to the default value; `barnabasd --check-config` gives the reason."};
 static const struct limitation host_names = {MIGRATION_BLOCKER, "host names are not resolved",
                                              "Replace the host names with IP addresses."};
 
@@ -125,6 +128,10 @@ static const struct rule {
     {"ssl.engine.factory.class", &plugins, ""},
     {"ssl.provider", &plugins, ""},
     {"ssl.trustmanager.algorithm", &plugins, "PKIX"},
+    {"remote.log.storage.manager.impl.prefix", &tiering_option, "rsm.config."},
+    {"rsm.config.key.prefix.mask", &tiering_option, "false"},
+    {"rsm.config.segment.format", &tiering_option, "kafka"},
+    {"rsm.config.upload.rate.limit.bytes.per.second", &tiering_option, ""},
     {"kafka.metrics.reporters", &reporters, ""},
     {"metric.reporters", &reporters, KAFKA "common.metrics.JmxReporter"},
     {"sasl.oauthbearer.assertion.algorithm", &oauth_login, "RS256"},
