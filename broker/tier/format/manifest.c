@@ -328,10 +328,10 @@ enum err manifest_format(const struct remote_manifest *manifest,
                          const struct remote_upload *upload, const struct epochs *epochs,
                          struct bytes *out, struct err_text *text)
 {
-    ASSERT(!manifest->compressed && manifest->has_checksums && manifest->segment_bytes > 0);
+    ASSERT(!manifest->compressed && manifest->has_checksums);
     int32_t count = manifest_chunk_count(manifest);
-    int64_t last_size =
-        manifest_chunk_position(manifest, count) - manifest_chunk_position(manifest, count - 1);
+    int64_t last_size = manifest_chunk_position(manifest, count) -
+                        manifest_chunk_position(manifest, count > 0 ? count - 1 : 0);
     json_t *chunks =
         json_pack("{s:s, s:i, s:i, s:i, s:i}", "type", "fixed", "originalChunkSize",
                   manifest->chunk_bytes, "originalFileSize", manifest->segment_bytes,

@@ -57,7 +57,7 @@ enum remote_index {
 struct remote_upload {
     struct remote_location location;
     struct env_file *file; /* The segment's .log file. It may be open with ENV_OPEN_DIRECT. */
-    int32_t size;          /* The size of that file in bytes; positive. */
+    int32_t size;          /* The size of that file in bytes. Compaction may have left it empty. */
     struct slice indexes[REMOTE_INDEXES];
     /* The manifest repeats these fields of the metadata record. */
     int64_t end_offset; /* The last offset, inclusive. */

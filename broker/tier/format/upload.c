@@ -132,7 +132,7 @@ static enum err encode_indexes(const struct remote_upload *upload, struct remote
 enum err remote_objects_copy(const struct remote_call *call, const struct remote_upload *upload,
                              bool *file_failed, struct err_text *text)
 {
-    ASSERT(upload->size > 0 && upload->end_offset >= upload->location.start_offset);
+    ASSERT(upload->size >= 0 && upload->end_offset >= upload->location.start_offset);
     const char *key_pair_id = call->config->encryption_key_pair_id;
     struct remote_manifest manifest = {.segment_bytes = upload->size,
                                        .chunk_bytes = call->config->chunk_bytes,

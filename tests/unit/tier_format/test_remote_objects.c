@@ -175,13 +175,13 @@ static enum err read_range(struct fixture *f)
 
 static enum err read_all(struct fixture *f)
 {
-    remote_manifest_free(f->manifest);
-    enum err e =
-        remote_objects_read_manifest(&f->call, &f->location, SEGMENT_BYTES, &f->manifest, &f->text);
     f->log.size = 0;
     f->at = 0;
-    f->size = SEGMENT_BYTES;
-    e = e == ERR_NONE ? read_range(f) : e;
+    f->size = (int32_t)f->segment.size;
+    remote_manifest_free(f->manifest);
+    enum err e =
+        remote_objects_read_manifest(&f->call, &f->location, f->size, &f->manifest, &f->text);
+    e = e == ERR_NONE && f->size > 0 ? read_range(f) : e;
     for (enum remote_index i = 0; e == ERR_NONE && i < REMOTE_INDEXES; i++) {
         f->indexes[i].size = 0;
         e = remote_objects_read_index(&f->call, &f->location, f->manifest, i, &f->indexes[i],
@@ -193,7 +193,7 @@ static enum err read_all(struct fixture *f)
 static enum err copy(struct fixture *f)
 {
     struct remote_upload upload = {.location = f->location,
-                                   .size = SEGMENT_BYTES,
+                                   .size = (int32_t)f->segment.size,
                                    .end_offset = 111,
                                    .max_timestamp_ms = 5000,
                                    .event_timestamp_ms = 6000,
@@ -330,6 +330,19 @@ static void test_writes_encrypted_objects(void **state)
     check_content(f, true);
 }
 
+static void test_writes_empty_segment(void **state)
+{
+    struct fixture *f = *state;
+    f->segment.size = 0;
+    for (int encrypted = 0; encrypted < 2; encrypted++) {
+        f->config.encryption_key_pair_id = encrypted ? "test" : NULL;
+        expect(f, copy, ERR_NONE, "");
+        assert_int_equal(stored(f, REMOTE_OBJECT_LOG)->size, 0);
+        expect(f, read_all, ERR_NONE, "");
+        assert_int_equal(f->indexes[REMOTE_INDEX_PRODUCER_SNAPSHOT].size, strlen("producers"));
+    }
+}
+
 static void test_damaged_segment_is_not_uploaded(void **state)
 {
     /* The first batch has 77 bytes. These are in the second one's base offset, length and leader
@@ -448,6 +461,7 @@ int main(void)
         TEST(test_custom_metadata_overrides_the_key),
         TEST(test_writes_what_the_plugin_writes),
         TEST(test_writes_encrypted_objects),
+        TEST(test_writes_empty_segment),
         TEST(test_damaged_segment_is_not_uploaded),
         TEST(test_failed_copy_has_no_manifest),
         TEST(test_errors_name_the_damaged_object),
