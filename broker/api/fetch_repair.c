@@ -18,10 +18,10 @@ bool fetch_check_repair(struct fetch_part *part, struct replica *replica)
         return false;
     }
     const struct log *log = replica_log(replica);
-    if (part->requested.fetch_offset < log_start(log) ||
+    if (part->requested.fetch_offset < log_local_start(log) ||
         part->requested.fetch_offset >= log_assigned_end(log)) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
-        part->out.damage_end_offset = log_start(log);
+        part->out.damage_end_offset = log_local_start(log);
         return false;
     }
     part->out.high_watermark = replica_high_watermark(replica);

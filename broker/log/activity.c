@@ -67,6 +67,7 @@ struct log_truncation *log_edit_truncation(struct log *log)
 void log_clear_truncation(struct log *log)
 {
     if (log->truncation != &no_truncation) {
+        buf_unref(log->truncation->snapshot);
         mem_free(log_edit_truncation(log));
         log->truncation = &no_truncation;
     }

@@ -58,8 +58,10 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         *MEM_PUSH(load->indexed, load->index_count, load->indexed_capacity) = offset;
     } else if (segment_name_parse(name, ".timeindex", &offset)) {
         load->time_index_count++;
+        load->lowest_index = offset < load->lowest_index ? offset : load->lowest_index;
     } else if (segment_name_parse(name, ".txnindex", &offset)) {
         load->txns = true;
+        load->lowest_index = offset < load->lowest_index ? offset : load->lowest_index;
     } else if (segment_name_parse(name, ".txnsum", &offset)) {
         load->txns = true;
         *MEM_PUSH(load->txn_sums, load->txn_sum_count, load->txn_sum_capacity) = offset;
@@ -97,6 +99,7 @@ static enum err list_names(struct load *load, struct env_fs *fs)
     load->txn_sum_count = 0;
     load->index_count = 0;
     load->time_index_count = 0;
+    load->lowest_index = INT64_MAX;
     enum err e = env_fs_list(fs, load->task.path, on_name, load, &load->task.text);
     if (load->base_count > 1) {
         qsort(load->bases, load->base_count, sizeof *load->bases, by_offset);
@@ -171,6 +174,28 @@ static enum err remove_leftovers(struct load *load, struct env_fs *fs)
         e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
     return e;
+}
+
+static void on_leading_index(void *ctx, const char *name, bool is_dir)
+{
+    struct load *load = ctx;
+    int64_t offset = 0;
+    if (!is_dir &&
+        (segment_name_parse(name, ".timeindex", &offset) ||
+         segment_name_parse(name, ".txnindex", &offset)) &&
+        offset < load->bases[0]) {
+        *MEM_PUSH(load->leftovers, load->leftover_count, load->leftover_capacity) =
+            mem_strdup(name);
+    }
+}
+
+enum err load_remove_leading_indexes(struct load *load, struct env_fs *fs)
+{
+    if (load->base_count == 0 || load->lowest_index >= load->bases[0]) {
+        return ERR_NONE;
+    }
+    enum err e = env_fs_list(fs, load->task.path, on_leading_index, load, &load->task.text);
+    return e == ERR_NONE ? remove_leftovers(load, fs) : e;
 }
 
 /* Only the end offset of a .swap file matters here. Other damage is found when it is read. */

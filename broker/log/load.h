@@ -18,6 +18,8 @@ struct load {
     bool is_metadata_log;
     bool verify; /* check the CRC of every batch in the log */
     bool compacted;
+    bool tiered;
+    bool may_lack_start; /* Local retention may have deleted the first segments. */
     int32_t epoch_limit;
     bool keeps_damage; /* The owner repairs damage, so the log opens in spite of it. */
     int32_t index_interval_bytes;
@@ -28,6 +30,7 @@ struct load {
     size_t manifest_count;
     /* Results, which are moved into the log when the job has finished. */
     struct log_open_result opened;
+    int64_t local_start_offset;
     int64_t restored_headers; /* batches of the metadata log whose header was corrected */
     struct segment_summary *segments;
     size_t segment_count;
@@ -48,7 +51,8 @@ struct load {
     int64_t *txn_sums;
     size_t txn_sum_count;
     size_t txn_sum_capacity;
-    int64_t *indexed; /* base offsets of the .index files */
+    int64_t lowest_index; /* the lowest base offset of a .timeindex or .txnindex, or INT64_MAX */
+    int64_t *indexed;     /* base offsets of the .index files */
     size_t indexed_capacity;
     int64_t *marked; /* base offsets of the segments that had damage before the restart */
     size_t marked_count;
@@ -91,6 +95,8 @@ enum err load_replace_missing_start(struct load *load, struct env_fs *fs);
 enum err load_replace_missing_after(struct load *load, struct env_fs *fs, size_t i);
 /* Removes the indexes that have no segment, so that a later gap is not taken for a lost segment. */
 enum err load_remove_orphaned_indexes(struct load *load, struct env_fs *fs);
+/* Removes the indexes that a crash has left of deleted segments before the first one. */
+enum err load_remove_leading_indexes(struct load *load, struct env_fs *fs);
 /* Loads the segments, producer state and leader epochs. Leftover files must have been removed. */
 enum err load_segments(struct load *load, struct env_fs *fs);
 

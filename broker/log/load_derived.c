@@ -201,6 +201,16 @@ static enum err check_epochs(struct load *load, struct env_fs *fs, bool *valid)
                                  load->start_offset, valid, &load->task.text);
 }
 
+/* Kafka does not checkpoint the log start offset of a log that starts with its first segment and is
+ * not tiered. If the topic has been tiered since, only the first leader epoch shows the offset. */
+static void infer_kafka_log_start(struct load *load)
+{
+    if (load->tiered && load->start_offset == 0 && load->base_count > 0 && load->epochs.count > 0 &&
+        load->epochs.entries[0].start_offset == load->bases[0]) {
+        load->start_offset = load->bases[0];
+    }
+}
+
 enum err load_epochs(struct load *load, struct env_fs *fs)
 {
     struct bytes content = {0};
@@ -219,6 +229,9 @@ enum err load_epochs(struct load *load, struct env_fs *fs)
     } else if (valid && state == CHECKED_UNVERIFIED && load->epochs.count > 0) {
         e = check_epochs(load, fs, &valid);
         damage = valid ? NULL : "does not match the segments";
+    }
+    if (valid && state == CHECKED_UNVERIFIED) {
+        infer_kafka_log_start(load);
     }
     if (e == ERR_NONE && valid) {
         e = checked_file_repair(fs, load->task.path, EPOCH_CHECKPOINT_FILE, &content, state,
@@ -289,7 +302,7 @@ enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset
             bases[i] = load->segments[i].base_offset;
         }
         e = producers_rebuild(&load->producers, fs, load->task.path, best, bases, count, load->txns,
-                              load->opened.start_offset, end_offset, &load->rebuilt,
+                              load->local_start_offset, end_offset, &load->rebuilt,
                               &load->task.text);
         mem_free(bases);
     }

@@ -34,7 +34,8 @@ static void insert_base(struct load *load, size_t i, int64_t base)
  * segment, something else has removed the earlier ones, and the other replicas must not follow. */
 enum err load_replace_missing_start(struct load *load, struct env_fs *fs)
 {
-    if (load->base_count == 0 || load->epochs.count == 0 || load->is_metadata_log) {
+    if (load->base_count == 0 || load->epochs.count == 0 || load->is_metadata_log ||
+        load->may_lack_start) {
         return ERR_NONE;
     }
     int64_t start = load->epochs.entries[0].start_offset;

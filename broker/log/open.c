@@ -40,7 +40,7 @@ static void apply_load(struct log *log, struct load *load)
         log->bytes += segment->size;
     }
     log->start = load->opened.start_offset;
-    log->local_start = log->start;
+    log->local_start = load->local_start_offset;
     log->assigned = load->opened.end_offset;
     log->written = log->assigned;
     log->durable = log->assigned;
@@ -207,6 +207,8 @@ static struct load *load_new(struct log *log)
     static const struct task_ops task_ops = {load_run, load_finished, load_release};
     struct load *load = task_new(sizeof *load, log->dir, log, &task_ops);
     load->topic_id = log->topic_id;
+    load->tiered = log->config->tiered;
+    load->may_lack_start = log->config->tiered || log->config->remote_delete_on_disable;
     load->verify = log->config->verify;
     load->epoch_limit = log->config->epoch_limit;
     load->keeps_damage = log->owner.events->damaged != NULL;
@@ -352,6 +354,9 @@ void log_configure(struct log *log, const struct log_config *config)
     log->config = intern_replace(&log->dir->shared, log->config, config, sizeof *config);
     if (!log->config->compacted) {
         cleaner_cancel(log); /* cleanup.policy does not include "compact", so stop compacting. */
+    }
+    if (log->state == LOG_OPEN && !log->config->tiered) {
+        log_advance_start(log, log->local_start);
     }
     if (log->state == LOG_OPEN && log->written > log->durable) {
         group_commit_schedule(log);

@@ -488,6 +488,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     }
     if (e == ERR_NONE && !from_manifest) {
         e = load_remove_orphaned_indexes(load, fs);
+        e = e == ERR_NONE ? load_remove_leading_indexes(load, fs) : e;
         e = e == ERR_NONE ? load_active_index(load, fs) : e;
     }
     size_t count = load->segment_count;
@@ -499,10 +500,11 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         e = restart_at_log_start(load, fs);
         load->opened.end_offset = load->start_offset;
     }
-    load->opened.start_offset = load->start_offset;
+    load->local_start_offset = load->start_offset;
     if (load->segment_count > 0 && load->segments[0].base_offset > load->start_offset) {
-        load->opened.start_offset = load->segments[0].base_offset;
+        load->local_start_offset = load->segments[0].base_offset;
     }
+    load->opened.start_offset = load->tiered ? load->start_offset : load->local_start_offset;
     if (e == ERR_NONE) {
         (void)epochs_truncate_end(&load->epochs, load->opened.end_offset);
         (void)epochs_truncate_start(&load->epochs, load->opened.start_offset);

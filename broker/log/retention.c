@@ -2,10 +2,15 @@
  *
  * The offset changes immediately. The segments below it are deleted in three steps: the log start
  * offset is checkpointed, the files are renamed to .deleted (oldest first), and they are removed
- * after file.delete.delay.ms. After a crash, the next start removes the remaining files. */
+ * after file.delete.delay.ms. After a crash, the next start removes the remaining files.
+ *
+ * Local retention of a tiered log advances only the local log start offset. No checkpoint has that
+ * offset, here or in Kafka: after a restart it is the base offset of the first segment. */
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/log/repair/damage_list.h"
+#include "broker/log/tiering.h"
 #include "common/base/assert.h"
 
 struct drop_task {
@@ -13,9 +18,10 @@ struct drop_task {
     int64_t *bases;
     size_t base_count;
     size_t base_capacity;
-    /* The base offset of the empty segment to create if no other segment remains, or -1. */
-    int64_t active_base;
-    bool checkpointed; /* the new log start offset is already checkpointed */
+    int64_t next_base; /* the base offset of the first segment that remains */
+    bool creates_next; /* That segment has no file yet. */
+    bool tiered;
+    bool checkpointed; /* A checkpointed log start offset has passed all the segments. */
 };
 
 static void drop_release(struct task *task)
@@ -24,52 +30,77 @@ static void drop_release(struct task *task)
     mem_free(t->bases);
 }
 
-/* Adds the suffix .deleted to a segment's files. Missing files are ignored. */
-static enum err rename_to_deleted(struct drop_task *t, struct env_fs *fs, int64_t base_offset)
+/* Adds the suffix .deleted to one of a segment's files. A missing file is ignored. */
+static enum err rename_to_deleted(struct drop_task *t, struct env_fs *fs, int64_t base_offset,
+                                  const char *suffix)
+{
+    char deleted[32];
+    snprintf(deleted, sizeof deleted, "%s.deleted", suffix);
+    char *from = segment_path(t->task.path, base_offset, suffix);
+    char *to = segment_path(t->task.path, base_offset, deleted);
+    enum err e = env_fs_rename(fs, from, to, &t->task.text);
+    if (e == ERR_NO_SPACE) {
+        /* The disk is too full even for a rename, so skip file.delete.delay.ms and delete at
+         * once. */
+        e = env_fs_unlink(fs, from, &t->task.text);
+    }
+    mem_free(from);
+    mem_free(to);
+    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+static enum err drop_segment(struct drop_task *t, struct env_fs *fs, int64_t base_offset)
 {
     enum err e = ERR_NONE;
+    if (!t->checkpointed) {
+        /* A segment that reappears after a crash is served again. It must then have its .txnindex,
+         * and the later segments, or recovery would treat the gap after it as data loss. */
+        e = rename_to_deleted(t, fs, base_offset, ".log");
+        e = e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+    }
     for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
-        char suffix[32];
-        size_t length = strlen(segment_suffixes[i]);
-        memcpy(suffix, segment_suffixes[i], length);
-        memcpy(suffix + length, ".deleted", sizeof ".deleted");
-        char *from = segment_path(t->task.path, base_offset, segment_suffixes[i]);
-        char *to = segment_path(t->task.path, base_offset, suffix);
-        e = env_fs_rename(fs, from, to, &t->task.text);
-        if (e == ERR_NO_SPACE) {
-            /* The disk is too full even for a rename, so skip file.delete.delay.ms and delete at
-             * once. */
-            e = env_fs_unlink(fs, from, &t->task.text);
-        }
-        e = e == ERR_NOT_FOUND ? ERR_NONE : e;
-        mem_free(from);
-        mem_free(to);
+        e = rename_to_deleted(t, fs, base_offset, segment_suffixes[i]);
     }
     return e;
+}
+
+/* Any replica may have to export the remaining segments, each with the producer state at its end.
+ * That state can only be replayed from a snapshot at the first of them. Damage or a full disk must
+ * not prevent the deletion, and recovery has a later snapshot (snapshot_covered_segments). */
+static enum err save_first_snapshot(struct drop_task *t, struct env_fs *fs)
+{
+    struct bytes content = {0};
+    bool replayed = false;
+    enum err e = ERR_NONE;
+    if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->next_base, &content,
+                                &replayed, NULL) == ERR_NONE &&
+        replayed) {
+        char *path = segment_path(t->task.path, t->next_base, ".snapshot");
+        e = env_fs_replace(fs, path, content.data, content.size, &t->task.text);
+        mem_free(path);
+    }
+    bytes_free(&content);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
 static void drop_run(struct task *task, struct env_fs *fs)
 {
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
     enum err e = ERR_NONE;
-    if (t->active_base >= 0) {
+    if (t->creates_next) {
         /* Create the empty active segment before deleting all the others, so that its file name
          * preserves the log end offset. */
         struct env_file *file = NULL;
-        e = segment_open_file(fs, t->task.path, t->active_base, ".log",
+        e = segment_open_file(fs, t->task.path, t->next_base, ".log",
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &task->text);
         env_file_unref(file);
         if (e == ERR_NONE) {
             e = env_fs_sync_dir(fs, t->task.path, &task->text);
         }
     }
+    e = e == ERR_NONE && t->tiered ? save_first_snapshot(t, fs) : e;
     for (size_t i = 0; e == ERR_NONE && i < t->base_count; i++) {
-        e = rename_to_deleted(t, fs, t->bases[i]);
-        if (e == ERR_NONE && !t->checkpointed) {
-            /* Keep the deletions in order. If an older segment reappeared after a crash, recovery
-             * would treat the gap after it as data loss. */
-            e = env_fs_sync_dir(fs, t->task.path, &t->task.text);
-        }
+        e = drop_segment(t, fs, t->bases[i]);
     }
     task->error = e;
 }
@@ -110,7 +141,7 @@ static void drop_finished(struct task *task)
     producer_memory_recount(log);
     /* If the job deleted every segment, it also created the file of a new, empty active segment.
      * Record that this file exists. */
-    if (log->segments[0]->base_offset == t->active_base) {
+    if (t->creates_next && log->segments[0]->base_offset == t->next_base) {
         log->segments[0]->exists = true;
     }
     write_queue_schedule(log);
@@ -162,15 +193,14 @@ void retention_step(struct log *log)
         return;
     }
     struct drop_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
-    task->active_base = -1;
-    task->checkpointed = checkpointed;
+    task->next_base = log->segments[count]->base_offset;
+    task->creates_next = !log->segments[count]->exists;
+    task->tiered = log->config->tiered;
+    task->checkpointed = checkpointed && !task->tiered;
     for (size_t i = 0; i < count; i++) {
         log->segments[i]->busy = true;
         *MEM_PUSH(task->bases, task->base_count, task->base_capacity) =
             log->segments[i]->base_offset;
-    }
-    if (!log->segments[count]->exists) {
-        task->active_base = log->segments[count]->base_offset;
     }
     log_activate(log)->retention.checkpoint = more ? log->activity->retention.checkpoint : 0;
     log_activate(log)->jobs.segment_changes++;
@@ -189,23 +219,41 @@ static void delete_below_start(struct log *log)
     }
 }
 
-void log_advance_start(struct log *log, int64_t offset)
+static void advance_local_start(struct log *log, int64_t offset)
 {
-    ASSERT(log->state == LOG_OPEN);
-    if (log->failed || offset <= log->local_start) {
-        return;
-    }
     ASSERT(offset <= log->assigned);
     log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
-    log->start = offset;
+    if (offset <= log->local_start) {
+        return;
+    }
     log->local_start = offset;
     damage_list_remove(log, 0, offset);
-    log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
-    epoch_checkpoint_schedule(log);
     if (log->high_watermark < offset) {
         log->high_watermark = offset;
     }
     delete_below_start(log);
+}
+
+void log_advance_start(struct log *log, int64_t offset)
+{
+    ASSERT(log->state == LOG_OPEN);
+    if (log->failed || offset <= log->start) {
+        return;
+    }
+    log->start = offset;
+    log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
+    epoch_checkpoint_schedule(log);
+    advance_local_start(log, offset);
+}
+
+void log_advance_local_start(struct log *log, int64_t offset)
+{
+    ASSERT(log->state == LOG_OPEN);
+    if (!log->config->tiered) {
+        log_advance_start(log, offset);
+    } else if (!log->failed) {
+        advance_local_start(log, offset);
+    }
 }
 
 /* Rolls the active segment of an idle log after segment.ms, so that its records can be compacted.
@@ -257,9 +305,76 @@ static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
         write_queue_roll(log, active->end_offset);
     }
     log_report(log, LOGGER_INFO, "retention advances the log start offset of %s from %lld to %lld",
-               log->name, (long long)log->local_start, (long long)start);
+               log->name, (long long)log->start, (long long)start);
     log_advance_start(log, start);
     write_queue_schedule(log);
+}
+
+static bool has_local_retention(const struct log *log)
+{
+    return log->config->tiered && !log->config->remote_copy_disabled;
+}
+
+/* Returns the offset below which the local limits no longer ask for a local copy. */
+static int64_t locally_expired_end(const struct log *log)
+{
+    struct log_config limits = *log->config;
+    limits.retention_ms = limits.local_retention_ms;
+    limits.retention_bytes = limits.local_retention_bytes;
+    struct log_view view = log_view_of(log);
+    view.config = &limits;
+    /* A wrong age costs no record here, so it need not be confirmed. */
+    int64_t by_time = policy_start_by_time(&view, log->high_watermark, NULL);
+    int64_t by_size = policy_start_by_size(&view, log->high_watermark);
+    return by_time > by_size ? by_time : by_size;
+}
+
+/* Returns the offset after the last range below `limit` that no other replica could supply, or 0.
+ */
+static int64_t unrepaired_end(const struct log *log, int64_t limit)
+{
+    int64_t end = 0;
+    for (size_t i = 0; i < log_damage_count(log); i++) {
+        const struct log_damage *range = log_damage_at(log, i);
+        if (range->state != LOG_DAMAGE_REPAIRING && range->next_offset <= limit) {
+            end = range->next_offset;
+        }
+    }
+    return end;
+}
+
+void log_apply_local_retention(struct log *log, int64_t remote_end)
+{
+    ASSERT(log->state == LOG_OPEN);
+    const struct segment *active = log_active_segment(log);
+    if (!has_local_retention(log) || log->failed || log_is_truncating(log) || log_is_paused(log) ||
+        active == NULL) {
+        return;
+    }
+    int64_t limit = remote_end < log->high_watermark ? remote_end : log->high_watermark;
+    int64_t expired_end = locally_expired_end(log);
+    int64_t damaged_end = unrepaired_end(log, limit);
+    if ((expired_end == active->end_offset && limit >= active->base_offset) ||
+        damaged_end > active->base_offset) {
+        log_roll(log);
+    }
+    int64_t start = log->local_start;
+    for (size_t i = 0; i + 1 < log->segment_count; i++) {
+        int64_t end = log->segments[i + 1]->base_offset;
+        bool is_due = end <= expired_end || log->segments[i]->base_offset < damaged_end;
+        /* Once the batches are gone, only leader-epoch-checkpoint has their epochs. On a full disk
+         * that file cannot be written until something is deleted. */
+        if (!is_due || end > limit || (log_has_unsaved_epoch(log, end) && !log->dir->space.full)) {
+            break;
+        }
+        start = end;
+    }
+    if (start > log->local_start) {
+        log_report(log, LOGGER_INFO,
+                   "local retention advances the local log start offset of %s from %lld to %lld",
+                   log->name, (long long)log->local_start, (long long)start);
+        advance_local_start(log, start);
+    }
 }
 
 void log_apply_retention(struct log *log, int64_t high_watermark)
@@ -275,7 +390,7 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
         /* A roll may have left a segment entirely below the start offset. */
         delete_below_start(log);
     }
-    if (log->config->cleanup_delete) {
+    if (log->config->cleanup_delete && !has_local_retention(log)) {
         apply_time_and_size_limits(log, high_watermark);
     }
     size_t count = 0;

@@ -54,7 +54,7 @@ int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
             log->now_ms - segment_largest_timestamp(segment) <= log->config->retention_ms) {
             break;
         }
-        if (segment->age_unconfirmed && end_of(log, i) > log->start_offset) {
+        if (unconfirmed != NULL && segment->age_unconfirmed && end_of(log, i) > log->start_offset) {
             *unconfirmed = segment;
             break;
         }

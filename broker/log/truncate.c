@@ -7,9 +7,12 @@
  *
  * Crash safety: checkpoints above the new end are lowered first. Segments are removed newest first,
  * with a sync after each, and the truncation is synced before any new write. A crash therefore
- * leaves a log without holes that ends between the truncation offset and the old end. */
+ * leaves a log without holes that ends between the truncation offset and the old end. A full
+ * truncation creates the new segment last, after the leader epochs and the producer snapshot that
+ * belong to it. */
 #include <string.h>
 
+#include "broker/log/format/checked_file.h"
 #include "broker/log/repair/segment_reader.h"
 #include "common/base/assert.h"
 
@@ -17,6 +20,8 @@ struct truncate_task {
     struct task task;
     int64_t offset;
     bool fully;
+    struct bytes epochs;  /* for a full truncation, the new leader-epoch-checkpoint */
+    struct buf *snapshot; /* as in struct log_truncation */
     uint32_t generation;
     uint32_t journal_marker;
     int32_t index_interval_bytes;
@@ -39,9 +44,10 @@ struct truncate_task {
     bool exists;
     struct env_file *file;
     struct producers producers;
-    int64_t best_snapshot; /* offset of the newest usable producer snapshot, or -1 */
-    bool txns;             /* the directory contains .txnindex files */
-    int64_t *snapshots;    /* offsets of the producer snapshots to remove */
+    int64_t best_snapshot;  /* offset of the newest usable producer snapshot, or -1 */
+    bool txns;              /* the directory contains .txnindex files */
+    int64_t snapshot_limit; /* The producer snapshots above this offset are being removed. */
+    int64_t *snapshots;     /* offsets of the producer snapshots to remove */
     size_t snapshot_count;
     size_t snapshot_capacity;
 };
@@ -55,6 +61,8 @@ static void truncate_release(struct task *task)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     segment_reader_free(&t->reader);
+    bytes_free(&t->epochs);
+    buf_unref(t->snapshot);
     mem_free(t->bases);
     mem_free(t->kept_bases);
     mem_free(t->snapshots);
@@ -71,7 +79,8 @@ static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, int64
             /* Skip the producer snapshot; remove_snapshots() handles those. */
             continue;
         }
-        if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->summary.base_offset) {
+        if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->summary.base_offset &&
+            t->snapshot == NULL) {
             /* This segment becomes the empty active segment. Keep its .log file, whose name records
              * the log end offset; it is emptied later. */
             continue;
@@ -134,15 +143,17 @@ static void on_snapshot(void *ctx, const char *name, bool is_dir)
     if (is_dir || !segment_name_parse(name, ".snapshot", &offset)) {
         return;
     }
-    if (t->fully || offset > t->offset) {
+    if (offset > t->snapshot_limit) {
         *MEM_PUSH(t->snapshots, t->snapshot_count, t->snapshot_capacity) = offset;
     } else if (offset > t->best_snapshot) {
         t->best_snapshot = offset;
     }
 }
 
-static enum err remove_snapshots(struct truncate_task *t, struct env_fs *fs)
+static enum err remove_snapshots(struct truncate_task *t, struct env_fs *fs, int64_t above)
 {
+    t->snapshot_limit = above;
+    t->snapshot_count = 0;
     t->best_snapshot = -1;
     enum err e = env_fs_list(fs, t->task.path, on_snapshot, t, &t->task.text);
     for (size_t i = 0; e == ERR_NONE && i < t->snapshot_count; i++) {
@@ -207,6 +218,22 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
     return e == ERR_NONE && t->saves_txns ? save_replayed_txns(t, fs, best) : e;
 }
 
+/* Replaces the files that describe the records before the first segment. In a tiered log, nothing
+ * else tells those of the old and the new log apart. */
+static enum err write_initial_state(struct truncate_task *t, struct env_fs *fs)
+{
+    enum err e = remove_snapshots(t, fs, -1);
+    if (e == ERR_NONE && t->snapshot != NULL) {
+        char *path = segment_path(t->task.path, t->offset, ".snapshot");
+        e = env_fs_replace(fs, path, t->snapshot->data, t->snapshot->size, &t->task.text);
+        mem_free(path);
+        t->best_snapshot = t->offset;
+    }
+    return e == ERR_NONE ? checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs,
+                                                &t->task.text)
+                         : e;
+}
+
 static void truncate_run(struct task *task, struct env_fs *fs)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
@@ -214,11 +241,13 @@ static void truncate_run(struct task *task, struct env_fs *fs)
     enum err e = journal_remove_marker(fs, task->path, t->journal_marker, &task->text);
     /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
      * that lists truncated batches, and a producer that resent them would have them dropped as
-     * duplicates. */
-    e = e == ERR_NONE ? remove_snapshots(t, fs) : e;
+     * duplicates. The first segment keeps its snapshot for as long as it exists. */
+    int64_t first_base = t->base_count > 0 ? t->bases[0] : -1;
+    e = e == ERR_NONE ? remove_snapshots(t, fs, t->fully ? first_base : t->offset) : e;
     for (size_t i = t->base_count; e == ERR_NONE && i > 0; i--) {
         e = remove_segment(t, fs, t->bases[i - 1]);
     }
+    e = e == ERR_NONE && t->fully ? write_initial_state(t, fs) : e;
     if (e == ERR_NONE && t->keep) {
         e = segment_remove_indexes(fs, t->task.path, t->summary.base_offset, &task->text);
     }
@@ -280,6 +309,12 @@ static void adopt_file_end(struct log *log, const struct segment *segment)
     }
 }
 
+static void set_snapshot(struct log *log, struct buf *snapshot)
+{
+    buf_unref(log->truncation->snapshot);
+    log_edit_truncation(log)->snapshot = snapshot;
+}
+
 static void truncate_finished(struct task *task)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
@@ -321,6 +356,11 @@ static void truncate_finished(struct task *task)
         return;
     }
     log_edit_truncation(log)->state = TRUNCATION_NONE;
+    if (t->snapshot != NULL) {
+        set_snapshot(log, NULL);
+        log_activate(log)->events.durable = true;
+        log_notify_owner(log);
+    }
     if (t->fully && log->entry->first_dirty_offset == 0) {
         /* The log is now empty, so mark it as never compacted. */
         log->entry->first_dirty_offset = -1;
@@ -354,6 +394,14 @@ static void truncate_submit(struct log *log)
     task->start_offset = log->local_start;
     task->rebuild_producers = !log->producers_loaded;
     task->saves_txns = log->producers->damage.found;
+    if (task->fully) {
+        struct epochs earlier = log->epochs;
+        (void)epochs_truncate_end(&earlier, task->offset);
+        epochs_format(&earlier, &task->epochs);
+        log->epoch_file.writes++;
+        task->snapshot =
+            log->truncation->snapshot != NULL ? buf_ref(log->truncation->snapshot) : NULL;
+    }
     int64_t keep = -1;
     for (size_t i = 0; i < log->segment_count; i++) {
         int64_t base = log->segments[i]->base_offset;
@@ -545,7 +593,7 @@ void log_truncate(struct log *log, int64_t offset)
     }
     offset = batch_start(log, offset);
     if (offset < log->local_start) {
-        log_truncate_fully(log, offset);
+        log_truncate_fully(log, min_i64(offset, log->start));
         return;
     }
     log_report(log, LOGGER_INFO, "truncating %s from offset %lld to %lld", log->name,
@@ -563,16 +611,11 @@ void log_truncate(struct log *log, int64_t offset)
     request_truncation(log, offset, false);
 }
 
-void log_truncate_fully(struct log *log, int64_t offset)
+void truncation_restart(struct log *log, int64_t start_offset, int64_t offset, struct buf *snapshot)
 {
     ASSERT(log->state == LOG_OPEN || log->state == LOG_CLOSING);
-    ASSERT(offset >= 0);
-    if (log->failed) {
-        return;
-    }
-    log_report(log, LOGGER_INFO, "truncating %s fully; the log restarts at offset %lld", log->name,
-               (long long)offset);
-    log->start = offset;
+    ASSERT(start_offset >= 0 && start_offset <= offset && !log->failed);
+    log->start = start_offset;
     log->local_start = offset;
     log->assigned = offset;
     log->written = offset;
@@ -582,6 +625,16 @@ void log_truncate_fully(struct log *log, int64_t offset)
     log->epoch_file.dirty = log->epochs.count > 0 || log->epoch_file.dirty;
     epochs_free(&log->epochs);
     log_clear_producers(log);
-    log->producers_loaded = true;
+    log->producers_loaded = snapshot == NULL; /* The job loads the snapshot. */
+    set_snapshot(log, snapshot);
     request_truncation(log, offset, true);
+}
+
+void log_truncate_fully(struct log *log, int64_t offset)
+{
+    if (!log->failed) {
+        log_report(log, LOGGER_INFO, "truncating %s fully; the log restarts at offset %lld",
+                   log->name, (long long)offset);
+        truncation_restart(log, offset, offset, NULL);
+    }
 }

@@ -217,7 +217,8 @@ static bool is_outdated(const struct replica *replica, int64_t removed_offset)
 {
     const struct log *log = replica->log;
     int64_t end = log_assigned_end(log);
-    return end > log_start(log) && removed_offset > end && removed_offset > log_clean_offset(log) &&
+    return end > log_local_start(log) && removed_offset > end &&
+           removed_offset > log_clean_offset(log) &&
            removed_offset > replica->following->accepted_removed_offset;
 }
 

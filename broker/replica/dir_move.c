@@ -221,7 +221,7 @@ struct future_replica replica_future(const struct replica *replica)
     }
     bool copying = move->copy != NULL && move->copy_dir == move->requested;
     int64_t end = copying ? log_move_end_offset(move->copy) : 0;
-    int64_t start = log_start(replica->log);
+    int64_t start = log_local_start(replica->log);
     int64_t lag = log_end(replica->log) - (end > start ? end : start);
     return (struct future_replica){.dir = move->requested,
                                    .bytes = copying ? log_move_copied_bytes(move->copy) : 0,

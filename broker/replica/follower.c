@@ -329,7 +329,7 @@ static void align_start_with_batch(struct replica *replica, const struct wire_re
 {
     struct batch batch;
     int64_t end = log_assigned_end(replica->log);
-    if (log_start(replica->log) == end &&
+    if (log_local_start(replica->log) == end &&
         batch_parse_header(records->data, (size_t)records->size, &batch, NULL) == ERR_NONE &&
         batch.base_offset < end && batch_last_offset(&batch) >= end) {
         log_truncate_fully(replica->log, batch.base_offset);

@@ -4,8 +4,8 @@
  * watermark and add the follower to the ISR. The follower may read up to the log end offset.
  *
  * Failure modes: a wrong leader epoch (FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH), a stale broker
- * epoch (NOT_LEADER_OR_FOLLOWER), a diverging log (KIP-595), or an offset out of range. None of
- * them updates the follower's state.
+ * epoch (NOT_LEADER_OR_FOLLOWER), a diverging log (KIP-595), or an offset that is out of range or
+ * only in remote storage (KIP-405). None of them updates the follower's state.
  *
  * Under load a follower never reaches the log end offset. It counts as caught up at the time of its
  * previous fetch once it has all that the leader had then (Kafka's
@@ -241,6 +241,9 @@ static bool validate_fetch(const struct replica *replica, struct replica_fetch *
         fetch->diverging_epoch = epoch;
         fetch->diverging_end_offset = end;
         return false;
+    }
+    if (fetch->fetch_offset < log_local_start(log)) {
+        return reject_fetch(fetch, KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE);
     }
     return fetch->fetch_offset <= log_assigned_end(log) ||
            reject_fetch(fetch, KAFKA_OFFSET_OUT_OF_RANGE);

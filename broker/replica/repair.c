@@ -13,6 +13,7 @@
  * that has missed a compaction cannot take single batches, and is copied again (compaction.c). */
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/damage.h"
+#include "broker/log/tiering.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -132,7 +133,7 @@ static void start_after_missing_segments(struct replica *replica, const struct l
                      "replica has them; the log now starts at offset %lld",
                      replica->topic, replica->key.partition, (long long)range->first_offset,
                      (long long)range->next_offset - 1, (long long)range->next_offset);
-    log_advance_start(replica->log, range->next_offset);
+    log_advance_local_start(replica->log, range->next_offset);
     replica_clamp_high_watermark(replica);
     env_post(replica->manager->env, &replica->advance_post);
 }
@@ -153,7 +154,7 @@ static void give_up(struct repair *repair, int64_t end_offset)
     }
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
     if (range != NULL && range->missing && state == LOG_DAMAGE_NO_COPY &&
-        range->first_offset <= log_start(replica->log) && range->next_offset <= end_offset &&
+        range->first_offset <= log_local_start(replica->log) && range->next_offset <= end_offset &&
         range->next_offset < log_end(replica->log)) {
         start_after_missing_segments(replica, range);
         range = log_damage_from(replica->log, repair->range_start);
@@ -367,7 +368,7 @@ static void start_range(struct repair *repair, int64_t offset)
     struct log *log = repair->replica->log;
     const struct log_damage *range = NULL;
     if (repair->replica->state == REPLICA_ONLINE) {
-        offset = offset > log_start(log) ? offset : log_start(log);
+        offset = offset > log_local_start(log) ? offset : log_local_start(log);
         range = log_damage_from(log, offset);
     }
     if (range == NULL) {

@@ -220,7 +220,8 @@ enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
         while (at < files->copy_count && files->copies[at].base_offset < offset) {
             at++;
         }
-        if (at == files->copy_count || files->copies[at].base_offset != offset ||
+        /* The first segment of a tiered log may have got its snapshot after it was copied. */
+        if (at == 0 || at == files->copy_count || files->copies[at].base_offset != offset ||
             !files->copies[at].complete) {
             e = copy_companions(files, fs, offset, text);
         }

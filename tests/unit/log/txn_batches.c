@@ -13,7 +13,7 @@ enum err txn_append(struct log *log, int64_t producer_id, enum txn_kind kind, in
     int64_t next = 0;
     batch_builder_init(&b);
     b.base_offset = log_assigned_end(log);
-    b.leader_epoch = 1;
+    b.leader_epoch = log_last_epoch(log) > 1 ? log_last_epoch(log) : 1;
     b.producer_id = producer_id;
     b.producer_epoch = 0;
     b.base_sequence = marker ? -1 : (int32_t)b.base_offset;
