@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/murmur2.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/journal/journal.h"
 #include "console/model/clock.h"
@@ -43,27 +44,6 @@ struct record_producer {
     size_t max_batch_bytes;
     bool maybe_written; /* An earlier attempt may have appended the batch. */
 };
-
-/* MurmurHash2 with the seed of Kafka's Java client (Utils.murmur2). */
-static uint32_t murmur2(struct wire_bytes key)
-{
-    const uint32_t multiplier = 0x5bd1e995;
-    uint32_t hash = 0x9747b28c ^ (uint32_t)key.size;
-    uint32_t word = 0;
-    for (int32_t i = 0; i < key.size; i++) {
-        word |= (uint32_t)key.data[i] << 8 * (i % 4);
-        if (i % 4 == 3) {
-            word *= multiplier;
-            hash = hash * multiplier ^ (word ^ word >> 24) * multiplier;
-            word = 0;
-        }
-    }
-    if (key.size % 4 != 0) {
-        hash = (hash ^ word) * multiplier;
-    }
-    hash = (hash ^ hash >> 13) * multiplier;
-    return hash ^ hash >> 15;
-}
 
 static void advance(uv_timer_t *timer);
 
@@ -153,9 +133,11 @@ static void assign_partitions(struct record_producer *p)
     }
     for (struct message *m = p->messages; m < p->messages + p->count; m++) {
         if (m->partition == ANY_PARTITION) {
-            m->partition = m->key.raw.size < 0
-                               ? keyless
-                               : (int32_t)(murmur2(m->key.raw) & INT32_MAX) % p->partition_count;
+            m->partition =
+                m->key.raw.size < 0
+                    ? keyless
+                    : (int32_t)(murmur2(m->key.raw.data, (size_t)m->key.raw.size) & INT32_MAX) %
+                          p->partition_count;
         } else if (m->partition >= p->partition_count) {
             err_set(&p->result.error,
                     "partition %d does not exist: the topic's last partition is %d",
