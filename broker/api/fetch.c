@@ -367,6 +367,10 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
     read->copy_max_bytes = copies > COPY_MAX_BYTES ? COPY_MAX_BYTES
                            : copies > 0            ? (uint32_t)copies
                                                    : 1;
+    if (fetch->poll.request->local != NULL) {
+        read->want_bytes = true; /* There is no connection to send a file range to. */
+        read->copy_max_bytes = 0;
+    }
     /* A request that waits for a lot of data discards the results of many passes. */
     const struct fetch_request *body = fetch->poll.request->body;
     read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && !fetch->poll.wait_expired;

@@ -45,30 +45,50 @@ static void end_call(struct local_request *local, const struct client_result *re
     release(local);
 }
 
+/* Returns a new reference to the response in one buffer. Fetched records are pieces of their own.
+ */
+static struct slice join_pieces(const struct request *request)
+{
+    struct slice first = request->pieces->bytes;
+    if (request->piece_count == 1) {
+        buf_ref(first.owner);
+        return first;
+    }
+    struct bytes joined = bytes_for_buf(first.size);
+    for (int i = 0; i < request->piece_count; i++) {
+        ASSERT(request->pieces[i].file == NULL);
+        bytes_append(&joined, request->pieces[i].bytes.data, request->pieces[i].bytes.size);
+    }
+    struct buf *frame = buf_from_bytes(&joined);
+    return (struct slice){frame, frame->data, frame->size};
+}
+
 void local_request_finish(struct request *request, const char *failure)
 {
     const struct wire_request_header *header = &request->header;
     struct client_result result = {.error = failure != NULL ? ERR_CLOSED : ERR_NONE,
                                    .error_message = failure != NULL ? failure : "",
                                    .version = header->api_version};
-    ASSERT(request->piece_count <= 1);
-    if (request->piece_count == 1) {
+    struct slice frame = {0};
+    if (request->piece_count > 0) {
+        frame = join_pieces(request);
         const struct wire_message *schema = wire_api_of(header->api_key)->response;
         void *response = arena_alloc(&request->arena, wire_message_size(schema));
-        struct wire_in in = wire_in_of(request->pieces->bytes.data, request->pieces->bytes.size);
+        struct wire_in in = wire_in_of(frame.data, frame.size);
         int32_t correlation_id = 0;
         (void)wire_get_i32(&in); /* The size of the frame. */
         if (wire_get_response_header(&in, header->api_key, result.version, &correlation_id) ==
                 ERR_NONE &&
             wire_decode(schema, result.version, &in, response, &request->arena) == ERR_NONE) {
             result.response = response;
-            result.frame = request->pieces->bytes.owner;
+            result.frame = frame.owner;
         } else {
             result.error = in.error;
             result.error_message = "this broker's response is too large to decode";
         }
     }
     end_call(request->local, &result);
+    slice_unref(frame);
 }
 
 /* Handlers and Envelopes refer to the frame, so the request takes the form that a client's has. */
@@ -131,7 +151,6 @@ static struct request_context context_of(const struct api_context *api, const st
 
 void *local_request_start(void *api, struct rpc_call *call)
 {
-    ASSERT(call->api_key != WIRE_FETCH);
     struct local_request *local = mem_alloc(sizeof *local);
     struct request *request = mem_alloc(sizeof *request);
     *request = (struct request){.api = api,

@@ -1,5 +1,5 @@
 /* Serves the calls that this broker sends to itself (broker/rpc/rpc.h) with the ordinary handlers.
- * Such a request has no connection. Fetch is not supported, because its records are not encoded. */
+ * Such a request has no connection. A Fetch therefore copies its records into memory. */
 #ifndef BROKER_API_LOCAL_REQUEST_H
 #define BROKER_API_LOCAL_REQUEST_H
 
