@@ -2,6 +2,7 @@
 
 #include "broker/config/group_config.h"
 #include "broker/config/subscription_config.h"
+#include "broker/config/tiered_topic_config.h"
 
 enum { TOPIC = 2, CLIENT_METRICS = 16, GROUP = 32 };
 
@@ -30,7 +31,8 @@ static enum err check_topic(const struct broker_settings *bs, config_override_of
                             void *ctx, struct err_text *text)
 {
     struct topic_settings resolved = topic_settings_resolve(bs, override_of, ctx);
-    return topic_settings_check(&resolved, text);
+    enum err error = topic_settings_check(&resolved, text);
+    return error != ERR_NONE ? error : tiered_topic_config_check(bs, &resolved, text);
 }
 
 const struct resource_config *resource_config_of(int type)

@@ -3,6 +3,10 @@
 
 #include "broker/config/settings_table_macros.h"
 
+#define CLIENT_DOC                                                                                 \
+    "Configures Kafka's clients for __remote_log_metadata. The built-in code uses the listener, "  \
+    "security settings and principal of inter-broker traffic."
+
 const struct setting_def table_remote[] = {
     TEXT("follower.fetch.last.tiered.offset.enable", BOOL, "false", IGNORED, CLUSTER,
          "Controls whether an empty follower starts replicating after the last offset in tiered "
@@ -83,10 +87,12 @@ const struct setting_def table_remote[] = {
     TEXT("remote.log.metadata.manager.class.path", STRING, NULL, IGNORED, 0,
          "The Java class path from which the RemoteLogMetadataManager plug-in is loaded."),
     TEXT(
-        "remote.log.metadata.manager.impl.prefix", STRING, "rlmm.config.", IGNORED, 0,
+        "remote.log.metadata.manager.impl.prefix", STRING, "rlmm.config.",
+        UNSUPPORTED("the settings of the metadata topic must start with rlmm.config."), 0,
         "The name prefix of the settings that are passed to the RemoteLogMetadataManager plug-in."),
     TEXT("remote.log.metadata.manager.listener.name", STRING, NULL, IGNORED, 0,
-         "The name of the broker listener to which the RemoteLogMetadataManager plug-in connects."),
+         "The name of the broker listener to which the RemoteLogMetadataManager plug-in connects. "
+         "The built-in code uses the inter-broker listener."),
     NUMBER("remote.log.reader.max.pending.tasks", INT, "100", 1, INT32_MAX, "", IGNORED, 0,
            "The maximum number of reads from remote storage that may be queued while all reader "
            "threads are busy."),
@@ -104,5 +110,34 @@ const struct setting_def table_remote[] = {
     TEXT("remote.log.storage.system.enable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether the broker enables tiered storage, which lets topics keep log segments "
          "in remote storage."),
+    TEXT("rlmm.config.remote.log.metadata.admin.*", PASSWORD, NULL, IGNORED, UNLISTED, CLIENT_DOC),
+    TEXT("rlmm.config.remote.log.metadata.common.client.*", PASSWORD, NULL, IGNORED, UNLISTED,
+         CLIENT_DOC),
+    NUMBER("rlmm.config.remote.log.metadata.consume.wait.ms", LONG, "120000", 0, INT64_MAX, "ms",
+           IMPLEMENTED, UNLISTED,
+           "Specifies how long the broker waits to read back a record that it wrote to "
+           "__remote_log_metadata, or to catch up with that topic, before it tries again."),
+    TEXT("rlmm.config.remote.log.metadata.consumer.*", PASSWORD, NULL, IGNORED, UNLISTED,
+         CLIENT_DOC),
+    TEXT("rlmm.config.remote.log.metadata.initialization.*", STRING, NULL, IGNORED, UNLISTED,
+         "Specifies how long Kafka waits for __remote_log_metadata before it exits. Barnabas keeps "
+         "serving local data and keeps trying."),
+    TEXT("rlmm.config.remote.log.metadata.producer.*", PASSWORD, NULL, IGNORED, UNLISTED,
+         CLIENT_DOC),
+    NUMBER("rlmm.config.remote.log.metadata.topic.min.isr", SHORT, "2", 1, INT16_MAX, "",
+           IMPLEMENTED, UNLISTED,
+           "The min.insync.replicas with which __remote_log_metadata is created."),
+    NUMBER("rlmm.config.remote.log.metadata.topic.num.partitions", INT, "50", 1, 10000, "",
+           IMPLEMENTED, UNLISTED,
+           "The number of partitions of __remote_log_metadata. It must be the same on all brokers, "
+           "and must not change once the topic exists."),
+    NUMBER("rlmm.config.remote.log.metadata.topic.replication.factor", SHORT, "3", 1, INT16_MAX, "",
+           IMPLEMENTED, UNLISTED,
+           "The replication factor with which __remote_log_metadata is created. If it is not set, "
+           "a single node uses 1."),
+    NUMBER("rlmm.config.remote.log.metadata.topic.retention.ms", LONG, "-1", -1, INT64_MAX, "ms",
+           IMPLEMENTED, UNLISTED,
+           "The retention.ms with which __remote_log_metadata is created. A value of -1 means no "
+           "limit. Any other must exceed the retention of every tiered topic."),
     END_OF_TABLE,
 };

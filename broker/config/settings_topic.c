@@ -90,7 +90,7 @@ const struct setting_def table_topic[] = {
          "Controls whether the broker stops copying new segments of this topic to remote storage."),
     TEXT("remote.log.delete.on.disable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether remote segments are deleted when remote storage is disabled."),
-    TEXT("remote.storage.enable", BOOL, "false", UNSUPPORTED(NO_TIERED_STORAGE), 0,
+    TEXT("remote.storage.enable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether the topic's segments are copied to remote storage."),
     NUMBER("retention.bytes", LONG, "-1", 0, 0, "bytes", IMPLEMENTED, 0,
            "The maximum size of a partition's log before its oldest segments are deleted. A value "

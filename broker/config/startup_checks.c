@@ -12,6 +12,7 @@
 
 #include "broker/config/config_internal.h"
 #include "broker/config/cordoned_dirs.h"
+#include "broker/config/tiered_topic_config.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
@@ -585,7 +586,9 @@ enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology
         return error != ERR_NONE ? error : ERR_INVALID;
     }
     broker_settings_refresh(bs);
-    return ERR_NONE;
+    error = tiered_topic_config_check_defaults(bs, &text);
+    config_report_check(report, error, &text);
+    return error;
 }
 
 enum err broker_settings_check(struct broker_settings *bs, struct err_text *text)

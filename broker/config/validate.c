@@ -116,6 +116,8 @@ static const struct {
      "ADDRESS:COUNT,... with IP addresses, not host names"},
     {"metrics", has_distinct_items, DISTINCT_ITEMS},
     {"metrics.listener", is_address_or_empty, "HOST:PORT, such as 127.0.0.1:9404"},
+    {"rlmm.config.remote.log.metadata.topic.retention.ms", is_nonzero,
+     "1 or more, or -1 for no limit"},
     {"share.auto.offset.reset", is_offset_reset,
      "latest, earliest, or by_duration: and an ISO 8601 duration such as PT2H"},
     {"streams.rack.aware.assignment.tags", has_distinct_items, DISTINCT_ITEMS},

@@ -94,8 +94,9 @@ static void retire_startup_credentials(struct broker *broker)
     }
 }
 
-/* Stops the node and returns false if the image has a tiered topic. During the replay at startup,
- * a later record may still turn tiering off. Once changes are published, none may pass unchecked.
+/* Stops the node and returns false if it cannot accept a tiered topic. During the replay at
+ * startup, a later record may still turn tiering off. Once changes are published, none may pass
+ * unchecked.
  */
 static bool require_no_tiered_topics(struct broker *broker, const struct image_delta *delta)
 {

@@ -4,6 +4,7 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/group_config.h"
 #include "broker/config/resource_config.h"
+#include "broker/config/tiered_topic_config.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
@@ -355,6 +356,12 @@ static int16_t check_combination(void *ctx, const struct image *image, enum imag
     bool valid =
         resource == NULL || resource->check_combination == NULL ||
         resource->check_combination(broker->settings, override_of, &from, text) == ERR_NONE;
+    if (valid && type == IMAGE_RESOURCE_TOPIC) {
+        struct override old = {image_configs(controller_image(broker->controller), type, name)};
+        struct topic_settings before = topic_settings_resolve(broker->settings, override_of, &old);
+        struct topic_settings after = topic_settings_resolve(broker->settings, override_of, &from);
+        valid = tiered_topic_config_check_change(&before, &after, text) == ERR_NONE;
+    }
     return valid ? KAFKA_NONE : KAFKA_INVALID_CONFIG;
 }
 

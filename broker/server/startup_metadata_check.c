@@ -3,8 +3,8 @@
  * byte for byte as it was.
  *
  * Happy path: a job reads the newest snapshot, the log after it and the bootstrap records -> every
- * record type is known, the final feature levels are supported and no topic is tiered -> the start
- * continues.
+ * record type is known, the final feature levels are supported and no topic needs tiered storage
+ * that this broker has not enabled -> the start continues.
  *
  * Failure modes: unsupported or inaccessible metadata stops the node with exit code 3. The local
  * log may be stale, so unsupported feature levels are accepted if another controller reports newer,
@@ -177,7 +177,7 @@ static void query_tiered_topics(void *ctx)
     static const struct voter_query_events events = {.response = on_configs, .done = finish};
     struct node_preflight *check = ctx;
     struct broker *broker = check->broker;
-    check->tiered_request = tiered_topics_request(check->image, &check->arena);
+    check->tiered_request = tiered_topics_request(broker, check->image, &check->arena);
     if (broker->phase != BROKER_STARTING || check->tiered_request.resources.count == 0) {
         finish(check);
         return;

@@ -47,11 +47,14 @@ static bool add_if_tiered(void *ctx, const struct image_configs *configs)
     return true;
 }
 
-struct describe_configs_request tiered_topics_request(const struct image *image,
-                                                      struct arena *arena)
+struct describe_configs_request
+tiered_topics_request(const struct broker *broker, const struct image *image, struct arena *arena)
 {
     struct describe_configs_request request = {0};
-    image_each_configs(image, add_if_tiered, &request);
+    if ((broker->settings->roles & BROKER_ROLE_BROKER) &&
+        !settings_bool(broker->settings->values, "remote.log.storage.system.enable")) {
+        image_each_configs(image, add_if_tiered, &request);
+    }
     if (request.resources.count == 0) {
         return request;
     }
@@ -95,17 +98,16 @@ bool tiered_topics_require_none(struct broker *broker, const struct image *image
                                 const char *source)
 {
     struct arena arena = {0};
-    struct describe_configs_request tiered = tiered_topics_request(image, &arena);
+    struct describe_configs_request tiered = tiered_topics_request(broker, image, &arena);
     int32_t count = tiered.resources.count;
     if (count > 0) {
         server_fail(broker, BROKER_EXIT_REFUSED,
-                    "%s has the tiered topic %s%s (" TIERED_CONFIG "=true). Barnabas has no tiered "
-                    "storage, and Kafka would delete the remote records of a log that Barnabas has "
-                    "opened. Run this node with Apache Kafka. To migrate, copy the remote records "
-                    "that you need, then set " TIERED_CONFIG "=false and "
-                    "remote.log.delete.on.disable=true on each topic that `barnabas cluster "
-                    "check-migration` "
-                    "lists, which deletes its remote records",
+                    "%s has the tiered topic %s%s (" TIERED_CONFIG
+                    "=true), but tiered storage is not enabled on this broker. Set "
+                    "remote.log.storage.system.enable=true and the cluster's rsm.config.* "
+                    "settings. To stop using tiered storage, first set " TIERED_CONFIG
+                    "=false and remote.log.delete.on.disable=true on each tiered topic, which "
+                    "deletes its remote records",
                     source, tiered.resources.items[0].resource_name.data,
                     count > 1 ? arena_printf(&arena, " and %d more", count - 1) : "");
     }

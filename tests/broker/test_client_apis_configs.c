@@ -314,7 +314,8 @@ void test_configs_stored_unsupported(void **state)
     assert_int_equal(alter(c, BROKER, "1", "plugin.option", NULL, NULL), 0);
     expect_config(c, BROKER, "1", provider, "");
     expect_config(c, TOPIC, "t", remote, "false@5");
-    assert_int_equal(alter(c, TOPIC, "t", remote, "true", "not supported"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(c, TOPIC, "t", remote, "true", "remote.log.storage.system.enable=true"),
+                     KAFKA_INVALID_CONFIG);
     raw_conn_free(c);
     one_broker_free(b);
 }

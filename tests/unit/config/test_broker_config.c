@@ -300,7 +300,6 @@ static void the_manual_lists_topic_settings(void **state)
     }
     assert_true(manual_contains(text, "segment.bytes", "[implemented"));
     assert_true(manual_contains(text, "preallocate", "[ignored"));
-    assert_true(manual_contains(text, "remote.storage.enable", "[unsupported"));
     bytes_free(&page);
     broker_settings_free(bs);
 }

@@ -144,7 +144,7 @@ static void validates_overrides(void **state)
     broker_settings_free(bs);
 }
 
-static void rejects_unsupported_overrides(void **state)
+static void checks_throttled_replicas(void **state)
 {
     (void)state;
     struct broker_settings *bs = broker_settings_new();
@@ -162,10 +162,6 @@ static void rejects_unsupported_overrides(void **state)
             assert_non_null(strstr(text.text, "PARTITION:BROKER"));
         }
     }
-    assert_int_equal(topic_setting_check(bs, "remote.storage.enable", "false", &text), ERR_NONE);
-    assert_int_equal(topic_setting_check(bs, "remote.storage.enable", "true", &text),
-                     ERR_UNSUPPORTED);
-    assert_non_null(strstr(text.text, "no tiered storage"));
     broker_settings_free(bs);
 }
 
@@ -196,7 +192,7 @@ int main(void)
         cmocka_unit_test(topic_overrides_broker),
         cmocka_unit_test(flush_ms_precedence),
         cmocka_unit_test(validates_overrides),
-        cmocka_unit_test(rejects_unsupported_overrides),
+        cmocka_unit_test(checks_throttled_replicas),
         cmocka_unit_test(describes_values_and_sources),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,112 @@
+#include "broker/config/tiered_topic_config.h"
+
+#include <inttypes.h>
+
+enum { NO_LIMIT = -1, SAME_AS_TOTAL = -2 };
+
+/* The limits of a topic in one unit, which is also the end of their settings' names. */
+struct limits {
+    const char *unit;
+    int64_t total;
+    int64_t local;
+    int64_t copy_lag;
+};
+
+static struct limits size_limits(const struct topic_settings *topic)
+{
+    return (struct limits){"bytes", topic->retention_bytes, topic->local_retention_bytes,
+                           topic->remote_copy_lag_bytes};
+}
+
+static struct limits time_limits(const struct topic_settings *topic)
+{
+    return (struct limits){"ms", topic->retention_ms, topic->local_retention_ms,
+                           topic->remote_copy_lag_ms};
+}
+
+/* `prefix` is what the names of the settings begin with. */
+static enum err check_retention(struct limits limits, const char *prefix, struct err_text *text)
+{
+    if (limits.total >= 0 && (limits.local == NO_LIMIT || limits.local > limits.total)) {
+        err_set(text,
+                "%slocal.retention.%s (%" PRId64 "%s) is more than %sretention.%s (%" PRId64
+                "): lower the first or raise the second",
+                prefix, limits.unit, limits.local, limits.local == NO_LIMIT ? ", no limit" : "",
+                prefix, limits.unit, limits.total);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+static enum err check_limits(struct limits limits, bool is_copy_disabled, struct err_text *text)
+{
+    int64_t local = limits.local == SAME_AS_TOTAL ? limits.total : limits.local;
+    if (check_retention(limits, "", text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
+    if (local >= 0 && limits.copy_lag > local) {
+        err_set(text,
+                "remote.copy.lag.%s (%" PRId64 ") is more than the local retention (%" PRId64
+                "): lower it, or raise local.retention.%s",
+                limits.unit, limits.copy_lag, local, limits.unit);
+        return ERR_INVALID;
+    }
+    if (is_copy_disabled && local != limits.total) {
+        err_set(text,
+                "with remote.log.copy.disable=true new records stay local, so local.retention.%s "
+                "(%" PRId64 ") must equal retention.%s (%" PRId64 "): set it to -2",
+                limits.unit, local, limits.unit, limits.total);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+static bool is_system_enabled(const struct broker_settings *bs)
+{
+    return settings_bool(bs->values, "remote.log.storage.system.enable");
+}
+
+enum err tiered_topic_config_check(const struct broker_settings *bs,
+                                   const struct topic_settings *topic, struct err_text *text)
+{
+    if (!topic->remote_storage_enable) {
+        return ERR_NONE;
+    }
+    if (!is_system_enabled(bs)) {
+        err_set(text, "remote.storage.enable needs tiered storage: set "
+                      "remote.log.storage.system.enable=true on every broker and controller");
+        return ERR_INVALID;
+    }
+    if (topic->cleanup_compact) {
+        err_set(text, "a compacted topic cannot be tiered: remove compact from cleanup.policy, or "
+                      "do not set remote.storage.enable");
+        return ERR_INVALID;
+    }
+    enum err error = check_limits(size_limits(topic), topic->remote_log_copy_disable, text);
+    return error != ERR_NONE
+               ? error
+               : check_limits(time_limits(topic), topic->remote_log_copy_disable, text);
+}
+
+enum err tiered_topic_config_check_change(const struct topic_settings *before,
+                                          const struct topic_settings *after, struct err_text *text)
+{
+    if (before->remote_storage_enable && !after->remote_storage_enable &&
+        !after->remote_log_delete_on_disable) {
+        err_set(text, "turning off remote.storage.enable deletes the topic's remote records: "
+                      "confirm that with remote.log.delete.on.disable=true, or keep them and stop "
+                      "copying with remote.log.copy.disable=true");
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
+}
+
+enum err tiered_topic_config_check_defaults(const struct broker_settings *bs, struct err_text *text)
+{
+    if (!is_system_enabled(bs)) {
+        return ERR_NONE;
+    }
+    struct topic_settings defaults = topic_settings_resolve(bs, NULL, NULL);
+    enum err error = check_retention(size_limits(&defaults), "log.", text);
+    return error != ERR_NONE ? error : check_retention(time_limits(&defaults), "log.", text);
+}

@@ -1,0 +1,22 @@
+/* The constraints between the settings of a tiered topic (KIP-405, KIP-950).
+ *
+ * Source: Kafka's LogConfig.validateTopicLogConfigValues. */
+#ifndef BROKER_CONFIG_TIERED_TOPIC_CONFIG_H
+#define BROKER_CONFIG_TIERED_TOPIC_CONFIG_H
+
+#include "broker/config/broker_config.h"
+
+/* Each function returns ERR_NONE, or ERR_INVALID with a message in `text`. */
+
+/* Accepts any topic that is not tiered. */
+enum err tiered_topic_config_check(const struct broker_settings *bs,
+                                   const struct topic_settings *topic, struct err_text *text);
+/* Rejects a change that turns tiering off without consent to the deletion of remote segments. */
+enum err tiered_topic_config_check_change(const struct topic_settings *before,
+                                          const struct topic_settings *after,
+                                          struct err_text *text);
+/* Checks the local retention in the broker's defaults, if tiered storage is enabled. */
+enum err tiered_topic_config_check_defaults(const struct broker_settings *bs,
+                                            struct err_text *text);
+
+#endif
