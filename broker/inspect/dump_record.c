@@ -230,8 +230,14 @@ static void redact_config(struct dump *dump, struct config_record *config, struc
     }
 }
 
-static const struct wire_message *metadata_schema(uint64_t key)
+static const struct wire_message *metadata_schema(enum dump_decoder decoder, uint64_t key)
 {
+    static const struct wire_message *const remote[] = {
+        &wire_remote_log_segment_metadata_record, &wire_remote_log_segment_metadata_update_record,
+        &wire_remote_partition_delete_metadata_record};
+    if (decoder == DUMP_REMOTE_LOG_METADATA) {
+        return key < sizeof remote / sizeof remote[0] ? remote[key] : NULL;
+    }
     const struct record_type *type = record_type_of(key);
     return type != NULL ? type->message : NULL;
 }
@@ -241,7 +247,8 @@ static void append_metadata_record(struct dump *dump, const struct record *recor
 {
     struct wire_in in = input_of(record->value);
     uint64_t frame_version = wire_get_uvarint(&in);
-    const struct wire_message *schema = metadata_schema(wire_get_uvarint(&in));
+    const struct wire_message *schema =
+        metadata_schema(dump->options->decoder, wire_get_uvarint(&in));
     int64_t version = (int64_t)wire_get_uvarint(&in);
     struct message message = {0};
     if (frame_version == RECORD_FRAME_VERSION && schema != NULL) {
@@ -338,7 +345,8 @@ void dump_record(struct dump *dump, const struct batch *batch, const struct reco
         if (!options->skip_record_metadata) {
             append_control_record(record, &arena, line);
         }
-    } else if (options->decoder == DUMP_CLUSTER_METADATA) {
+    } else if (options->decoder == DUMP_CLUSTER_METADATA ||
+               options->decoder == DUMP_REMOTE_LOG_METADATA) {
         append_metadata_record(dump, record, &arena, line);
     } else if (options->decoder != DUMP_TEXT) {
         append_coordinator_record(options->decoder, record, &arena, line);
