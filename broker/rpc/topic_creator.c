@@ -124,6 +124,13 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     free_pending(topic);
 }
 
+/* Returns NULL for a topic whose creator chooses its partitions and configs. */
+static const struct internal_topic *find_internal_topic(const char *name)
+{
+    return strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0 ? &remote_log_metadata_topic
+                                                        : internal_topic_by_name(name);
+}
+
 static void describe_internal_topic(struct pending_creation *topic,
                                     const struct internal_topic *internal,
                                     struct create_topics_request_topic *out)
@@ -141,9 +148,10 @@ static void describe_internal_topic(struct pending_creation *topic,
         const struct internal_topic_config *config = &internal->configs[i];
         out->configs.items[i].name = wire_str(config->name);
         out->configs.items[i].value =
-            wire_str(config->value != NULL ? config->value
-                                           : arena_printf(&topic->arena, "%d",
-                                                          settings_int(values, config->setting)));
+            wire_str(config->value != NULL
+                         ? config->value
+                         : arena_printf(&topic->arena, "%lld",
+                                        (long long)settings_long(values, config->setting)));
         out->configs.count++;
     }
 }
@@ -178,7 +186,7 @@ static void describe_topic(struct pending_creation *topic, const struct topic_cr
 static const void *build_request(struct pending_creation *topic,
                                  const struct topic_creation *creation)
 {
-    const struct internal_topic *internal = internal_topic_by_name(topic->name);
+    const struct internal_topic *internal = find_internal_topic(topic->name);
     struct create_topics_request *request = arena_alloc(&topic->arena, sizeof *request);
     wire_defaults(&wire_create_topics_request, request);
     request->topics.count = 1;
@@ -197,8 +205,8 @@ void topic_creator_create(struct topic_creator *creator, const struct topic_crea
     struct pending_creation *topic = NULL;
     HASH_FIND_STR(creator->pending, creation->name, topic);
     /* No client may hold up the creation of an internal topic by filling the limit. */
-    bool is_full = creator->pending_bytes >= PENDING_MAX_BYTES &&
-                   internal_topic_by_name(creation->name) == NULL;
+    bool is_full =
+        creator->pending_bytes >= PENDING_MAX_BYTES && find_internal_topic(creation->name) == NULL;
     if (topic != NULL || creator->is_stopped || is_full ||
         (creation->error_ttl_ms > 0 && topic_creator_last_error(creator, creation->name) != NULL)) {
         return;

@@ -38,8 +38,9 @@ static bool may_affect(const struct image_delta *delta, const char *topic)
 void internal_topics_check_replication(struct broker *broker, const struct image_delta *delta)
 {
     int32_t brokers = (int32_t)image_broker_count(broker->image);
-    for (int i = 0; i < INTERNAL_TOPIC_COUNT; i++) {
-        const struct internal_topic *topic = &internal_topics[i];
+    for (int i = 0; i <= INTERNAL_TOPIC_COUNT; i++) {
+        const struct internal_topic *topic =
+            i < INTERNAL_TOPIC_COUNT ? &internal_topics[i] : &remote_log_metadata_topic;
         if (!may_affect(delta, topic->name)) {
             continue;
         }

@@ -162,8 +162,9 @@ struct broker {
     bool has_caught_up;              /* The image has been current at least once. */
     struct publication *publication; /* The committed batches that are being applied, or NULL. */
     bool may_have_tiered_topics;     /* A topic became tiered since the image was last checked. */
-    /* The replication factor that the log last advised for each internal topic, or 0. */
-    int32_t advised_replication_factors[INTERNAL_TOPIC_COUNT];
+    /* The replication factor that the log last advised for each internal topic and then for
+     * __remote_log_metadata, or 0. */
+    int32_t advised_replication_factors[INTERNAL_TOPIC_COUNT + 1];
 
     struct rpc *rpc;
     struct rpc_batcher *batcher;

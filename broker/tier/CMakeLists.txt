@@ -1,2 +1,3 @@
 add_subdirectory(format)
-module(tier USES tier_format rpc log log_format metrics metadata config memory env wire base)
+add_subdirectory(metadata)
+module(tier USES tier_metadata tier_format rpc log log_format metrics metadata config memory env wire base)

@@ -98,8 +98,8 @@ struct remote_lineage {
 int64_t remote_segment_valid_end(const struct remote_segment *segment,
                                  struct remote_lineage lineage);
 /* Returns a COPY_FINISHED segment from which `offset` can be read, or NULL. Of several, it returns
- * the one that reaches furthest. *valid_end receives remote_segment_valid_end(): records and
- * aborted transactions from there on must not be used, and the next segment is the one for that
+ * the recorded one that reaches furthest. *valid_end receives remote_segment_valid_end(): records
+ * and aborted transactions from there on must not be used, and the next segment is the one for that
  * offset. Takes logarithmic time. */
 const struct remote_segment *remote_log_find(const struct remote_log *log,
                                              struct remote_lineage lineage, int64_t offset,
@@ -154,6 +154,7 @@ struct remote_metadata_config {
     const struct image *image;
     struct rpc_batcher *batcher;
     struct topic_creator *creator;
+    const char *cluster_id;
     const char *snapshot_dir; /* A log directory. The snapshots are files directly in it. */
     /* Called when a segment of an open log has changed, or the log has become loaded. It may only
      * schedule work. May be NULL. */

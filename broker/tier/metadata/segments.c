@@ -1,0 +1,468 @@
+/* The remote segments in memory, their changes by replay, and the queries on them.
+ *
+ * Source: Kafka's RemoteLogMetadataCache and RemoteLogSegmentState. */
+#include <stdlib.h>
+
+#include "broker/config/broker_config.h"
+#include "broker/tier/metadata/internal.h"
+#include "common/base/assert.h"
+
+enum {
+    KEY_HEAD_BYTES = sizeof(struct uuid) + sizeof(int32_t),
+    KEY_MAX_BYTES = KEY_HEAD_BYTES + 256
+};
+
+static const struct stored_log *stored(const struct remote_log *log)
+{
+    return (const struct stored_log *)(const void *)log;
+}
+
+static struct stored_segment *segment_at(const struct stored_log *log, size_t index)
+{
+    return CONTAINER_OF(log->segments[index], struct stored_segment, segment);
+}
+
+static int64_t log_bytes(const struct stored_log *log)
+{
+    return memory_block_bytes(sizeof *log + log->hh.keylen + 1) + MEMORY_HASH_ITEM_BYTES;
+}
+
+/* Returns NULL if the log does not exist and `creates` is false. */
+static struct stored_log *find_log(struct remote_metadata *metadata, const struct remote_record *of,
+                                   bool creates)
+{
+    char key[KEY_MAX_BYTES];
+    size_t size = KEY_HEAD_BYTES + strlen(of->topic);
+    ASSERT(size < sizeof key);
+    memcpy(key, &of->topic_id, sizeof of->topic_id);
+    memcpy(key + sizeof of->topic_id, &of->partition, sizeof of->partition);
+    memcpy(key + KEY_HEAD_BYTES, of->topic, size - KEY_HEAD_BYTES + 1);
+    struct stored_log *log = NULL;
+    HASH_FIND(hh, metadata->logs, key, (unsigned)size, log);
+    if (log == NULL && creates) {
+        log = mem_zalloc(sizeof *log + size + 1);
+        memcpy(log->key, key, size);
+        log->metadata = metadata;
+        log->log = (struct remote_log){.topic = log->key + KEY_HEAD_BYTES,
+                                       .topic_id = of->topic_id,
+                                       .partition = of->partition};
+        HASH_ADD_KEYPTR(hh, metadata->logs, log->key, (unsigned)size, log);
+        memory_charge_add(&metadata->charge, log_bytes(log));
+    }
+    return log;
+}
+
+static void free_if_unused(struct stored_log *log)
+{
+    if (log->references == 0 && log->log.segment_count == 0) {
+        memory_charge_add(&log->metadata->charge, -log_bytes(log));
+        HASH_DEL(log->metadata->logs, log);
+        mem_free(log->segments);
+        mem_free(log);
+    }
+}
+
+struct remote_log *remote_log_open(struct remote_metadata *metadata, const char *topic,
+                                   const struct uuid *topic_id, int32_t partition)
+{
+    struct remote_record of = {.topic = topic, .topic_id = *topic_id, .partition = partition};
+    struct stored_log *log = find_log(metadata, &of, true);
+    log->references++;
+    remote_metadata_need_topic(metadata);
+    return &log->log;
+}
+
+void remote_log_close(struct remote_log *log)
+{
+    if (log != NULL) {
+        ASSERT(stored(log)->references > 0);
+        stored_log_of(log)->references--;
+        free_if_unused(stored_log_of(log));
+    }
+}
+
+struct remote_log *remote_log_next(struct remote_metadata *metadata, struct remote_log *previous)
+{
+    struct stored_log *next = previous != NULL ? stored(previous)->hh.next : metadata->logs;
+    remote_log_close(previous);
+    if (next == NULL) {
+        return NULL;
+    }
+    next->references++;
+    return &next->log;
+}
+
+struct metadata_partition *remote_segments_home(const struct remote_log *log)
+{
+    const struct remote_metadata *metadata = stored(log)->metadata;
+    ASSERT(metadata->home_partitions > 0);
+    return metadata->partitions[remote_record_partition(&log->topic_id, log->partition,
+                                                        metadata->home_partitions)];
+}
+
+bool remote_log_is_loaded(const struct remote_log *log)
+{
+    const struct remote_metadata *metadata = stored(log)->metadata;
+    return metadata->topic_partitions > 0 &&
+           (metadata->loaded_partitions == metadata->topic_partitions ||
+            (!metadata->is_scattered && remote_segments_home(log)->is_loaded));
+}
+
+bool remote_log_leads_metadata(const struct remote_log *log)
+{
+    const struct remote_metadata *metadata = stored(log)->metadata;
+    const struct image_partition *home =
+        metadata->topic_partitions > 0
+            ? image_partition_of(metadata->config.image, &metadata->topic_id,
+                                 remote_segments_home(log)->index)
+            : NULL;
+    return home != NULL && home->leader == metadata->config.settings->node_id;
+}
+
+static void announce(const struct stored_log *log)
+{
+    const struct remote_metadata_config *config = &log->metadata->config;
+    if (config->changed != NULL && log->references > 0 && remote_log_is_loaded(&log->log)) {
+        config->changed(config->ctx, &log->log);
+    }
+}
+
+void remote_segments_announce(const struct metadata_partition *partition)
+{
+    const struct remote_metadata *metadata = partition->metadata;
+    for (const struct stored_log *log = metadata->logs; log != NULL; log = log->hh.next) {
+        if (log->references > 0 &&
+            (metadata->is_scattered || remote_segments_home(&log->log) == partition)) {
+            announce(log);
+        }
+    }
+}
+
+/* Adds a segment to the totals if `sign` is 1, or removes it if that is -1. */
+static void count_segment(const struct stored_segment *entry, int64_t sign)
+{
+    const struct remote_segment *segment = &entry->segment;
+    struct remote_metadata *metadata = entry->log->metadata;
+    size_t size = sizeof *entry + (size_t)segment->epoch_count * sizeof *segment->epochs;
+    int64_t bytes = memory_block_bytes(size) + 2 * (int64_t)sizeof(void *);
+    if (segment->custom_metadata.size > 0) {
+        bytes += memory_block_bytes((size_t)segment->custom_metadata.size);
+    }
+    memory_charge_add(&metadata->charge, sign * bytes);
+    metadata->status.segments += sign;
+    entry->source->segment_count += sign;
+    entry->source->differs_from_snapshot = true;
+    if (segment->state == REMOTE_COPY_FINISHED) {
+        entry->log->log.finished_bytes += sign * segment->size_bytes;
+        metadata->status.unrecorded_segments += segment->is_recorded ? 0 : sign;
+    }
+}
+
+static void set_custom_metadata(struct stored_segment *entry, struct wire_bytes value)
+{
+    mem_free(entry->custom_metadata);
+    entry->custom_metadata = value.size > 0 ? mem_dup(value.data, (size_t)value.size) : NULL;
+    entry->segment.custom_metadata = (struct wire_bytes){entry->custom_metadata, value.size};
+}
+
+/* Returns the number of segments that start at or below `offset`. */
+static size_t count_up_to(const struct remote_log *log, int64_t offset)
+{
+    size_t low = 0;
+    size_t high = log->segment_count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (log->segments[middle]->start_offset <= offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* Searches from both ends, because copies finish at the end and deletions begin at the start. */
+static size_t index_of(const struct stored_log *log, const struct uuid *id)
+{
+    size_t count = log->log.segment_count;
+    for (size_t i = 0; i < count; i++) {
+        size_t index = i % 2 == 0 ? count - 1 - i / 2 : i / 2;
+        if (uuid_equal(&log->segments[index]->id, id)) {
+            return index;
+        }
+    }
+    return count;
+}
+
+struct stored_segment *remote_segments_find(const struct stored_log *log, const struct uuid *id)
+{
+    size_t index = index_of(log, id);
+    return index < log->log.segment_count ? segment_at(log, index) : NULL;
+}
+
+static struct stored_segment *insert_segment(struct stored_log *log, size_t index,
+                                             const struct remote_segment *segment)
+{
+    size_t epoch_bytes = (size_t)segment->epoch_count * sizeof *segment->epochs;
+    struct stored_segment *entry = mem_zalloc(sizeof *entry + epoch_bytes);
+    entry->segment = *segment;
+    entry->segment.epochs = memcpy(entry->epochs, segment->epochs, epoch_bytes);
+    entry->log = log;
+    set_custom_metadata(entry, segment->custom_metadata);
+    size_t later = log->log.segment_count - index;
+    (void)MEM_PUSH(log->segments, log->log.segment_count, log->capacity);
+    memmove(&log->segments[index + 1], &log->segments[index], later * sizeof(void *));
+    log->segments[index] = &entry->segment;
+    log->log.segments = (const struct remote_segment *const *)log->segments;
+    int64_t span = segment->end_offset - segment->start_offset;
+    log->longest_span = span > log->longest_span ? span : log->longest_span;
+    return entry;
+}
+
+/* The caller has already removed the segment from the totals. */
+static void remove_segment(struct stored_log *log, size_t index)
+{
+    struct stored_segment *entry = segment_at(log, index);
+    size_t later = --log->log.segment_count - index;
+    memmove(&log->segments[index], &log->segments[index + 1], later * sizeof(void *));
+    list_remove(&entry->node);
+    mem_free(entry->custom_metadata);
+    mem_free(entry);
+}
+
+void remote_segments_add(struct metadata_partition *source, const struct remote_record *record,
+                         int64_t record_offset)
+{
+    struct remote_metadata *metadata = source->metadata;
+    struct stored_log *log = find_log(metadata, record, true);
+    int64_t start_offset = record->segment.start_offset;
+    size_t index = count_up_to(&log->log, start_offset);
+    struct stored_segment *entry = NULL;
+    for (size_t i = index; i > 0 && log->segments[i - 1]->start_offset == start_offset; i--) {
+        if (uuid_equal(&log->segments[i - 1]->id, &record->segment.id)) {
+            entry = segment_at(log, i - 1);
+        }
+    }
+    if (entry == NULL) {
+        entry = insert_segment(log, index, &record->segment);
+    } else if (entry->record_offset < 0) {
+        /* The state stays, because the topic may have lost the later records for good. */
+        count_segment(entry, -1);
+        list_remove(&entry->node);
+    } else {
+        return;
+    }
+    entry->source = source;
+    entry->record_offset = record_offset;
+    list_push(&source->segments, &entry->node);
+    count_segment(entry, 1);
+    metadata->is_scattered |= record_offset >= 0 && metadata->home_partitions > 0 &&
+                              remote_segments_home(&log->log) != source;
+    announce(log);
+}
+
+static bool is_valid_transition(enum remote_segment_state from, enum remote_segment_state to)
+{
+    return to == from || to == from + 1 ||
+           (from == REMOTE_COPY_STARTED && to == REMOTE_DELETE_STARTED);
+}
+
+void remote_segments_update(struct metadata_partition *source, const struct remote_record *record)
+{
+    const struct remote_segment *update = &record->segment;
+    struct stored_log *log = find_log(source->metadata, record, false);
+    size_t index = log != NULL ? index_of(log, &update->id) : 0;
+    if (log == NULL || index == log->log.segment_count ||
+        !is_valid_transition(log->segments[index]->state, update->state)) {
+        return;
+    }
+    struct stored_segment *entry = segment_at(log, index);
+    count_segment(entry, -1);
+    if (update->state == REMOTE_DELETE_FINISHED) {
+        remove_segment(log, index);
+    } else {
+        struct remote_segment *segment = &entry->segment;
+        segment->state = update->state;
+        segment->broker_id = update->broker_id;
+        segment->event_timestamp_ms = update->event_timestamp_ms;
+        segment->is_recorded =
+            update->state == REMOTE_COPY_FINISHED &&
+            (segment->is_recorded || (entry->record_offset >= 0 && entry->source == source));
+        set_custom_metadata(entry, update->custom_metadata);
+        count_segment(entry, 1);
+    }
+    announce(log);
+    free_if_unused(log);
+}
+
+int64_t remote_segments_lose_records(struct metadata_partition *source, int64_t offset)
+{
+    int64_t count = 0;
+    LIST_FOREACH(node, &source->segments) {
+        struct stored_segment *entry = CONTAINER_OF(node, struct stored_segment, node);
+        if (entry->record_offset >= 0 && entry->record_offset < offset) {
+            count += entry->segment.is_recorded;
+            count_segment(entry, -1);
+            entry->record_offset = -1;
+            entry->segment.is_recorded = false;
+            count_segment(entry, 1);
+        }
+    }
+    return count;
+}
+
+void remote_segments_free(struct remote_metadata *metadata)
+{
+    struct stored_log *log;
+    struct stored_log *next;
+    HASH_ITER(hh, metadata->logs, log, next)
+    {
+        ASSERT(log->references == 0);
+        while (log->log.segment_count > 0) {
+            remove_segment(log, log->log.segment_count - 1);
+        }
+        free_if_unused(log);
+    }
+}
+
+struct remote_segment *remote_segment_clone(const struct remote_segment *segment)
+{
+    size_t epoch_bytes = (size_t)segment->epoch_count * sizeof *segment->epochs;
+    struct wire_bytes custom = segment->custom_metadata;
+    struct bytes copy = {0};
+    bytes_append(&copy, segment, sizeof *segment);
+    bytes_append(&copy, segment->epochs, epoch_bytes);
+    bytes_append(&copy, custom.data, custom.size > 0 ? (size_t)custom.size : 0);
+    struct remote_segment *clone = (void *)copy.data;
+    clone->epochs = (const void *)(clone + 1);
+    clone->custom_metadata.data = copy.data + sizeof *segment + epoch_bytes;
+    return clone;
+}
+
+static int64_t lower(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int64_t higher(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static int compare_epoch(const void *key, const void *entry)
+{
+    int32_t epoch = *(const int32_t *)key;
+    int32_t other = ((const struct epoch_entry *)entry)->epoch;
+    return (epoch > other) - (epoch < other);
+}
+
+/* Two logs that have the same leader epoch at an offset are equal up to that offset (KIP-101), so
+ * the last shared epoch decides. */
+int64_t remote_segment_valid_end(const struct remote_segment *segment,
+                                 struct remote_lineage lineage)
+{
+    const struct epochs *local = lineage.epochs;
+    int64_t next_start = segment->end_offset + 1;
+    for (int32_t i = segment->epoch_count - 1; i >= 0 && local->count > 0; i--) {
+        const struct epoch_entry *remote = &segment->epochs[i];
+        const struct epoch_entry *same = bsearch(&remote->epoch, local->entries, local->count,
+                                                 sizeof *local->entries, compare_epoch);
+        if (same != NULL) {
+            bool is_last = same + 1 == local->entries + local->count;
+            int64_t end = lower(lower(next_start, lineage.end_offset),
+                                is_last ? INT64_MAX : same[1].start_offset);
+            if (end >
+                higher(higher(remote->start_offset, same->start_offset), segment->start_offset)) {
+                return end;
+            }
+        }
+        next_start = lower(next_start, remote->start_offset);
+    }
+    return segment->start_offset;
+}
+
+struct search {
+    struct remote_lineage lineage;
+    bool needs_safe_copy; /* The segment must be recorded, and in the lineage entirely. */
+    const struct remote_segment *excluded;
+};
+
+/* Returns the finished segment that contains `offset` and reaches furthest. *end receives its valid
+ * end, or `offset` if there is none. */
+static const struct remote_segment *find_furthest(const struct remote_log *log,
+                                                  const struct search *search, int64_t offset,
+                                                  int64_t *end)
+{
+    const struct remote_segment *best = NULL;
+    *end = offset;
+    for (size_t i = count_up_to(log, offset);
+         i > 0 && offset - log->segments[i - 1]->start_offset <= stored(log)->longest_span; i--) {
+        const struct remote_segment *segment = log->segments[i - 1];
+        if (segment->state != REMOTE_COPY_FINISHED || segment->end_offset < offset ||
+            (search->excluded != NULL && uuid_equal(&segment->id, &search->excluded->id))) {
+            continue;
+        }
+        int64_t valid_end = remote_segment_valid_end(segment, search->lineage);
+        bool is_safe = segment->is_recorded && valid_end > segment->end_offset;
+        /* The objects of a segment that is not recorded may have been deleted unnoticed. */
+        bool is_better = best == NULL || best->is_recorded == segment->is_recorded
+                             ? valid_end > *end
+                             : segment->is_recorded && valid_end > offset;
+        if (is_better && (is_safe || !search->needs_safe_copy)) {
+            best = segment;
+            *end = valid_end;
+        }
+    }
+    return best;
+}
+
+const struct remote_segment *remote_log_find(const struct remote_log *log,
+                                             struct remote_lineage lineage, int64_t offset,
+                                             int64_t *valid_end)
+{
+    return find_furthest(log, &(struct search){.lineage = lineage}, offset, valid_end);
+}
+
+static int64_t covered_end(const struct remote_log *log, const struct search *search,
+                           int64_t offset, int64_t limit)
+{
+    bool continues = remote_log_is_loaded(log);
+    while (continues && offset < limit) {
+        continues = find_furthest(log, search, offset, &offset) != NULL;
+    }
+    return offset;
+}
+
+int64_t remote_log_covered_end(const struct remote_log *log, struct remote_lineage lineage,
+                               int64_t from_offset)
+{
+    return covered_end(log, &(struct search){lineage, true, NULL}, from_offset, INT64_MAX);
+}
+
+int64_t remote_log_highest_offset(const struct remote_log *log, struct remote_lineage lineage)
+{
+    int64_t highest = -1;
+    for (size_t i = log->segment_count;
+         i > 0 && highest - log->segments[i - 1]->start_offset < stored(log)->longest_span; i--) {
+        const struct remote_segment *segment = log->segments[i - 1];
+        int64_t valid_end = remote_segment_valid_end(segment, lineage);
+        if (segment->state == REMOTE_COPY_FINISHED && valid_end > segment->start_offset) {
+            highest = higher(highest, valid_end - 1);
+        }
+    }
+    return highest;
+}
+
+bool remote_segment_is_redundant(const struct remote_log *log, const struct remote_segment *segment,
+                                 struct remote_lineage lineage, int64_t log_start_offset,
+                                 int64_t local_log_start_offset)
+{
+    int64_t from = higher(segment->start_offset, log_start_offset);
+    const struct epochs *local = lineage.epochs;
+    /* The lineage says nothing about offsets before its first epoch. */
+    int64_t known_from = local->count > 0 ? local->entries[0].start_offset : INT64_MAX;
+    int64_t needed_end = higher(remote_segment_valid_end(segment, lineage),
+                                lower(known_from, segment->end_offset + 1));
+    int64_t limit = lower(needed_end, local_log_start_offset);
+    return covered_end(log, &(struct search){lineage, true, segment}, from, limit) >= limit;
+}
