@@ -75,7 +75,8 @@ const struct setting_def table_object_store[] = {
          "Controls whether the plug-in may replace a file. Every copy of a segment has a new key."),
     TEXT("rsm.config.storage.root", STRING, NULL, IMPLEMENTED, UNLISTED,
          "An existing directory that serves as the object store. All brokers must see the same "
-         "files there, as on NFS, and must run as the same user."),
+         "files there, as on NFS, and must run as the same user. Choose a directory below "
+         "the mount point, so that a missing mount is an error."),
     NUMBER("rsm.config.storage.s3.api.call.attempt.timeout", LONG, NULL, 1, INT64_MAX, "ms",
            IMPLEMENTED, UNLISTED,
            "The time limit for each attempt at an S3 request. An attempt also ends if it transfers "

@@ -45,7 +45,7 @@ static bool move_to_parent(const struct object_call *call, char *path)
     return slash != NULL;
 }
 
-static enum err check_location(const struct object_call *call, struct err_text *text)
+static enum err check_root(const struct object_call *call, struct err_text *text)
 {
     int64_t free_bytes = 0;
     int64_t total_bytes = 0;
@@ -64,7 +64,7 @@ static enum err explain_error(const struct object_call *call, enum err e, struct
     if (e == ERR_NOT_FOUND) {
         err_set(text, "the file does not exist; check that every broker has the same volume "
                       "mounted there, and that nothing else deletes its files");
-        enum err root_error = check_location(call, text);
+        enum err root_error = check_root(call, text);
         return root_error != ERR_NONE ? root_error : e;
     }
     if (e != ERR_NONE && text != NULL) {
@@ -260,7 +260,6 @@ struct object_store *directory_store_open(const char *root)
                                                 .size = get_size,
                                                 .remove = delete_object,
                                                 .abort_uploads = abort_uploads,
-                                                .check_location = check_location,
                                                 .close = close_store};
     struct directory_store *self = mem_zalloc(sizeof *self);
     self->root = mem_strdup(root);

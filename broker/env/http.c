@@ -9,7 +9,7 @@ bool http_is_cancelled(const struct http_request *request)
 enum err http_send(struct env_fs *fs, const struct http_request *request,
                    struct http_response *response, struct bytes *out, struct err_text *text)
 {
-    *response = (struct http_response){.content_length = -1};
+    *response = (struct http_response){0};
     if (fs->ops->http == NULL) {
         err_set(text, "HTTP is not available in this environment");
         return ERR_UNSUPPORTED;
@@ -24,7 +24,7 @@ enum err http_download(struct env_fs *fs, const struct http_request *request, st
     enum err e = http_send(fs, request, &response, out, text);
     if (e == ERR_NONE && response.status != 200) {
         err_set(text, "the server responded with HTTP status %d", response.status);
-        e = response.status == 404 ? ERR_NOT_FOUND : ERR_IO;
+        e = ERR_IO;
     }
     return e;
 }

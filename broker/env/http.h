@@ -9,12 +9,11 @@
 
 enum {
     HTTP_CANCEL_POLL_MS = 50,
-    HTTP_STALL_MS = 30000, /* Any request fails if it transfers almost nothing for this long. */
-    HTTP_ERROR_BODY_MAX_BYTES = 16384
+    HTTP_STALL_MS = 30000 /* Any request fails if it transfers almost nothing for this long. */
 };
 
 struct http_request {
-    const char *method;
+    const char *method;         /* GET, PUT, POST or DELETE */
     const char *url;            /* An http:// or https:// URL, which is sent as it is. */
     const char *const *headers; /* "name: value" lines that end with NULL. May be NULL. */
     const void *body;           /* For PUT and POST. */
@@ -30,21 +29,20 @@ struct http_request {
 /* A header that is missing or too long is "". */
 struct http_response {
     int status;
-    int64_t content_length; /* -1 if it is not stated */
     char content_range[80];
     char etag[160];
+    char error_body[2048]; /* The start of the body, unless the status is 2xx. */
 };
 
 bool http_is_cancelled(const struct http_request *request);
-/* Sends one request, and appends the body of the response to `out`. Any status is a success; the
- * body of one that is not 2xx is cut off at HTTP_ERROR_BODY_MAX_BYTES. After an error, `out` may
- * have received a part of the body.
+/* Sends one request, and appends the body of a 2xx response to `out`. Any status is a success.
+ * After an error, `out` may have received a part of the body.
  *
  * Errors: ERR_CANCELLED, ERR_TIMEOUT, ERR_UNREACHABLE (no connection), ERR_INVALID (a bad URL or an
- * untrusted certificate), ERR_TOO_LARGE (`response` is set), ERR_UNSUPPORTED and ERR_IO. */
+ * untrusted certificate), ERR_TOO_LARGE, ERR_UNSUPPORTED and ERR_IO. */
 enum err http_send(struct env_fs *fs, const struct http_request *request,
                    struct http_response *response, struct bytes *out, struct err_text *text);
-/* Like http_send(), but any status other than 200 is an error, which is ERR_NOT_FOUND for 404. */
+/* Like http_send(), but any status other than 200 is an error. */
 enum err http_download(struct env_fs *fs, const struct http_request *request, struct bytes *out,
                        struct err_text *text);
 

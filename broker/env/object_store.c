@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/printable.h"
 
 struct object_store *object_store_open(struct env *env, const struct object_store_config *config)
 {
@@ -76,6 +77,9 @@ static enum err end_call(const struct object_call *call, enum err e, const char 
                  key + length - TAIL_BYTES, call->store->location);
     } else {
         err_wrap(text, "cannot %s %s in %s", operation, key, call->store->location);
+    }
+    if (text != NULL) {
+        printable_replace(text->text); /* Keys and responses are untrusted. */
     }
     return e;
 }
@@ -176,16 +180,13 @@ static enum err check_round_trip(const struct object_call *call, const char *key
 
 enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text)
 {
-    const struct object_store_ops *ops = call->store->ops;
-    enum err e = ops->check_location != NULL ? ops->check_location(call, text) : ERR_NONE;
-    if (e != ERR_NONE) {
-        call->store->counters.errors += e != ERR_CANCELLED;
-        err_wrap(text, "cannot use %s", call->store->location);
-        return e;
+    /* This reveals a wrong bucket. A put would not, because SeaweedFS then creates the bucket. */
+    enum err e = begin_call(call, key, text);
+    if (e == ERR_NONE) {
+        e = call->store->ops->abort_uploads(call, key, text);
     }
-    e = object_store_abort_uploads(call, key, text);
     if (e != ERR_NONE) {
-        return e;
+        return end_call(call, e, "write the test object", key, text);
     }
     e = check_round_trip(call, key, text);
     enum err deleted = object_store_delete(call, key, e == ERR_NONE ? text : NULL);

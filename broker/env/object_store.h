@@ -151,8 +151,6 @@ struct object_store_ops {
     enum err (*remove)(const struct object_call *call, const char *key, struct err_text *text);
     enum err (*abort_uploads)(const struct object_call *call, const char *key,
                               struct err_text *text);
-    /* Checks that the bucket or directory exists. May be NULL. */
-    enum err (*check_location)(const struct object_call *call, struct err_text *text);
     void (*close)(struct object_store *store);
 };
 

@@ -5,5 +5,6 @@ pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.87)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 find_package(Threads REQUIRED)
 
-module(os USES metrics env net_layers net base
+add_subdirectory(s3)
+module(os USES s3 metrics env net_layers net base
   LINKS PkgConfig::CURL PkgConfig::LIBUV PkgConfig::MICROHTTPD PkgConfig::SYSTEMD Threads::Threads)

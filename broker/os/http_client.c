@@ -15,6 +15,7 @@ enum { CONNECT_TIMEOUT_MS = 10000, STALL_BYTES_PER_SECOND = 100, BUFFER_BYTES = 
 
 struct transfer {
     const struct http_request *request;
+    struct http_response *response;
     CURL *curl;
     struct bytes *out;
     size_t received_bytes;
@@ -42,12 +43,17 @@ static int get_status(CURL *curl)
 static size_t on_data(char *data, size_t item_bytes, size_t count, void *ctx)
 {
     struct transfer *transfer = ctx;
-    size_t limit = get_status(transfer->curl) / 100 == 2 ? transfer->request->max_response_bytes
-                                                         : HTTP_ERROR_BODY_MAX_BYTES;
+    bool is_success = get_status(transfer->curl) / 100 == 2;
+    size_t limit = is_success ? transfer->request->max_response_bytes
+                              : sizeof transfer->response->error_body - 1;
     size_t room = limit > transfer->received_bytes ? limit - transfer->received_bytes : 0;
     transfer->is_too_large = item_bytes * count > room;
     size_t size = transfer->is_too_large ? room : item_bytes * count;
-    bytes_append(transfer->out, data, size);
+    if (is_success) {
+        bytes_append(transfer->out, data, size);
+    } else if (size > 0) {
+        memcpy(transfer->response->error_body + transfer->received_bytes, data, size);
+    }
     transfer->received_bytes += size;
     return size;
 }
@@ -68,7 +74,6 @@ static void set_method(CURL *curl, const struct http_request *request)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body_size);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body_size > 0 ? request->body : "");
     }
-    curl_easy_setopt(curl, CURLOPT_NOBODY, (long)(strcmp(request->method, "HEAD") == 0));
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
 }
 
@@ -135,10 +140,7 @@ static void copy_header(CURL *curl, const char *name, char *to, size_t size)
 
 static void read_response(CURL *curl, struct http_response *response)
 {
-    curl_off_t length = -1;
-    curl_easy_getinfo(curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &length);
     response->status = get_status(curl);
-    response->content_length = length;
     copy_header(curl, "Content-Range", response->content_range, sizeof response->content_range);
     copy_header(curl, "ETag", response->etag, sizeof response->etag);
 }
@@ -169,7 +171,8 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
                              struct err_text *text)
 {
     (void)fs;
-    struct transfer transfer = {.request = request, .curl = curl_easy_init(), .out = out};
+    struct transfer transfer = {
+        .request = request, .response = response, .curl = curl_easy_init(), .out = out};
     if (transfer.curl != NULL && thread_connections == NULL) {
         thread_connections = curl_multi_init();
     }

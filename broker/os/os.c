@@ -15,6 +15,7 @@
 #include "broker/os/log_output.h"
 #include "broker/env/object_store.h"
 #include "broker/os/os_internal.h"
+#include "broker/os/s3/s3_store.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -83,8 +84,8 @@ static struct object_store *open_object_store(struct env *env,
                                               const struct object_store_config *config)
 {
     (void)env;
-    ASSERT(config->kind == OBJECT_STORE_DIRECTORY);
-    return directory_store_open(config->root);
+    return config->kind == OBJECT_STORE_S3 ? s3_store_open(&config->s3)
+                                           : directory_store_open(config->root);
 }
 
 static const struct env_ops os_ops = {

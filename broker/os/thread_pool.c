@@ -422,6 +422,7 @@ void os_workers_end(struct os *os)
 {
     ASSERT(os->outstanding == 0);
     pools_end(os->pools, OS_POOLS);
+    os_http_close_connections(); /* This thread runs the jobs if no other can be started. */
     LIST_FOREACH(node, &os->disks) {
         struct os_disk *disk = CONTAINER_OF(node, struct os_disk, node);
         pools_end(disk->pools, ENV_WORKERS);

@@ -1,0 +1,34 @@
+/* AWS Signature Version 4, for S3.
+ *
+ * libcurl can sign too, but version 7.88 sorts the two headers of a KMS key in the wrong order.
+ * Source: "Authenticating Requests: Using the Authorization Header", Amazon S3 API Reference. */
+#ifndef BROKER_OS_S3_SIGNATURE_H
+#define BROKER_OS_S3_SIGNATURE_H
+
+#include "broker/os/s3/credentials.h"
+
+enum { SIGNATURE_HEADERS_MAX = 16 };
+
+struct signed_request {
+    const char *method;
+    const char *path;  /* Percent-encoded. */
+    const char *query; /* Percent-encoded and sorted, with '=' after every name. May be "". */
+    const char *payload_hash; /* From signature_hash(), or "UNSIGNED-PAYLOAD". */
+    /* "name:value" lines with names in lower case, which end with NULL. */
+    const char *headers[SIGNATURE_HEADERS_MAX + 1];
+    int header_count;
+};
+
+/* Does nothing if `value` is NULL. */
+void signature_add_header(struct signed_request *request, const char *name, const char *value,
+                          struct arena *arena);
+/* Adds the headers with the time, the payload hash, the session token and the signature, which
+ * covers all headers. */
+void signature_sign(struct signed_request *request, const struct credentials *credentials,
+                    const char *region, int64_t wall_ms, struct arena *arena);
+/* Returns the SHA-256 digest in hexadecimal. */
+const char *signature_hash(const void *data, size_t size, struct arena *arena);
+/* Percent-encodes all but the unreserved characters of RFC 3986 and those in `kept`. */
+const char *signature_encode(const char *text, const char *kept, struct arena *arena);
+
+#endif
