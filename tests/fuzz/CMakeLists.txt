@@ -26,6 +26,7 @@ fuzz_target(fuzz_metadata_record SOURCES fuzz_metadata_record.c USES metadata_in
 fuzz_target(fuzz_sasl SOURCES fuzz_sasl.c USES server)
 fuzz_target(fuzz_jwt SOURCES fuzz_jwt.c USES security PkgConfig::JOSE)
 fuzz_target(fuzz_jks SOURCES fuzz_jks.c USES net_layers PkgConfig::OPENSSL)
+fuzz_target(fuzz_s3 SOURCES fuzz_s3.c USES s3 env base)
 fuzz_target(fuzz_ini SOURCES fuzz_ini.c USES config)
 fuzz_target(fuzz_listener_rules SOURCES fuzz_listener_rules.c USES security config)
 foreach(part text_files index producer_snapshot journal)

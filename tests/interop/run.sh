@@ -314,7 +314,7 @@ compare_dumps() {
 packages_need $PACKAGES_BUILD $PACKAGES_TEST && packages_unpack_kerberos || exit 2
 if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
-    cmake --build --preset "$PRESET" --target barnabasd barnabas console_driver sequence_producer write_log_for_kafka read_log_from_kafka generate_tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
+    cmake --build --preset "$PRESET" --target barnabasd barnabas console_driver sequence_producer test_object_store write_log_for_kafka read_log_from_kafka generate_tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
 fi
 export TLS_FILES=$BUILD/tests/support/generate_tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas SEQUENCE_PRODUCER=$BUILD/tests/integration/sequence_producer LOG_IMPORT=$BUILD/tests/unit/log/read_log_from_kafka
 export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes
@@ -346,6 +346,7 @@ fi
 [ -z "$HAVE_JAVA" ] || try sasl-with-kafka "$CACHE/python/bin/python" -B -m tests.interop.differential.sasl
 [ -z "$HAVE_JAVA" ] || secure_clients
 [ -z "$HAVE_JAVA" ] || TIME_LIMIT=600 try kafka-tests python3 -B $HERE/kafka_tests/run.py --quiet --retry -j 2 --output "$BUILD/kafka-tests" @$HERE/kafka_tests/short.txt
+try s3-contract python3 -B $HERE/s3_contract.py "$BUILD"/tests/unit/os/test_object_store minio
 cluster_tests
 [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || long_tests
 if [ "${#SKIPPED[@]}" -gt 0 ]; then

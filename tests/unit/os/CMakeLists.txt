@@ -13,3 +13,5 @@ unit_test(test_os_page_cache SOURCES test_os_page_cache.c USES os net env base L
 unit_test(test_scheduler SOURCES test_scheduler.c USES simenv env base)
 unit_test(test_os_turn_monitor SOURCES test_os_turn_monitor.c USES os env base LINKS PkgConfig::LIBUV)
 unit_test(test_os_offload SOURCES test_os_offload.c USES os net env base LINKS PkgConfig::LIBUV)
+unit_test(test_object_store SOURCES test_object_store.c USES os config env base)
+unit_test(test_s3_store SOURCES test_s3_store.c USES os s3 env base)

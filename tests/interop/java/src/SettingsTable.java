@@ -128,6 +128,8 @@ public class SettingsTable {
         for (Matcher entry = ENTRY.matcher(unwrapped); entry.find();) {
             ConfigKey key = remaining.remove(entry.group("name"));
             if (key == null) {
+                // Kafka passes these settings to its remote storage plug-in.
+                if (entry.group("name").startsWith("rsm.config.")) continue;
                 found.put(entry.group("name") + " extra", "unknown to Kafka");
                 continue;
             }

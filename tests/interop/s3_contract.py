@@ -1,0 +1,58 @@
+"""Runs the object store's contract test (tests/unit/os/test_object_store.c) on S3 servers, and checks the messages for
+wrong settings.
+
+    s3_contract.py TEST_PROGRAM [minio|rclone|garage|seaweedfs ...]
+
+MinIO runs with TLS and server-side encryption. Amazon S3 itself has not been tested.
+"""
+
+import subprocess
+import sys
+
+from s3_server import ACCESS_KEY, SECRET_KEY, S3Server, ServerMissing
+
+STORAGE = 'rsm.config.storage.'
+
+
+def as_arguments(settings):
+    return [f'{name}={value}' for name, value in settings.items()]
+
+
+def expect_check(program, s3, changes, expected):
+    settings = {**s3.settings(), **{STORAGE + name: value for name, value in changes.items()}}
+    output = subprocess.run([program, '--check', *as_arguments(settings)], check=True, stdout=subprocess.PIPE, text=True).stdout
+    print(f'{s3.kind} {changes}: {output}', end='')
+    assert expected in output, f'expected "{expected}"'
+    assert output == 'ok\n' or (s3.url in output and settings[STORAGE + 's3.bucket.name'] in output)
+    assert ACCESS_KEY[:-1] not in output and SECRET_KEY[:-1] not in output
+
+
+def test_server(program, kind):
+    with S3Server(kind, secure=kind == 'minio') as s3:
+        settings = s3.settings()
+        if s3.ca_file:
+            settings[STORAGE + 's3.server.side.encryption'] = 'aws:kms'
+            settings[STORAGE + 's3.server.side.encryption.kms.key.id'] = 'tiered'
+        subprocess.run([program, *as_arguments(settings)], check=True)
+        assert s3.keys() == [] and s3.uploads() == [], (s3.keys(), s3.uploads())
+        expect_check(program, s3, {'s3.bucket.name': 'missing'}, 'create the bucket')
+        expect_check(program, s3, {'aws.access.key.id': ACCESS_KEY[:-1] + '0'}, 'HTTP 403')
+        expect_check(program, s3, {'aws.secret.access.key': SECRET_KEY[:-1] + '0'}, 'HTTP 403')
+        if s3.ca_file:
+            expect_check(program, s3, {'s3.ca.file': ''}, 's3.ca.file')
+            expect_check(program, s3, {'s3.ca.file': '', 'aws.certificate.check.enabled': 'false'}, 'ok\n')
+            expect_check(program, s3, {'s3.server.side.encryption': 'aws:kms', 's3.server.side.encryption.kms.key.id': 'other'},
+                         'cannot write')
+        s3.kill()
+        expect_check(program, s3, {'s3.api.call.timeout': '200'}, 'check that the store is running')
+        s3.start()
+        expect_check(program, s3, {}, 'ok\n')
+
+
+if __name__ == '__main__':
+    try:
+        for server_kind in sys.argv[2:] or ['minio']:
+            test_server(sys.argv[1], server_kind)
+    except ServerMissing as missing:
+        print(f'SKIPPED: {missing}')
+        sys.exit(77)

@@ -1,0 +1,385 @@
+/* Tests the S3 store against scripted HTTP responses, for what real servers do only rarely. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include <fnmatch.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broker/env/http.h"
+#include "broker/os/os.h"
+#include "broker/os/s3/s3_store.h"
+#include "broker/os/s3/signature.h"
+
+#define SCRIPT(...) (script = (const struct step[]){__VA_ARGS__, {0}})
+#define ERROR(code) "<Error><Code>" code "</Code></Error>"
+#define URL         "https://logs.s3.eu-west-1.amazonaws.com/"
+#define STARTED(id)                                                                                \
+    "<InitiateMultipartUploadResult><UploadId>" id "</UploadId></InitiateMultipartUploadResult>"
+#define TEMPORARY(id, time)                                                                        \
+    "{\"AccessKeyId\":\"" id "\",\"SecretAccessKey\":\"s\",\"Token\":\"t\","                       \
+    "\"Expiration\":\"2013-05-24T" time "Z\"}"
+
+struct step {
+    const char *request; /* A pattern for the request line, the headers and the body. */
+    int status;          /* 0 if the connection is lost. */
+    const char *body;
+    const char *content_range;
+};
+
+static const int64_t START_MS = 1369353600000; /* 2013-05-24T00:00:00Z */
+static const struct step *script;
+static int64_t now_ms;
+static struct os *os;
+static const struct env_fs_ops *real_ops;
+static struct s3_config config;
+static struct object_call call;
+static struct err_text text;
+static char file_path[32];
+
+static enum err send_scripted(struct env_fs *fs, const struct http_request *request,
+                              struct http_response *response, struct bytes *out,
+                              struct err_text *why)
+{
+    (void)fs;
+    struct bytes sent = {0};
+    bytes_printf(&sent, "%s %s ", request->method, request->url);
+    for (size_t i = 0; request->headers != NULL && request->headers[i] != NULL; i++) {
+        bytes_printf(&sent, "%s\n", request->headers[i]);
+    }
+    bytes_printf(&sent, "%.*s", (int)request->body_size,
+                 request->body != NULL ? (const char *)request->body : "");
+    const struct step *step = script++;
+    if (step->request == NULL || fnmatch(step->request, (const char *)sent.data, 0) != 0) {
+        fail_msg("expected %s, but got %s", step->request != NULL ? step->request : "no request",
+                 (const char *)sent.data);
+    }
+    bytes_free(&sent);
+    const char *body = step->body != NULL ? step->body : "";
+    *response = (struct http_response){.status = step->status, .etag = "\"e\""};
+    snprintf(response->content_range, sizeof response->content_range, "%s",
+             step->content_range != NULL ? step->content_range : "");
+    if (step->status < 300) {
+        bytes_append(out, body, strlen(body));
+    } else {
+        snprintf(response->error_body, sizeof response->error_body, "%s", body);
+    }
+    err_set(why, "connection reset");
+    return step->status != 0 ? ERR_NONE : ERR_IO;
+}
+
+static int64_t get_time(struct env_fs *fs)
+{
+    (void)fs;
+    return now_ms;
+}
+
+static void advance_time(struct env_fs *fs, int64_t duration_ms)
+{
+    (void)fs;
+    now_ms += duration_ms;
+}
+
+static void reopen(void)
+{
+    object_store_close(call.store);
+    call.store = s3_store_open(&config);
+}
+
+static int setup(void **state)
+{
+    (void)state;
+    static const struct env_http_ops http = {send_scripted, get_time, advance_time};
+    static struct env_fs_ops ops;
+    ops = *real_ops;
+    ops.http = &http;
+    call.fs->ops = &ops;
+    now_ms = START_MS;
+    config = (struct s3_config){.bucket = "logs",
+                                .region = "eu-west-1",
+                                .access_key_id = "AKIDSECRET",
+                                .secret_access_key = "hunter2",
+                                .part_bytes = 4};
+    reopen();
+    snprintf(file_path, sizeof file_path, "/tmp/barnabas-s3-XXXXXX");
+    return close(mkstemp(file_path)) + clearenv();
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    return unlink(file_path);
+}
+
+static void write_file(const char *content)
+{
+    FILE *file = fopen(file_path, "w");
+    assert_non_null(file);
+    fputs(content, file);
+    fclose(file);
+}
+
+/* Also checks that the whole script was used. */
+static void expect(enum err actual, enum err expected, const char *part_of_text)
+{
+    if (actual != expected || strstr(text.text, part_of_text) == NULL) {
+        fail_msg("expected %s with \"%s\", but got %s: %s", err_name(expected), part_of_text,
+                 err_name(actual), text.text);
+    }
+    assert_null(script->request);
+    assert_null(strstr(text.text, "AKIDSECRET"));
+}
+
+static enum err delete_key(void)
+{
+    return object_store_delete(&call, "k", &text);
+}
+
+/* The "GET Object" example of the Amazon S3 API Reference. */
+static void the_signature_matches_the_reference(void **state)
+{
+    (void)state;
+    struct arena arena = {0};
+    struct credentials credentials = {.access_key_id = "AKIAIOSFODNN7EXAMPLE",
+                                      .secret_access_key =
+                                          "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"};
+    struct signed_request request = {.method = "GET",
+                                     .path = "/test.txt",
+                                     .query = "",
+                                     .payload_hash = signature_hash("", 0, &arena)};
+    signature_add_header(&request, "range", "bytes=0-9", &arena);
+    signature_add_header(&request, "host", "examplebucket.s3.amazonaws.com", &arena);
+    signature_sign(&request, &credentials, "us-east-1", START_MS, &arena);
+    assert_non_null(strstr(request.headers[request.header_count - 1],
+                           "=f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41"));
+    arena_free(&arena);
+}
+
+static void a_put_sends_its_checksum_and_options(void **state)
+{
+    (void)state;
+    config.server_side_encryption = "aws:kms";
+    config.kms_key_id = "alias/a";
+    config.storage_class = "STANDARD_IA";
+    reopen();
+    SCRIPT({"PUT " URL "a%3Db/k content-md5:kAFQmDzST7DWlj99KOF/cg==\n*encryption:aws:kms\n"
+            "*-kms-key-id:alias/a\nx-amz-storage-class:STANDARD_IA\n*abc",
+            400, ERROR("BadDigest"), NULL},
+           {"PUT *abc", 200, NULL, NULL}, {"GET *", 206, "a", "bytes 0-0/2"});
+    expect(object_store_put_bytes(&call, "a=b/k", "abc", 3, &text), ERR_CORRUPT,
+           "the object has 2 bytes after 3 were uploaded");
+}
+
+static void a_multipart_upload_survives_lost_responses(void **state)
+{
+    (void)state;
+    SCRIPT({"POST " URL "k[?]uploads= *", 0, NULL, NULL}, {"POST *", 200, STARTED("2/+"), NULL},
+           {"PUT *partNumber=1&uploadId=2%2F%2B *abcd", 503, ERROR("SlowDown"), NULL},
+           {"PUT *partNumber=1&*abcd", 200, NULL, NULL}, {"PUT *partNumber=2&*ef", 200, NULL, NULL},
+           {"POST *>2</PartNumber><ETag>\"e\"<*", 200, "  " ERROR("InternalError"), NULL},
+           {"POST *", 200, " <CompleteMultipartUploadResult>", NULL},
+           {"POST *", 404, ERROR("NoSuchUpload"), NULL},
+           {"GET " URL "[?]prefix=k&uploads= *", 200,
+            "<ListMultipartUploadsResult><Upload><UploadId>1</UploadId><Key>k</Key></Upload>"
+            "<Upload><Key>k2</Key><UploadId>3</UploadId></Upload></ListMultipartUploadsResult>",
+            NULL},
+           {"DELETE *k[?]uploadId=1 *", 204, NULL, NULL}, {"GET *", 206, "a", "bytes 0-0/6"});
+    expect(object_store_put_bytes(&call, "k", "abcdef", 6, &text), ERR_NONE, "");
+    assert_int_equal(call.store->counters.retries, 4);
+}
+
+static void an_error_in_a_200_response_fails_the_upload(void **state)
+{
+    (void)state;
+    SCRIPT({"POST *", 200, STARTED("1"), NULL}, {"PUT *", 200, NULL, NULL},
+           {"PUT *", 200, NULL, NULL}, {"POST *", 200, ERROR("QuotaExceeded"), NULL},
+           {"DELETE *uploadId=1 *", 204, NULL, NULL});
+    expect(object_store_put_bytes(&call, "k", "abcdef", 6, &text), ERR_NO_SPACE, "quota");
+}
+
+static void a_wrong_range_is_rejected(void **state)
+{
+    (void)state;
+    const struct step wrong[] = {
+        {"GET *range:bytes=2-5\n*", 200, "abc", NULL}, {"GET *", 206, "abcd", "bytes 0-3/9"},
+        {"GET *", 206, "cd", "bytes 2-3/9"},           {"GET *", 206, "cd", "bytes 2-5/9"},
+        {"GET *", 206, "cdef", "bytes 2-5/*"},         {"GET *", 206, "", NULL}};
+    struct bytes out = {0};
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        SCRIPT(wrong[i]);
+        expect(object_store_get(&call, "k", 2, 4, &out, &text), ERR_CORRUPT, "ranged requests");
+    }
+    SCRIPT({"GET *", 0, "cd", NULL}, {"GET *", 206, "cdef", "bytes 2-5/9"});
+    expect(object_store_get(&call, "k", 2, 4, &out, &text), ERR_NONE, "");
+    assert_int_equal(out.size, 4);
+    bytes_free(&out);
+}
+
+static void errors_have_a_remedy_and_no_secret(void **state)
+{
+    (void)state;
+    SCRIPT({"*", 404, "<html>Not Found</html>", NULL});
+    expect(delete_key(), ERR_INVALID,
+           "cannot delete k in bucket logs at https://s3.eu-west-1.amazonaws.com: HTTP 404; check");
+    SCRIPT({"*", 403, "<Error><Code>AccessDenied</Code><Message>AKIDSECRET</Message>", NULL});
+    expect(delete_key(), ERR_ACCESS, "their permission s3:DeleteObject");
+    SCRIPT({"*", 301, "<Error><Code>PermanentRedirect</Code><Message>a\nb</Message>", NULL});
+    expect(delete_key(), ERR_INVALID, "s3.region; the store says: a?b");
+    SCRIPT({"*", 500, NULL, NULL}, {"*", 502, NULL, NULL}, {"*", 429, NULL, NULL},
+           {"*", 0, NULL, NULL});
+    expect(delete_key(), ERR_IO, "connection reset; check that the store is running");
+    config.call_timeout_ms = 150;
+    reopen();
+    SCRIPT({"*", 500, NULL, NULL}, {"*", 503, NULL, NULL});
+    expect(delete_key(), ERR_BUSY, "HTTP 503");
+}
+
+static void instance_credentials_are_renewed(void **state)
+{
+    (void)state;
+    const struct step token = {"PUT http://169.254.169.254/latest/api/token *", 200, "T", NULL};
+    const struct step role = {"GET */security-credentials/ *token: T\n", 200, "role\n", NULL};
+    config.access_key_id = NULL;
+    reopen();
+    SCRIPT({"PUT *", 0, NULL, NULL});
+    expect(delete_key(), ERR_ACCESS, "no credentials were found; set rsm.config");
+    SCRIPT(token, role, {"GET */role *", 200, TEMPORARY("ONE", "01:00:00"), NULL},
+           {"DELETE *security-token:t\n*=ONE/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    now_ms += 50 * 60000;
+    SCRIPT({"DELETE *=ONE/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    now_ms += 6 * 60000;
+    SCRIPT({"PUT *", 0, NULL, NULL}, {"DELETE *=ONE/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    now_ms += 60000;
+    SCRIPT(token, role, {"GET *", 200, TEMPORARY("TWO", "02:00:00"), NULL},
+           {"DELETE *=TWO/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    now_ms += 120 * 60000;
+    SCRIPT(token, role, {"GET *", 200, TEMPORARY("A\\r\\nB", "09:00:00"), NULL});
+    expect(delete_key(), ERR_ACCESS, "from the instance metadata: the access key id");
+}
+
+static void each_source_precedes_the_previous_ones(void **state)
+{
+    (void)state;
+    config.access_key_id = NULL;
+    write_file("token\n");
+    setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.0.0.1/pod", 1);
+    setenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", file_path, 1);
+    reopen();
+    SCRIPT({"GET */pod Authorization: token\n", 200, TEMPORARY("POD", "01:00:00"), NULL},
+           {"*=POD/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+
+    write_file("[default]\naws_access_key_id = OTHER\ns3 =\n  a = b\n"
+               "[p]\naws_access_key_id = PROFILE\naws_secret_access_key = s\n");
+    setenv("AWS_SHARED_CREDENTIALS_FILE", file_path, 1);
+    setenv("AWS_PROFILE", "missing", 1);
+    reopen();
+    expect(delete_key(), ERR_ACCESS, "profile missing in /tmp/");
+    setenv("AWS_PROFILE", "p", 1);
+    SCRIPT({"*=PROFILE/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+
+    write_file("a+b");
+    setenv("AWS_WEB_IDENTITY_TOKEN_FILE", file_path, 1);
+    setenv("AWS_ROLE_ARN", "arn:r", 1);
+    reopen();
+    SCRIPT({"POST *", 403, "<ErrorResponse>" ERROR("AccessDenied"), NULL});
+    expect(delete_key(), ERR_ACCESS, "STS responded with HTTP 403 AccessDenied");
+    SCRIPT({"POST https://sts.eu-west-1.amazonaws.com/ *RoleArn=arn%3Ar&*Token=a%2Bb", 200,
+            "<R><AccessKeyId>WEB</AccessKeyId><SecretAccessKey>s</SecretAccessKey>"
+            "<Expiration>2013-05-24T01:00:00.5Z</Expiration></R>",
+            NULL},
+           {"*=WEB/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+
+    setenv("AWS_ACCESS_KEY_ID", "VARIABLE", 1);
+    setenv("AWS_SECRET_ACCESS_KEY", "s", 1);
+    reopen();
+    SCRIPT({"*=VARIABLE/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    config.credential_source = S3_CREDENTIALS_INSTANCE;
+    setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
+    reopen();
+    expect(delete_key(), ERR_ACCESS, "AWS_EC2_METADATA_DISABLED");
+}
+
+static void a_rejection_rereads_the_credentials_file(void **state)
+{
+    (void)state;
+    config.access_key_id = NULL;
+    config.credentials_file = file_path;
+    reopen();
+    write_file("aws.access.key.id=OLD\nrsm.config.storage.aws.secret.access.key=s\n");
+    SCRIPT({"*=OLD/*", 403, ERROR("InvalidAccessKeyId"), NULL});
+    expect(delete_key(), ERR_ACCESS, "come from rsm.config.storage.aws.credentials.file");
+    write_file("aws.access.key.id=NEW\naws.secret.access.key=s\n");
+    now_ms += 1000;
+    SCRIPT({"*=NEW/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+}
+
+static void *accept_and_cancel(void *listener)
+{
+    *(int *)listener = accept(*(int *)listener, NULL, NULL);
+    object_store_cancel(call.store);
+    return NULL;
+}
+
+static void a_request_to_a_hung_server_is_cancelled(void **state)
+{
+    (void)state;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    getsockname(listener, (struct sockaddr *)&address, &(socklen_t){sizeof address});
+    char url[32];
+    snprintf(url, sizeof url, "http://127.0.0.1:%d", ntohs(address.sin_port));
+    config.endpoint_url = url;
+    config.path_style = true;
+    reopen();
+    call.fs->ops = real_ops;
+    pthread_t thread;
+    int connection = listener;
+    assert_int_equal(pthread_create(&thread, NULL, accept_and_cancel, &connection), 0);
+    assert_int_equal(delete_key(), ERR_CANCELLED);
+    assert_int_equal(call.store->counters.retries, 0);
+    pthread_join(thread, NULL);
+    close(connection);
+    close(listener);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_signature_matches_the_reference),
+        TEST(a_put_sends_its_checksum_and_options),
+        TEST(a_multipart_upload_survives_lost_responses),
+        TEST(an_error_in_a_200_response_fails_the_upload),
+        TEST(a_wrong_range_is_rejected),
+        TEST(errors_have_a_remedy_and_no_secret),
+        TEST(instance_credentials_are_renewed),
+        TEST(each_source_precedes_the_previous_ones),
+        TEST(a_rejection_rereads_the_credentials_file),
+        TEST(a_request_to_a_hung_server_is_cancelled),
+    };
+    os = os_open(NULL, &text);
+    call.fs = os_fs(os);
+    real_ops = call.fs->ops;
+    int failures = cmocka_run_group_tests(tests, NULL, NULL);
+    object_store_close(call.store);
+    os_free(os);
+    return failures;
+}
