@@ -307,9 +307,6 @@ bool dir_assignment_is_committed(const struct replica *replica);
 /* Attaches the replica to the tier, detaches it or wakes the tier. Call this after each change of
  * the replica's state, role or settings, and before its log is closed. */
 void tiering_update(struct replica *replica);
-/* Applies retention to an online replica, and passes on a change of the log start offset, which
- * was `old_start_offset`. */
-void replica_apply_retention(struct replica *replica, int64_t old_start_offset);
 
 void dir_moves_init(struct replica_manager *manager);
 void dir_moves_stop(struct replica_manager *manager);

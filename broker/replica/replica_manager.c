@@ -104,10 +104,11 @@ static void on_log_damaged(void *ctx, struct log *log)
 
 /* Each replica applies retention independently. A new log start offset reaches the other replicas
  * through the next Fetch request or response. */
-void replica_apply_retention(struct replica *replica, int64_t old_start_offset)
+static void apply_retention(struct replica *replica)
 {
+    int64_t start = log_start(replica->log);
     log_apply_retention(replica->log, replica->high_watermark);
-    if (log_start(replica->log) == old_start_offset) {
+    if (log_start(replica->log) == start) {
         return;
     }
     if (replica->following != NULL) {
@@ -161,7 +162,7 @@ static void on_maintenance(struct env_timer *timer)
         begin_check(&manager->producers_checked_ms, manager->config.producer_check_ms, now_ms);
     for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
         if (retention && replica->state == REPLICA_ONLINE) {
-            replica_apply_retention(replica, log_start(replica->log));
+            apply_retention(replica);
         } else if (producers && replica->state == REPLICA_ONLINE) {
             log_expire_producers(replica->log);
         } else if (replica->state == REPLICA_FAILED && replica->failure == FAILURE_NO_RESOURCES &&

@@ -11,12 +11,12 @@ static struct tiered_replica_state get_state(void *ctx)
                                          .high_watermark = replica->high_watermark};
 }
 
-static void apply_retention(void *ctx, int64_t start_offset)
+static void advance_start(void *ctx, int64_t start_offset)
 {
     struct replica *replica = ctx;
-    int64_t old_start_offset = log_start(replica->log);
     log_advance_start(replica->log, start_offset);
-    replica_apply_retention(replica, old_start_offset);
+    replica_clamp_high_watermark(replica);
+    env_post(replica->manager->env, &replica->advance_post);
 }
 
 static void mark_changed(void *ctx)
@@ -26,10 +26,10 @@ static void mark_changed(void *ctx)
 
 void tiering_update(struct replica *replica)
 {
-    static const struct tiered_replica_ops ops = {get_state, apply_retention, mark_changed};
+    static const struct tiered_replica_ops ops = {get_state, advance_start, mark_changed};
     struct tier *tier = replica->manager->config.tier;
     bool is_tiered =
-        tier != NULL && replica->state == REPLICA_ONLINE && replica->settings->tiered.is_enabled;
+        tier != NULL && replica->state == REPLICA_ONLINE && replica->settings->log.tiered;
     if (is_tiered && replica->tiered != NULL) {
         tiered_partition_wake(replica->tiered);
     } else if (is_tiered) {

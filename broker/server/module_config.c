@@ -1,4 +1,5 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
+#include <string.h>
 
 #include "broker/config/sasl_config.h"
 #include "broker/config/cordoned_dirs.h"
@@ -44,19 +45,27 @@ static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_byte
     return topic_bytes < limit ? topic_bytes : limit;
 }
 
-static struct tiered_settings tiered_settings_of(const struct topic_settings *topic)
+/* As in Kafka, remote.storage.enable has no effect on compacted and internal topics. */
+static void set_tiering(const char *name, const struct topic_settings *topic,
+                        struct replica_settings *out)
 {
-    int64_t local_ms =
+    struct log_config *log = &out->log;
+    log->tiered = topic->remote_storage_enable && !topic->cleanup_compact &&
+                  internal_topic_by_name(name) == NULL &&
+                  strcmp(name, REMOTE_LOG_METADATA_TOPIC) != 0;
+    log->remote_copy_disabled = topic->remote_log_copy_disable;
+    log->remote_delete_on_disable = topic->remote_log_delete_on_disable;
+    log->local_retention_ms =
         topic->local_retention_ms == -2 ? topic->retention_ms : topic->local_retention_ms;
-    int64_t local_bytes =
+    log->local_retention_bytes =
         topic->local_retention_bytes == -2 ? topic->retention_bytes : topic->local_retention_bytes;
-    return (struct tiered_settings){
-        .copy_lag_ms = topic->remote_copy_lag_ms < 0 ? local_ms : topic->remote_copy_lag_ms,
-        .copy_lag_bytes =
-            topic->remote_copy_lag_bytes < 0 ? local_bytes : topic->remote_copy_lag_bytes,
-        .is_enabled = topic->remote_storage_enable,
-        .is_copy_disabled = topic->remote_log_copy_disable,
-        .deletes_on_disable = topic->remote_log_delete_on_disable};
+    if (log->local_retention_bytes < 0) {
+        log->local_retention_bytes = -1;
+    }
+    out->tiered.copy_lag_ms =
+        topic->remote_copy_lag_ms < 0 ? log->local_retention_ms : topic->remote_copy_lag_ms;
+    out->tiered.copy_lag_bytes = topic->remote_copy_lag_bytes < 0 ? log->local_retention_bytes
+                                                                  : topic->remote_copy_lag_bytes;
 }
 
 void module_config_topic(void *ctx, const char *topic, struct replica_settings *out)
@@ -69,9 +78,9 @@ void module_config_topic(void *ctx, const char *topic, struct replica_settings *
     out->unclean_election = topic_settings.unclean_leader_election_enable;
     out->leader_throttled = override_of(&from, "leader.replication.throttled.replicas");
     out->follower_throttled = override_of(&from, "follower.replication.throttled.replicas");
-    out->tiered = tiered_settings_of(&topic_settings);
     out->log = log_config_default();
     set_compression(&topic_settings, &out->log);
+    set_tiering(topic, &topic_settings, out);
     out->log.segment_bytes = topic_settings.segment_bytes;
     out->log.segment_ms = topic_settings.segment_ms;
     out->log.segment_jitter_ms = topic_settings.segment_jitter_ms;

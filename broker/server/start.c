@@ -526,6 +526,13 @@ static bool was_quorum_recovered(void *ctx)
     return quorum_epoch(broker->quorum) >= QUORUM_RECOVERY_EPOCH_GAP;
 }
 
+static void abandon_jobs(void *ctx)
+{
+    struct broker *broker = ctx;
+    broker->has_abandoned_jobs = true;
+    server_report_stopped(broker);
+}
+
 static void create_tier(struct broker *broker)
 {
     struct tier_config config = {.settings = broker->settings,
@@ -535,6 +542,7 @@ static void create_tier(struct broker *broker)
                                  .topic_creator = broker->topic_creator,
                                  .cluster_id = broker->cluster_id,
                                  .was_quorum_recovered = was_quorum_recovered,
+                                 .abandon_jobs = abandon_jobs,
                                  .ctx = broker};
     broker->tier = tier_new(broker->env, &config);
     broker->api.tier = broker->tier;

@@ -1,5 +1,66 @@
-/* The life cycle of a tiered partition. */
+/* The life cycle of a tiered partition, and its review, which starts the work that is due.
+ *
+ * Happy path: a replica first catches up with the remote log metadata, and a leader does so again
+ * in each epoch. Every replica then deletes the local segments that remote ones cover. The leader
+ * also copies segments, advances the log start offset and deletes obsolete remote segments.
+ *
+ * Failure modes: a review derives everything from the log and the replayed metadata, so work that
+ * a failure, a crash or a leader change has interrupted is simply found again. */
+#include <string.h>
+
 #include "broker/tier/tier_internal.h"
+#include "common/base/assert.h"
+
+enum { WARNING_INTERVAL_MS = 30000, BACKLOG_WARNING_MS = 600000 };
+
+_Static_assert(sizeof(struct tiered_key) == sizeof(struct uuid) + sizeof(int32_t),
+               "a hash key must have no padding");
+
+struct tiered_partition *tier_find_partition(const struct tier *tier, const struct uuid *topic_id,
+                                             int32_t partition)
+{
+    struct tiered_key key = {*topic_id, partition};
+    struct tiered_partition *found = NULL;
+    HASH_FIND(hh, tier->by_key, &key, sizeof key, found);
+    return found;
+}
+
+static void on_timer(struct env_timer *timer)
+{
+    tiered_partition_wake(CONTAINER_OF(timer, struct tiered_partition, timer));
+}
+
+struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic,
+                                            const struct uuid *topic_id, int32_t partition)
+{
+    struct tiered_partition *tiered = tier_find_partition(tier, topic_id, partition);
+    if (tiered == NULL) {
+        tiered = mem_zalloc(sizeof *tiered);
+        tiered->key = (struct tiered_key){*topic_id, partition};
+        tiered->tier = tier;
+        tiered->remote = remote_log_open(tier->metadata, topic, topic_id, partition);
+        tiered->timer.fire = on_timer;
+        list_init(&tiered->review_node);
+        HASH_ADD(hh, tier->by_key, key, sizeof tiered->key, tiered);
+    }
+    return tiered;
+}
+
+void tiered_partition_free(struct tiered_partition *partition)
+{
+    struct tier *tier = partition->tier;
+    ASSERT(partition->log == NULL);
+    copy_free(partition);
+    deletion_free(partition);
+    HASH_DEL(tier->by_key, partition);
+    list_remove(&partition->review_node);
+    env_timer_cancel(tier->env, &partition->timer);
+    tier_reset_backoff(&partition->copy_backoff);
+    tier_reset_backoff(&partition->delete_backoff);
+    remote_log_close(partition->remote);
+    mem_free(partition->unfinished);
+    mem_free(partition);
+}
 
 struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *topic,
                                                  const struct uuid *topic_id, int32_t partition,
@@ -7,26 +68,218 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
                                                  const struct tiered_replica_ops *ops,
                                                  void *replica)
 {
-    (void)topic;
-    (void)topic_id;
-    (void)partition;
-    struct tiered_partition *tiered = mem_alloc(sizeof *tiered);
-    *tiered = (struct tiered_partition){.tier = tier, .log = log, .ops = ops, .replica = replica};
+    struct tiered_partition *tiered = tier_get_partition(tier, topic, topic_id, partition);
+    ASSERT(tiered->log == NULL);
+    tiered->log = log;
+    tiered->ops = ops;
+    tiered->replica = replica;
+    tiered->is_synced = false;
+    tiered->synced_epoch = -1;
+    tiered->backlog_since_ms = -1;
+    /* Tiering may just have been enabled again. The replica must not rely on segments whose
+     * deletion another broker has already sent. */
+    bool may_be_deleting = log_configuration(log)->remote_delete_on_disable;
+    tiered->settled_ms = may_be_deleting ? env_now_ms(tier->env) + TIER_TRANSIT_MS : 0;
+    tiered->sync_after_ms = 0;
+    tiered_partition_wake(tiered);
     return tiered;
 }
 
 void tiered_partition_detach(struct tiered_partition *partition)
 {
-    mem_free(partition);
+    ASSERT(partition->log != NULL);
+    copy_cancel(partition);
+    remote_request_cancel(&partition->sync);
+    tier_reset_backoff(&partition->copy_backoff);
+    partition->log = NULL;
+    partition->replica = NULL;
+    partition->saw_removal = !partition->tier->was_image_replaced &&
+                             retention_is_orphan(partition->tier, partition->remote);
+    tiered_partition_wake(partition);
 }
 
 void tiered_partition_wake(struct tiered_partition *partition)
 {
-    (void)partition;
+    struct tier *tier = partition->tier;
+    if (!tier->is_stopping && list_empty(&partition->review_node)) {
+        list_push(&tier->reviews, &partition->review_node);
+        env_post(tier->env, &tier->review_post);
+    }
+}
+
+void tiered_partition_wake_at(struct tiered_partition *partition, int64_t due_ms)
+{
+    if (!env_timer_armed(&partition->timer) || due_ms < partition->timer_due_ms) {
+        partition->timer_due_ms = due_ms;
+        env_timer_set(partition->tier->env, &partition->timer, due_ms);
+    }
+}
+
+void tiered_partition_fail(struct tiered_partition *partition, struct backoff *backoff,
+                           const struct err_text *text)
+{
+    struct tier *tier = partition->tier;
+    if (tier->is_stopping) {
+        return;
+    }
+    bool is_first =
+        logger_limit_is_first(&tier->failure_warning, env_now_ms(tier->env), WARNING_INTERVAL_MS);
+    tier_log_line(partition, is_first ? LOGGER_WARN : LOGGER_DEBUG, "%s; retrying", text->text);
+    tier_back_off(tier, backoff, text->text);
+    if (partition->log != NULL) {
+        partition->ops->status_changed(partition->replica);
+    }
+    tiered_partition_wake(partition);
+}
+
+struct remote_lineage tier_lineage(const struct tiered_partition *partition)
+{
+    return (struct remote_lineage){log_leader_epochs(partition->log), log_end(partition->log)};
+}
+
+bool tiered_partition_leads(const struct tiered_partition *partition)
+{
+    if (partition->log == NULL || !remote_log_is_loaded(partition->remote)) {
+        return false;
+    }
+    struct tiered_replica_state state = partition->ops->state(partition->replica);
+    return state.is_leader && state.leader_epoch == partition->synced_epoch;
+}
+
+static void on_synced(struct remote_request *request, enum err error, const char *why)
+{
+    struct tiered_partition *partition = CONTAINER_OF(request, struct tiered_partition, sync);
+    if (error != ERR_NONE) {
+        struct err_text text;
+        err_set(&text, "cannot read the metadata of remote segments: %s", why);
+        tiered_partition_fail(partition, &partition->copy_backoff, &text);
+        return;
+    }
+    if (partition->settled_ms > partition->sync_after_ms && partition->remote->segment_count > 0) {
+        partition->sync_after_ms = partition->settled_ms;
+    } else {
+        partition->settled_ms = 0;
+        partition->is_synced = true;
+        partition->synced_epoch = partition->sync_epoch;
+    }
+    tiered_partition_wake(partition);
+}
+
+static void start_sync(struct tiered_partition *partition, int32_t leader_epoch)
+{
+    int64_t due_ms = partition->sync_after_ms > partition->copy_backoff.due_ms
+                         ? partition->sync_after_ms
+                         : partition->copy_backoff.due_ms;
+    if (due_ms > env_now_ms(partition->tier->env)) {
+        tiered_partition_wake_at(partition, due_ms);
+    } else if (partition->sync.wait == NULL) {
+        partition->sync_epoch = leader_epoch;
+        partition->sync.done = on_synced;
+        remote_log_sync(partition->remote, &partition->sync);
+    }
+}
+
+static void review_leader(struct tiered_partition *partition)
+{
+    int64_t start_offset = retention_start_offset(partition);
+    if (start_offset > log_start(partition->log)) {
+        partition->ops->advance_start(partition->replica, start_offset);
+        retention_summarize(partition);
+    }
+    copy_review(partition);
+    deletion_review(partition);
+}
+
+/* Forgets the work of a leader. The leader that continues it reports its own failures. */
+static void review_follower(struct tiered_partition *partition)
+{
+    copy_cancel(partition);
+    if (partition->is_synced) {
+        tier_reset_backoff(&partition->copy_backoff);
+    }
+    tier_reset_backoff(&partition->delete_backoff);
+    partition->backlog_since_ms = -1;
+    partition->summary.obsolete_bytes = 0;
+    partition->summary.obsolete_segments = 0;
+}
+
+static void review_replica(struct tiered_partition *partition)
+{
+    struct tiered_replica_state state = partition->ops->state(partition->replica);
+    partition->was_leader = state.is_leader;
+    if (!state.is_leader) {
+        review_follower(partition);
+    }
+    if (!partition->is_synced ||
+        (state.is_leader && state.leader_epoch != partition->synced_epoch)) {
+        start_sync(partition, state.leader_epoch);
+    }
+    retention_summarize(partition);
+    if (tiered_partition_leads(partition)) {
+        review_leader(partition);
+    }
+    /* The log also rolls its expired active segment, for which no metadata is needed. */
+    log_apply_local_retention(partition->log, partition->is_synced
+                                                  ? partition->summary.covered_end
+                                                  : log_local_start(partition->log));
+}
+
+void tiered_partition_review(struct tiered_partition *partition)
+{
+    if (partition->log != NULL) {
+        review_replica(partition);
+        struct tiered_partition_status status = tiered_partition_status(partition);
+        int64_t reported[] = {status.is_known,         status.remote_end_offset,
+                              status.remote_bytes,     status.copy_lag_bytes,
+                              status.delete_lag_bytes, status.failure.since_ms};
+        _Static_assert(sizeof reported == sizeof partition->reported, "one copy of each value");
+        if (memcmp(reported, partition->reported, sizeof reported) != 0) {
+            memcpy(partition->reported, reported, sizeof reported);
+            partition->ops->status_changed(partition->replica);
+        }
+    } else if (retention_owns_orphan(partition)) {
+        deletion_review(partition);
+    } else if (partition->copy == NULL && partition->deletion == NULL) {
+        tiered_partition_free(partition);
+    }
+}
+
+static struct tier_failure failure_of(const struct tiered_partition *partition)
+{
+    if (partition->copy_backoff.message != NULL) {
+        return tier_failure_of(&partition->copy_backoff);
+    }
+    if (partition->backlog_since_ms >= 0 &&
+        env_now_ms(partition->tier->env) - partition->backlog_since_ms >= BACKLOG_WARNING_MS) {
+        return (struct tier_failure){
+            partition->backlog_since_ms,
+            "segments have waited over 10 minutes to be copied; check the speed of the object "
+            "store, remote.log.manager.copy.max.bytes.per.second and "
+            "remote.log.manager.copier.thread.pool.size"};
+    }
+    return tier_failure_of(&partition->delete_backoff);
 }
 
 struct tiered_partition_status tiered_partition_status(const struct tiered_partition *partition)
 {
-    (void)partition;
-    return (struct tiered_partition_status){.remote_end_offset = -1, .failure.since_ms = -1};
+    const struct remote_summary *summary = &partition->summary;
+    struct tiered_partition_status status = {.remote_end_offset = -1,
+                                             .failure = failure_of(partition)};
+    if (!partition->is_synced || !remote_log_is_loaded(partition->remote)) {
+        return status;
+    }
+    status.is_known = true;
+    status.remote_end_offset = summary->end_offset;
+    status.remote_bytes = summary->bytes;
+    status.remote_segments = summary->segments;
+    status.delete_lag_bytes = summary->obsolete_bytes;
+    status.delete_lag_segments = summary->obsolete_segments;
+    struct log_segment_info next;
+    if (log_describe_segment(partition->log, summary->covered_end, &next)) {
+        status.local_only_bytes = next.bytes + next.later_bytes;
+        status.copy_lag_bytes =
+            next.later_segments > 0 ? status.local_only_bytes - next.active_bytes : 0;
+        status.copy_lag_segments = next.later_segments;
+    }
+    return status;
 }

@@ -1,44 +1,360 @@
-/* Creates and stops a broker's tiered storage. */
+/* Creates and stops a broker's tiered storage, and schedules the reviews of its partitions.
+ *
+ * Happy path: every remote.log.manager.task.interval.ms, a sweep makes a review due for each tiered
+ * replica, and for each partition whose segments this broker must clean up. Both run in slices.
+ *
+ * Failure modes: the object store is checked at startup and after any failed call, until a check
+ * passes. The broker keeps running meanwhile, and reports the failure in its status. */
+#include <stdio.h>
+
 #include "broker/tier/tier_internal.h"
+
+enum {
+    /* A slice's budget. Each remote segment costs 1. */
+    SLICE_COST = 10000,
+    PARTITION_COST = 40,
+    STOP_POLL_MS = 5,
+    STOP_WAIT_MS = 10000,
+    /* A larger step between two images is what `barnabasd recover-quorum` leaves. */
+    IMAGE_STEP_MAX = 10000000
+};
+
+static const struct settings *settings_of(const struct tier *tier)
+{
+    return tier->config.settings->values;
+}
+
+void tier_submit(struct tier *tier, enum env_worker worker, struct env_task *task)
+{
+    struct env_queue *queue = env_queue_open(tier->env, worker);
+    env_job_submit(tier->env, queue, &task->job);
+    env_queue_close(tier->env, queue);
+}
+
+void tier_back_off(struct tier *tier, struct backoff *backoff, const char *message)
+{
+    const struct settings *values = settings_of(tier);
+    int64_t now_ms = env_now_ms(tier->env);
+    int64_t max_ms = settings_long(values, "remote.log.manager.task.retry.backoff.max.ms");
+    int64_t delay_ms = env_deadline_ms(backoff->delay_ms, backoff->delay_ms);
+    if (backoff->message == NULL) {
+        backoff->since_ms = now_ms;
+        delay_ms = settings_long(values, "remote.log.manager.task.retry.backoff.ms");
+    }
+    backoff->delay_ms = delay_ms < max_ms ? delay_ms : max_ms;
+    double jitter = settings_double(values, "remote.log.manager.task.retry.jitter") *
+                    (double)(env_random(tier->env) % 1000) / 1000;
+    backoff->due_ms =
+        env_deadline_ms(now_ms, backoff->delay_ms - (int64_t)(jitter * (double)backoff->delay_ms));
+    mem_free(backoff->message);
+    backoff->message = mem_strdup(message);
+}
+
+void tier_reset_backoff(struct backoff *backoff)
+{
+    mem_free(backoff->message);
+    *backoff = (struct backoff){0};
+}
+
+struct tier_failure tier_failure_of(const struct backoff *backoff)
+{
+    return (struct tier_failure){backoff->message != NULL ? backoff->since_ms : -1,
+                                 backoff->message};
+}
+
+struct remote_location tier_locate(const struct remote_log *log,
+                                   const struct remote_segment *segment)
+{
+    struct remote_location location = {.topic = log->topic,
+                                       .topic_id = log->topic_id,
+                                       .partition = log->partition,
+                                       .segment_id = segment->id,
+                                       .start_offset = segment->start_offset};
+    if (segment->custom_metadata.size > 0) {
+        location.custom_metadata.data = segment->custom_metadata.data;
+        location.custom_metadata.size = (size_t)segment->custom_metadata.size;
+    }
+    return location;
+}
+
+struct check_task {
+    struct env_task task;
+    struct tier *tier;
+    char key[OBJECT_KEY_MAX_BYTES + 2];
+    enum err error;
+    struct err_text text;
+};
+
+static void check_run(void *ctx, struct env_fs *fs)
+{
+    struct check_task *task = ctx;
+    struct remote_call call = {{.store = task->tier->store, .fs = fs}, &task->tier->storage};
+    task->error = object_store_check(&call.objects, task->key, &task->text);
+    if (task->error == ERR_NONE) {
+        task->error = remote_objects_check_keys(&call, &task->text);
+    }
+}
+
+static void check_finished(void *ctx)
+{
+    struct check_task *task = ctx;
+    struct tier *tier = task->tier;
+    struct store_check *check = &tier->check;
+    bool was_failing = check->backoff.message != NULL;
+    check->is_running = false;
+    if (tier->is_stopping) {
+        return;
+    }
+    if (task->error != ERR_NONE) {
+        logger_line(env_logger(tier->env), was_failing ? LOGGER_DEBUG : LOGGER_ERROR,
+                    "tiered storage: the object store is not usable, so segments stay on the local "
+                    "disks: %s",
+                    task->text.text);
+        tier_back_off(tier, &check->backoff, task->text.text);
+        env_timer_set(tier->env, &check->timer, check->backoff.due_ms);
+        return;
+    }
+    if (was_failing) {
+        logger_info(env_logger(tier->env), "tiered storage: %s is usable again",
+                    tier->store->location);
+    }
+    tier_reset_backoff(&check->backoff);
+    /* The failed copies had causes of their own, which must not delay other partitions. */
+    tier_reset_backoff(&tier->copier.backoff);
+    copy_dispatch(tier);
+}
+
+static void check_release(void *ctx)
+{
+    (void)ctx;
+}
+
+static void start_check(struct env_timer *timer)
+{
+    static const struct env_task_ops ops = {check_run, check_finished, check_release};
+    struct tier *tier = CONTAINER_OF(timer, struct tier, check.timer);
+    struct check_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
+    task->tier = tier;
+    snprintf(task->key, sizeof task->key, "%sbarnabas-check-%s-%d", tier->storage.key_prefix,
+             tier->config.cluster_id, tier->config.settings->node_id);
+    tier->check.is_running = true;
+    tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
+}
+
+void tier_note_store_error(struct tier *tier)
+{
+    if (!tier->is_stopping && !tier->check.is_running && !env_timer_armed(&tier->check.timer)) {
+        env_timer_after(
+            tier->env, &tier->check.timer,
+            settings_long(settings_of(tier), "remote.log.manager.task.retry.backoff.ms"));
+    }
+}
+
+static void sweep_log(struct tier *tier, const struct remote_log *log)
+{
+    struct tiered_partition *partition = tier_find_partition(tier, &log->topic_id, log->partition);
+    if (partition == NULL && log->segment_count > 0 && remote_log_leads_metadata(log) &&
+        retention_is_orphan(tier, log)) {
+        partition = tier_get_partition(tier, log->topic, &log->topic_id, log->partition);
+    }
+    if (partition != NULL) {
+        tiered_partition_wake(partition);
+    }
+}
+
+static void run_slice(struct env_post *post)
+{
+    struct tier *tier = CONTAINER_OF(post, struct tier, review_post);
+    int64_t cost = 0;
+    for (; cost < SLICE_COST / 2 && tier->sweep_next != NULL; cost += PARTITION_COST) {
+        sweep_log(tier, tier->sweep_next);
+        tier->sweep_next = remote_log_next(tier->metadata, tier->sweep_next);
+    }
+    while (cost < SLICE_COST && !list_empty(&tier->reviews)) {
+        struct tiered_partition *partition =
+            CONTAINER_OF(list_pop(&tier->reviews), struct tiered_partition, review_node);
+        cost += PARTITION_COST + (int64_t)partition->remote->segment_count;
+        tiered_partition_review(partition);
+    }
+    copy_dispatch(tier);
+    deletion_dispatch(tier);
+    if (tier->sweep_next != NULL || !list_empty(&tier->reviews)) {
+        env_post(tier->env, post);
+    }
+}
+
+static void start_sweep(struct env_timer *timer)
+{
+    struct tier *tier = CONTAINER_OF(timer, struct tier, sweep_timer);
+    if (remote_metadata_status(tier->metadata).problem == NULL) {
+        tier->metadata_problem_ms = -1;
+    } else if (tier->metadata_problem_ms < 0) {
+        tier->metadata_problem_ms = env_now_ms(tier->env);
+    }
+    if (tier->sweep_next == NULL) {
+        tier->sweep_next = remote_log_next(tier->metadata, NULL);
+    }
+    if (tier->sweep_next != NULL) {
+        env_post(tier->env, &tier->review_post);
+    }
+    env_timer_after(tier->env, timer,
+                    settings_long(settings_of(tier), "remote.log.manager.task.interval.ms"));
+}
+
+static void on_remote_log_changed(void *ctx, const struct remote_log *log)
+{
+    struct tiered_partition *partition = tier_find_partition(ctx, &log->topic_id, log->partition);
+    if (partition != NULL) {
+        tiered_partition_wake(partition);
+    }
+}
+
+static void apply_dynamic_settings(struct tier *tier)
+{
+    const struct settings *values = settings_of(tier);
+    tier->copier.slots.limit = settings_int(values, "remote.log.manager.copier.thread.pool.size");
+    tier->deletions.limit = settings_int(values, "remote.log.manager.expiration.thread.pool.size");
+    env_set_threads(tier->env, ENV_WORKER_REMOTE_COPY, tier->copier.slots.limit);
+    env_set_threads(tier->env, ENV_WORKER_REMOTE_DELETE, tier->deletions.limit);
+    copy_set_quota(tier, settings_long(values, "remote.log.manager.copy.max.bytes.per.second"));
+}
 
 struct tier *tier_new(struct env *env, const struct tier_config *config)
 {
-    if (!(config->settings->roles & BROKER_ROLE_BROKER) ||
-        !settings_bool(config->settings->values, "remote.log.storage.system.enable")) {
+    const struct broker_settings *settings = config->settings;
+    if (!(settings->roles & BROKER_ROLE_BROKER) ||
+        !settings_bool(settings->values, "remote.log.storage.system.enable")) {
         return NULL;
     }
     struct tier *tier = mem_zalloc(sizeof *tier);
     tier->env = env;
     tier->config = *config;
+    tier->storage = remote_storage_config_get(settings);
+    tier->store = object_store_open(env, &tier->storage.store);
+    struct remote_metadata_config metadata = {.settings = settings,
+                                              .image = config->image,
+                                              .batcher = config->batcher,
+                                              .creator = config->topic_creator,
+                                              .snapshot_dir = settings->metadata_dir,
+                                              .cluster_id = config->cluster_id,
+                                              .changed = on_remote_log_changed,
+                                              .ctx = tier};
+    tier->metadata = remote_metadata_new(env, &metadata);
     list_init(&tier->tasks);
+    list_init(&tier->reviews);
+    list_init(&tier->copier.slots.waiting);
+    list_init(&tier->copier.slots.running);
+    list_init(&tier->deletions.waiting);
+    list_init(&tier->deletions.running);
+    list_init(&tier->image_sync.waiting);
+    list_init(&tier->image_sync.sent);
+    tier->image_sync.producer_id = -1;
+    tier->metadata_problem_ms = -1;
+    env_post_init(&tier->review_post, run_slice);
+    tier->sweep_timer.fire = start_sweep;
+    tier->check.timer.fire = start_check;
+    apply_dynamic_settings(tier);
+    logger_info(env_logger(env), "tiered storage: using %s", tier->store->location);
+    start_check(&tier->check.timer);
     return tier;
 }
 
 void tier_apply(struct tier *tier, const struct image_delta *delta)
 {
-    (void)tier;
-    (void)delta;
+    if (tier == NULL || tier->is_stopping) {
+        return;
+    }
+    int64_t offset = image_offset(tier->config.image);
+    tier->was_image_replaced = offset - tier->image_offset > IMAGE_STEP_MAX;
+    tier->image_offset = offset;
+    if (delta->topic_count > 0 || delta->broker_count > 0) {
+        remote_metadata_image_changed(tier->metadata);
+    }
+    if (delta->configs_count > 0) {
+        apply_dynamic_settings(tier);
+        deletion_apply_image(tier);
+        env_post(tier->env, &tier->review_post);
+    }
+    image_sync_advance(tier);
+    if (!env_timer_armed(&tier->sweep_timer)) {
+        start_sweep(&tier->sweep_timer);
+    }
 }
 
-void tier_task_ended(struct tier *tier)
+static bool is_idle(struct tier *tier)
 {
-    (void)tier;
+    return list_empty(&tier->tasks) && remote_metadata_is_idle(tier->metadata);
+}
+
+static void poll_stop(struct env_timer *timer)
+{
+    struct tier *tier = CONTAINER_OF(timer, struct tier, stop_timer);
+    if (is_idle(tier)) {
+        tier->stopped(tier->stopped_ctx);
+    } else if (env_now_ms(tier->env) >= tier->stop_deadline_ms) {
+        logger_error(env_logger(tier->env),
+                     "tiered storage: a file operation has not completed for %d ms, so the broker "
+                     "stops without it. Check %s",
+                     STOP_WAIT_MS, tier->store->location);
+        tier->config.abandon_jobs(tier->config.ctx);
+    } else {
+        env_timer_after(tier->env, timer, STOP_POLL_MS);
+    }
 }
 
 bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx)
 {
-    (void)done;
-    (void)ctx;
-    return tier == NULL || list_empty(&tier->tasks);
+    if (tier == NULL) {
+        return true;
+    }
+    if (!tier->is_stopping) {
+        tier->is_stopping = true;
+        object_store_cancel(tier->store);
+        remote_metadata_stop(tier->metadata);
+        controller_request_cancel(&tier->image_sync.request, tier->env);
+        env_post_cancel(tier->env, &tier->review_post);
+        env_timer_cancel(tier->env, &tier->sweep_timer);
+        env_timer_cancel(tier->env, &tier->check.timer);
+        env_timer_cancel(tier->env, &tier->copier.timer);
+    }
+    if (is_idle(tier)) {
+        return true;
+    }
+    if (done != NULL) {
+        tier->stopped = done;
+        tier->stopped_ctx = ctx;
+        tier->stop_deadline_ms = env_now_ms(tier->env) + STOP_WAIT_MS;
+        tier->stop_timer.fire = poll_stop;
+        env_timer_after(tier->env, &tier->stop_timer, STOP_POLL_MS);
+    }
+    return false;
 }
 
 void tier_free(struct tier *tier)
 {
+    if (tier == NULL) {
+        return;
+    }
+    (void)tier_stop(tier, NULL, NULL);
+    env_timer_cancel(tier->env, &tier->stop_timer);
+    env_tasks_free(&tier->tasks);
+    while (tier->by_key != NULL) {
+        tiered_partition_free(tier->by_key);
+    }
+    remote_log_close(tier->sweep_next);
+    remote_metadata_free(tier->metadata);
+    object_store_close(tier->store);
+    tier_reset_backoff(&tier->check.backoff);
+    tier_reset_backoff(&tier->copier.backoff);
     mem_free(tier);
 }
 
 struct tier_status tier_status(const struct tier *tier)
 {
-    (void)tier;
-    return (struct tier_status){.store.since_ms = -1, .metadata.since_ms = -1};
+    struct tier_status status = {tier_failure_of(&tier->check.backoff), {.since_ms = -1}};
+    const char *problem = remote_metadata_status(tier->metadata).problem;
+    if (problem != NULL && tier->metadata_problem_ms >= 0) {
+        status.metadata = (struct tier_failure){tier->metadata_problem_ms, problem};
+    }
+    return status;
 }

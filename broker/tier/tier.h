@@ -30,6 +30,9 @@ struct tier_config {
     /* Returns true if `barnabasd recover-quorum` has ever been used, so that the image may lack
      * topics and configs that were committed. */
     bool (*was_quorum_recovered)(void *ctx);
+    /* Runs in place of tier_stop()'s `done` if a job hangs in the kernel, as on an NFS mount. The
+     * process must then exit without freeing anything. */
+    void (*abandon_jobs)(void *ctx);
     void *ctx;
 };
 
@@ -59,15 +62,12 @@ struct tier_status {
 
 struct tier_status tier_status(const struct tier *tier);
 
-/* A topic's settings for copying. The retention limits are in its struct log_config. */
+/* A topic's copy lag. Its other settings are in its struct log_config. */
 struct tiered_settings {
     /* remote.copy.lag.ms and remote.copy.lag.bytes, with the local retention in place of -1. A
      * segment is copied when it reaches either limit. -1 is never reached. */
     int64_t copy_lag_ms;
     int64_t copy_lag_bytes;
-    bool is_enabled;         /* remote.storage.enable */
-    bool is_copy_disabled;   /* remote.log.copy.disable */
-    bool deletes_on_disable; /* remote.log.delete.on.disable */
 };
 
 /* The current state of a replica. */
@@ -81,8 +81,8 @@ struct tiered_replica_state {
 /* The replica's side of a tiered partition. `replica` is the pointer that was attached. */
 struct tiered_replica_ops {
     struct tiered_replica_state (*state)(void *replica);
-    /* Raises the log start offset to `start_offset` if it is lower, and applies local retention. */
-    void (*apply_retention)(void *replica, int64_t start_offset);
+    /* Raises the leader's log start offset to `start_offset`. */
+    void (*advance_start)(void *replica, int64_t start_offset);
     void (*status_changed)(void *replica); /* See tiered_partition_status(). */
 };
 

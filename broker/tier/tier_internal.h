@@ -2,29 +2,232 @@
 #ifndef BROKER_TIER_TIER_INTERNAL_H
 #define BROKER_TIER_TIER_INTERNAL_H
 
-#include "broker/config/broker_config.h"
+#include "broker/env/worker_task.h"
+#include "broker/log/tiering.h"
+#include "broker/metrics/counters.h"
+#include "broker/rpc/controller_request.h"
+#include "broker/tier/format/remote_objects.h"
+#include "broker/tier/metadata/remote_metadata.h"
 #include "broker/tier/tier.h"
+#include "common/base/hash.h"
+
+enum {
+    /* How long a request of another broker is assumed to remain in transit after that broker has
+     * stopped sending. */
+    TIER_TRANSIT_MS = 10000,
+    /* The most segments that one deletion covers, and the most unfinished copies that a partition
+     * tracks. */
+    TIER_BATCH_SEGMENTS = 100
+};
+
+/* The retry state of one kind of work. A zeroed struct has no failure. */
+struct backoff {
+    char *message; /* Of the last failure; NULL after a success. */
+    int64_t since_ms;
+    int64_t delay_ms;
+    int64_t due_ms;
+};
+
+/* Partitions that take turns at a limited number of jobs. */
+struct job_slots {
+    struct list waiting;
+    struct list running;
+    int32_t running_count;
+    int32_t limit;
+};
+
+struct tiered_key {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+/* A replica's remote segments, as of the partition's last review. */
+struct remote_summary {
+    int64_t covered_end; /* The next offset to copy. */
+    int64_t end_offset;  /* -1 if there is no segment. */
+    int64_t bytes;
+    int64_t segments;
+    int64_t obsolete_bytes;
+    int64_t obsolete_segments;
+};
+
+/* A segment in the state COPY_STARTED that this broker is not copying. */
+struct unfinished_copy {
+    struct uuid id;
+    int64_t since_ms; /* The last time at which its uploader may have been at work. */
+};
 
 struct tiered_partition {
+    struct tiered_key key;
     struct tier *tier;
-    /* The replica's log. NULL once the replica is detached; the struct remains while the partition
-     * has work in progress. */
+    struct remote_log *remote;
+    /* The replica's log. It is NULL without a replica: the struct also exists while work is in
+     * progress, and while this broker deletes the segments of a topic that is no longer tiered. */
     struct log *log;
     const struct tiered_replica_ops *ops;
     void *replica;
-    struct remote_log *remote; /* Has the topic's name and id, and the partition. */
+    bool was_leader;      /* At the last review with a replica. */
+    bool saw_removal;     /* The replica was detached by an ordinary change of the metadata. */
+    bool is_synced;       /* A remote_log_sync() has ended since the replica was attached. */
+    int32_t sync_epoch;   /* The leader epoch at the start of the pending sync. */
+    int32_t synced_epoch; /* The same for the last successful one, or -1. */
+    int64_t sync_after_ms;
+    int64_t settled_ms; /* Until this time, existing segments may be about to be deleted. */
+    struct remote_request sync;
+    struct remote_summary summary;
+    struct segment_copy *copy; /* NULL unless a copy is running or waiting for a slot. */
+    struct segment_deletion *deletion;
+    struct backoff copy_backoff;
+    struct backoff delete_backoff;
+    /* Since backlog_since_ms (or -1), segments below backlog_end have been due for copying. */
+    int64_t backlog_since_ms;
+    int64_t backlog_end;
+    struct unfinished_copy *unfinished;
+    size_t unfinished_count;
+    struct list review_node;
+    struct env_timer timer;
+    int64_t timer_due_ms;
+    int64_t reported[6]; /* The values of the status at the last review. */
+    UT_hash_handle hh;
+};
+
+/* A wait until the image has everything that the controller committed before the wait began. The
+ * caller owns it, and cancels it with list_remove(). */
+struct image_wait {
+    struct list node;
+    void (*done)(struct image_wait *wait);
+};
+
+struct image_sync {
+    struct list waiting;
+    struct list sent; /* The waits that the current request serves. */
+    struct controller_request request;
+    int64_t producer_id; /* The first id that the request has allocated, or -1. */
+};
+
+struct copier {
+    struct job_slots slots;
+    struct backoff backoff; /* While the store rejects copies, only one is tried at a time. */
+    int64_t bytes_per_second;
+    double debt_bytes; /* What the quota has not paid for yet, as of debt_ms. */
+    int64_t debt_ms;
+    struct env_timer timer;
+};
+
+struct store_check {
+    bool is_running;
+    struct backoff backoff;
+    struct env_timer timer;
 };
 
 struct tier {
     struct env *env;
     struct tier_config config;
+    struct remote_storage_config storage;
     struct object_store *store;
     struct remote_metadata *metadata;
     struct list tasks; /* All unfinished jobs, as struct env_task. */
+    struct tiered_partition *by_key;
+    struct list reviews; /* The partitions whose review is due. */
+    struct env_post review_post;
+    struct env_timer sweep_timer;
+    struct remote_log *sweep_next; /* NULL unless a sweep over all remote logs is in progress. */
+    struct copier copier;
+    struct job_slots deletions;
+    struct image_sync image_sync;
+    struct store_check check;
+    int64_t image_offset;
+    bool was_image_replaced;     /* The last change of the image skipped far ahead. */
+    int64_t metadata_problem_ms; /* When the metadata topic's problem was first seen, or -1. */
+    struct logger_limit failure_warning;
+    struct logger_limit recovery_warning;
+    bool is_stopping;
+    struct env_timer stop_timer;
+    int64_t stop_deadline_ms;
+    void (*stopped)(void *ctx);
+    void *stopped_ctx;
 };
 
-/* Every task in tier->tasks calls this from its `finished` callback, so that tier_stop() can end.
- */
-void tier_task_ended(struct tier *tier);
+#define tier_log_line(tiered, level, format, ...)                                                  \
+    logger_partition(env_logger((tiered)->tier->env), (level), (tiered)->remote->topic,            \
+                     (tiered)->key.partition, "%s-%d: " format, (tiered)->remote->topic,           \
+                     (tiered)->key.partition, __VA_ARGS__)
+
+/* tier.c */
+/* Runs a task of tier->tasks on a queue of its own. */
+void tier_submit(struct tier *tier, enum env_worker worker, struct env_task *task);
+/* Reports a failed call to the object store, which is then checked until it works. */
+void tier_note_store_error(struct tier *tier);
+/* Records a failure, and delays the next attempt by remote.log.manager.task.retry.*. */
+void tier_back_off(struct tier *tier, struct backoff *backoff, const char *message);
+void tier_reset_backoff(struct backoff *backoff);
+struct tier_failure tier_failure_of(const struct backoff *backoff);
+/* The result borrows from both arguments. */
+struct remote_location tier_locate(const struct remote_log *log,
+                                   const struct remote_segment *segment);
+
+/* partition.c */
+struct tiered_partition *tier_find_partition(const struct tier *tier, const struct uuid *topic_id,
+                                             int32_t partition);
+/* Returns the partition's struct, and creates it if necessary. Its next review may free it. */
+struct tiered_partition *tier_get_partition(struct tier *tier, const char *topic,
+                                            const struct uuid *topic_id, int32_t partition);
+/* Starts the work that is due. May free the partition. */
+void tiered_partition_review(struct tiered_partition *partition);
+/* Makes a review due at the monotonic time `due_ms`, unless an earlier one comes first. Each review
+ * asks again. */
+void tiered_partition_wake_at(struct tiered_partition *partition, int64_t due_ms);
+/* Backs off, logs the failure and reports it in the partition's status. */
+void tiered_partition_fail(struct tiered_partition *partition, struct backoff *backoff,
+                           const struct err_text *text);
+/* Returns true if the replica leads, and knows every change that earlier leaders have committed. */
+bool tiered_partition_leads(const struct tiered_partition *partition);
+void tiered_partition_free(struct tiered_partition *partition);
+/* Requires a replica. The result is valid until its log changes. */
+struct remote_lineage tier_lineage(const struct tiered_partition *partition);
+
+/* copy.c */
+/* Queues a copy of the leader's next segment, if that is due. */
+void copy_review(struct tiered_partition *partition);
+/* Stops the partition's copy, if any. One that is uploading ends later. */
+void copy_cancel(struct tiered_partition *partition);
+/* Frees the partition's copy, if any, which no job may be using. */
+void copy_free(struct tiered_partition *partition);
+/* Returns true if this broker is copying the segment. */
+bool copy_is_running(const struct tiered_partition *partition, const struct uuid *segment_id);
+/* Starts the waiting copies that the slots, the quota and the state of the store allow. */
+void copy_dispatch(struct tier *tier);
+void copy_set_quota(struct tier *tier, int64_t bytes_per_second);
+
+/* retention.c */
+/* Updates the summary of the replica's remote segments, except for the obsolete ones. */
+void retention_summarize(struct tiered_partition *partition);
+/* Returns the log start offset that the leader should have. It is never below the current one. */
+int64_t retention_start_offset(const struct tiered_partition *partition);
+/* Returns true if the partition's topic was deleted or is no longer tiered, according to an image
+ * that may be stale. */
+bool retention_is_orphan(const struct tier *tier, const struct remote_log *log);
+/* Returns true if the partition has no replica here, and this broker should delete its segments. */
+bool retention_owns_orphan(const struct tiered_partition *partition);
+/* Updates partition->unfinished. Call it at each review of a broker that may delete segments. */
+void retention_track_unfinished(struct tiered_partition *partition);
+/* Returns true if the segment should be deleted. Requires tiered_partition_leads() or
+ * retention_owns_orphan(). */
+bool retention_is_obsolete(const struct tiered_partition *partition,
+                           const struct remote_segment *segment);
+
+/* deletion.c */
+/* Queues a deletion if the partition has obsolete segments. Requires the same. */
+void deletion_review(struct tiered_partition *partition);
+/* Ends the deletions that were begun for topics which are tiered again. */
+void deletion_apply_image(struct tier *tier);
+void deletion_dispatch(struct tier *tier);
+/* Frees the partition's deletion, if any, which no job may be using. */
+void deletion_free(struct tiered_partition *partition);
+
+/* image_sync.c */
+void image_sync_wait(struct tier *tier, struct image_wait *wait);
+/* Ends the waits that the image now satisfies. */
+void image_sync_advance(struct tier *tier);
 
 #endif

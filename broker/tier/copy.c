@@ -1,0 +1,370 @@
+/* Copies a leader's closed segments to the object store.
+ *
+ * Happy path: partitions take turns, one segment each. A copy exports the segment from the log,
+ * writes COPY_SEGMENT_STARTED, uploads the objects and writes COPY_SEGMENT_FINISHED. The first
+ * record is committed before any object exists, so every object can be found and deleted.
+ *
+ * Failure modes: each attempt has a new segment id, so a delayed upload cannot overwrite the
+ * objects of a later one. A failed attempt remains as an unfinished copy, which retention.c finds.
+ * A broker that has lost leadership also deletes its own objects, since its successor may already
+ * have forgotten the segment.
+ *
+ * Source: KIP-405, KIP-956, KIP-1241; Kafka's RLMCopyTask. */
+#include "broker/tier/tier_internal.h"
+
+enum copy_step { COPY_WAITING, COPY_EXPORTING, COPY_STARTING, COPY_UPLOADING, COPY_FINISHING };
+
+struct segment_copy {
+    struct list node; /* In the copier's slots. */
+    struct tiered_partition *partition;
+    enum copy_step step;
+    _Atomic bool cancelled;
+    struct log_export files;
+    struct remote_segment segment; /* Borrows the epochs of `files`. */
+    struct remote_request request;
+};
+
+struct upload_task {
+    struct env_task task;
+    struct segment_copy *copy;
+    struct remote_call call;
+    struct remote_upload upload;
+    bool file_failed;
+    enum err error;
+    struct err_text text;
+};
+
+static void count(const struct tiered_partition *partition, enum counter counter, int64_t amount)
+{
+    counters_add_topic(partition->tier->env->counters, &partition->key.topic_id, counter, amount);
+}
+
+void copy_free(struct tiered_partition *partition)
+{
+    struct segment_copy *copy = partition->copy;
+    if (copy != NULL) {
+        partition->tier->copier.slots.running_count -= copy->step != COPY_WAITING;
+        partition->copy = NULL;
+        list_remove(&copy->node);
+        remote_request_cancel(&copy->request);
+        log_export_free(&copy->files);
+        mem_free(copy);
+    }
+}
+
+static void end_copy(struct segment_copy *copy)
+{
+    struct tiered_partition *partition = copy->partition;
+    copy_free(partition);
+    tiered_partition_wake(partition);
+}
+
+static void fail_copy(struct segment_copy *copy, const char *cause)
+{
+    struct tiered_partition *partition = copy->partition;
+    struct err_text text;
+    err_set(&text, "cannot copy the segment at offset %lld to remote storage: %s",
+            (long long)copy->segment.start_offset, cause);
+    if (!copy->cancelled) {
+        count(partition, COUNTER_REMOTE_COPY_ERRORS, 1);
+        tiered_partition_fail(partition, &partition->copy_backoff, &text);
+    }
+    end_copy(copy);
+}
+
+/* A partition whose metadata is unavailable waits for it without holding a slot. */
+static void fail_write(struct segment_copy *copy, const char *cause)
+{
+    copy->partition->synced_epoch = -1;
+    fail_copy(copy, cause);
+}
+
+void copy_cancel(struct tiered_partition *partition)
+{
+    struct segment_copy *copy = partition->copy;
+    if (copy != NULL && copy->step < COPY_UPLOADING) {
+        end_copy(copy);
+    } else if (copy != NULL) {
+        copy->cancelled = true;
+    }
+}
+
+bool copy_is_running(const struct tiered_partition *partition, const struct uuid *segment_id)
+{
+    return partition->copy != NULL && uuid_equal(&partition->copy->segment.id, segment_id);
+}
+
+static void release_task(void *ctx)
+{
+    (void)ctx;
+}
+
+static struct upload_task *new_task(struct segment_copy *copy, const struct env_task_ops *ops)
+{
+    struct tier *tier = copy->partition->tier;
+    struct upload_task *task = env_task_new(sizeof *task, &tier->tasks, ops);
+    task->copy = copy;
+    task->call = (struct remote_call){{.store = tier->store}, &tier->storage};
+    task->upload.location = tier_locate(copy->partition->remote, &copy->segment);
+    return task;
+}
+
+static void discard_run(void *ctx, struct env_fs *fs)
+{
+    struct upload_task *task = ctx;
+    task->call.objects.fs = fs;
+    task->error = remote_objects_delete(&task->call, &task->upload.location, true, &task->text);
+}
+
+static void discard_finished(void *ctx)
+{
+    struct upload_task *task = ctx;
+    if (task->error != ERR_NONE && task->error != ERR_CANCELLED) {
+        tier_log_line(task->copy->partition, LOGGER_WARN,
+                      "cannot delete the objects of an abandoned copy, which is left to the "
+                      "partition's leader: %s",
+                      task->text.text);
+    }
+    end_copy(task->copy);
+}
+
+/* Deletes the objects of a segment that can never become COPY_FINISHED, and ends the copy. */
+static void discard_objects(struct segment_copy *copy)
+{
+    static const struct env_task_ops ops = {discard_run, discard_finished, release_task};
+    tier_submit(copy->partition->tier, ENV_WORKER_REMOTE_COPY, &new_task(copy, &ops)->task);
+}
+
+/* A segment also becomes readable if the metadata topic has lost its first record meanwhile. */
+static bool is_readable(const struct remote_log *log, const struct uuid *id)
+{
+    for (size_t i = 0; i < log->segment_count; i++) {
+        if (uuid_equal(&log->segments[i]->id, id)) {
+            return log->segments[i]->state == REMOTE_COPY_FINISHED;
+        }
+    }
+    return false;
+}
+
+static void on_finish_written(struct remote_request *request, enum err error, const char *why)
+{
+    struct segment_copy *copy = CONTAINER_OF(request, struct segment_copy, request);
+    struct tiered_partition *partition = copy->partition;
+    if (error == ERR_STALE && !is_readable(partition->remote, &copy->segment.id)) {
+        discard_objects(copy);
+        return;
+    }
+    if (error != ERR_NONE) {
+        fail_write(copy, why);
+        return;
+    }
+    char id[UUID_TEXT_BYTES];
+    tier_log_line(partition, LOGGER_INFO,
+                  "copied offsets %lld to %lld (%d bytes) to remote storage as segment %s",
+                  (long long)copy->segment.start_offset, (long long)copy->segment.end_offset,
+                  copy->segment.size_bytes, uuid_format(&copy->segment.id, id));
+    count(partition, COUNTER_REMOTE_COPY_BYTES, copy->segment.size_bytes);
+    tier_reset_backoff(&partition->copy_backoff);
+    end_copy(copy);
+}
+
+static void upload_run(void *ctx, struct env_fs *fs)
+{
+    struct upload_task *task = ctx;
+    task->call.objects.fs = fs;
+    task->call.objects.cancelled = &task->copy->cancelled;
+    task->error = remote_objects_copy(&task->call, &task->upload, &task->file_failed, &task->text);
+}
+
+static void upload_finished(void *ctx)
+{
+    struct upload_task *task = ctx;
+    struct segment_copy *copy = task->copy;
+    struct tier *tier = copy->partition->tier;
+    if (tier->is_stopping) {
+        end_copy(copy);
+    } else if (copy->cancelled) {
+        discard_objects(copy);
+    } else if (task->error != ERR_NONE) {
+        if (!task->file_failed) {
+            tier_back_off(tier, &tier->copier.backoff, task->text.text);
+            tier_note_store_error(tier);
+        }
+        fail_copy(copy, task->text.text);
+    } else {
+        tier_reset_backoff(&tier->copier.backoff);
+        copy->step = COPY_FINISHING;
+        copy->request.done = on_finish_written;
+        remote_log_write(copy->partition->remote, &copy->segment, REMOTE_COPY_FINISHED,
+                         &copy->request);
+    }
+}
+
+static struct slice slice_of_index(const struct bytes *index)
+{
+    return (struct slice){.data = index->data, .size = index->size};
+}
+
+static void on_start_written(struct remote_request *request, enum err error, const char *why)
+{
+    static const struct env_task_ops ops = {upload_run, upload_finished, release_task};
+    struct segment_copy *copy = CONTAINER_OF(request, struct segment_copy, request);
+    struct tier *tier = copy->partition->tier;
+    if (error != ERR_NONE) {
+        fail_write(copy, why);
+        return;
+    }
+    struct upload_task *task = new_task(copy, &ops);
+    struct remote_upload *upload = &task->upload;
+    upload->file = copy->files.file;
+    upload->size = copy->files.size;
+    upload->indexes[REMOTE_INDEX_OFFSET] = slice_of_index(&copy->files.offset_index);
+    upload->indexes[REMOTE_INDEX_TIME] = slice_of_index(&copy->files.time_index);
+    upload->indexes[REMOTE_INDEX_PRODUCER_SNAPSHOT] =
+        slice_of_index(&copy->files.producer_snapshot);
+    upload->indexes[REMOTE_INDEX_LEADER_EPOCH] = slice_of_index(&copy->files.epoch_checkpoint);
+    upload->indexes[REMOTE_INDEX_TRANSACTION] = slice_of_index(&copy->files.txn_index);
+    upload->end_offset = copy->segment.end_offset;
+    upload->max_timestamp_ms = copy->segment.max_timestamp_ms;
+    upload->event_timestamp_ms = env_wall_ms(tier->env);
+    upload->broker_id = tier->config.settings->node_id;
+    copy->step = COPY_UPLOADING;
+    count(copy->partition, COUNTER_REMOTE_COPY_REQUESTS, 1);
+    tier_submit(tier, ENV_WORKER_REMOTE_COPY, &task->task);
+}
+
+static void on_exported(struct log_export *files)
+{
+    struct segment_copy *copy = CONTAINER_OF(files, struct segment_copy, files);
+    struct tiered_partition *partition = copy->partition;
+    if (files->error != ERR_NONE) {
+        fail_copy(copy, files->text.text);
+        return;
+    }
+    copy->segment = (struct remote_segment){.id = env_random_uuid(partition->tier->env),
+                                            .start_offset = files->base_offset,
+                                            .end_offset = files->end_offset - 1,
+                                            .max_timestamp_ms = files->largest_timestamp_ms,
+                                            .epochs = files->epochs.entries,
+                                            .epoch_count = (int32_t)files->epochs.count,
+                                            .custom_metadata = {NULL, -1},
+                                            .size_bytes = files->size,
+                                            .txn_index_is_empty = files->txn_index.size == 0};
+    /* Such a copy would never count as one, and would be repeated for ever. */
+    if (files->epochs.count == 0 ||
+        remote_segment_valid_end(&copy->segment, tier_lineage(partition)) != files->end_offset) {
+        fail_copy(copy, "the log's leader epochs do not cover the segment; move the leadership to "
+                        "another replica");
+        return;
+    }
+    copy->step = COPY_STARTING;
+    copy->request.done = on_start_written;
+    remote_log_write(partition->remote, &copy->segment, REMOTE_COPY_STARTED, &copy->request);
+}
+
+/* A timestamp in the future says nothing about a segment's age, and must not keep it local. */
+static bool has_reached_lag(const struct tiered_settings *settings,
+                            const struct log_segment_info *segment, int64_t wall_ms)
+{
+    int64_t age_ms = wall_ms - segment->largest_timestamp_ms;
+    return (settings->copy_lag_ms >= 0 && (age_ms >= settings->copy_lag_ms || age_ms < 0)) ||
+           (settings->copy_lag_bytes >= 0 && segment->later_bytes >= settings->copy_lag_bytes);
+}
+
+/* Describes the leader's next segment to copy, and returns true if it is due. */
+static bool find_due_segment(const struct tiered_partition *partition,
+                             struct log_segment_info *segment)
+{
+    struct tiered_replica_state state = partition->ops->state(partition->replica);
+    int64_t from_offset = remote_log_covered_end(partition->remote, tier_lineage(partition),
+                                                 log_local_start(partition->log));
+    return !log_configuration(partition->log)->remote_copy_disabled &&
+           log_describe_segment(partition->log, from_offset, segment) && segment->is_closed &&
+           segment->end_offset <= log_last_stable_offset(partition->log, state.high_watermark) &&
+           has_reached_lag(state.settings, segment, env_wall_ms(partition->tier->env));
+}
+
+void copy_review(struct tiered_partition *partition)
+{
+    struct tier *tier = partition->tier;
+    int64_t now_ms = env_now_ms(tier->env);
+    struct log_segment_info segment;
+    if (!find_due_segment(partition, &segment)) {
+        partition->backlog_since_ms = -1;
+        tier_reset_backoff(&partition->copy_backoff);
+        return;
+    }
+    if (partition->backlog_since_ms < 0 || segment.end_offset > partition->backlog_end) {
+        partition->backlog_since_ms = now_ms;
+        partition->backlog_end = log_end(partition->log);
+    }
+    if (partition->copy_backoff.due_ms > now_ms) {
+        tiered_partition_wake_at(partition, partition->copy_backoff.due_ms);
+    } else if (partition->copy == NULL) {
+        partition->copy = mem_zalloc(sizeof *partition->copy);
+        partition->copy->partition = partition;
+        list_push(&tier->copier.slots.waiting, &partition->copy->node);
+    }
+}
+
+/* Pays off the debt for the time that has passed. Idle time earns no credit. */
+static void settle_debt(struct copier *copier, int64_t now_ms)
+{
+    copier->debt_bytes -=
+        (double)copier->bytes_per_second * (double)(now_ms - copier->debt_ms) / 1000;
+    if (copier->debt_bytes < 0 || copier->bytes_per_second == INT64_MAX) {
+        copier->debt_bytes = 0;
+    }
+    copier->debt_ms = now_ms;
+}
+
+void copy_set_quota(struct tier *tier, int64_t bytes_per_second)
+{
+    settle_debt(&tier->copier, env_now_ms(tier->env));
+    tier->copier.bytes_per_second = bytes_per_second;
+}
+
+static void start_copy(struct segment_copy *copy)
+{
+    struct tiered_partition *partition = copy->partition;
+    struct copier *copier = &partition->tier->copier;
+    struct log_segment_info segment;
+    if (!tiered_partition_leads(partition) || !find_due_segment(partition, &segment)) {
+        copy_free(partition);
+        return;
+    }
+    list_push(&copier->slots.running, &copy->node);
+    copier->slots.running_count++;
+    copier->debt_bytes += (double)segment.bytes;
+    copy->step = COPY_EXPORTING;
+    copy->segment.start_offset = segment.base_offset;
+    copy->files.base_offset = segment.base_offset;
+    copy->files.done = on_exported;
+    log_export_segment(partition->log, &copy->files);
+}
+
+static void on_copier_timer(struct env_timer *timer)
+{
+    copy_dispatch(CONTAINER_OF(timer, struct tier, copier.timer));
+}
+
+void copy_dispatch(struct tier *tier)
+{
+    struct copier *copier = &tier->copier;
+    int64_t now_ms = env_now_ms(tier->env);
+    /* Every attempt reads a whole segment and adds records to the metadata topic, so hundreds of
+     * partitions must not each find out that the store is down. */
+    int32_t limit = copier->backoff.message != NULL ? 1 : copier->slots.limit;
+    while (copier->slots.running_count < limit && !list_empty(&copier->slots.waiting)) {
+        settle_debt(copier, now_ms);
+        int64_t due_ms =
+            now_ms + (int64_t)(copier->debt_bytes * 1000 / (double)copier->bytes_per_second);
+        due_ms = due_ms > copier->backoff.due_ms ? due_ms : copier->backoff.due_ms;
+        if (due_ms > now_ms) {
+            copier->timer.fire = on_copier_timer;
+            env_timer_set(tier->env, &copier->timer, due_ms);
+            return;
+        }
+        start_copy(CONTAINER_OF(list_pop(&copier->slots.waiting), struct segment_copy, node));
+    }
+}

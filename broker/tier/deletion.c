@@ -1,0 +1,290 @@
+/* Deletes obsolete remote segments.
+ *
+ * Happy path: partitions take turns, with a batch of segments each. A deletion writes
+ * DELETE_SEGMENT_STARTED for all of them, deletes their objects, and writes
+ * DELETE_SEGMENT_FINISHED.
+ *
+ * Failure modes: a segment whose deletion fails keeps its state, and a later review finds it again.
+ * The image that makes a partition an orphan may be older than its segments. The deletion therefore
+ * first chooses the segments, and then checks the partition against an image that is newer.
+ *
+ * Source: KIP-405, KIP-950; Kafka's RemoteLogManager.deleteRemoteLogSegment. */
+#include "broker/tier/tier_internal.h"
+
+enum deletion_step {
+    DELETION_WAITING,
+    DELETION_CONFIRMING,
+    DELETION_STARTING,
+    DELETION_DELETING,
+    DELETION_FINISHING
+};
+
+struct deleted_segment {
+    struct segment_deletion *deletion;
+    struct remote_segment *segment;
+    struct remote_request request;
+    bool is_skipped; /* An earlier step has not succeeded for this segment. */
+};
+
+struct segment_deletion {
+    struct list node; /* In tier->deletions. */
+    struct tiered_partition *partition;
+    enum deletion_step step;
+    bool is_for_orphan;
+    struct image_wait image_wait;
+    struct deleted_segment *items;
+    size_t count;
+    size_t pending_writes;
+    struct err_text failure; /* The first one, or "". */
+};
+
+/* The job has the deletion to itself, except for its list node. */
+struct delete_task {
+    struct env_task task;
+    struct segment_deletion *deletion;
+    const struct remote_log *log; /* The job reads only the name and the ids. */
+    struct remote_call call;
+    int64_t requests;
+    int64_t errors;
+};
+
+void deletion_free(struct tiered_partition *partition)
+{
+    struct segment_deletion *deletion = partition->deletion;
+    if (deletion == NULL) {
+        return;
+    }
+    partition->tier->deletions.running_count -= deletion->step != DELETION_WAITING;
+    partition->deletion = NULL;
+    list_remove(&deletion->node);
+    list_remove(&deletion->image_wait.node);
+    for (size_t i = 0; i < deletion->count; i++) {
+        remote_request_cancel(&deletion->items[i].request);
+        mem_free(deletion->items[i].segment);
+    }
+    mem_free(deletion->items);
+    mem_free(deletion);
+}
+
+static void end_deletion(struct segment_deletion *deletion)
+{
+    struct tiered_partition *partition = deletion->partition;
+    deletion_free(partition);
+    tiered_partition_wake(partition);
+}
+
+static void skip_segment(struct deleted_segment *item, const char *cause)
+{
+    char id[UUID_TEXT_BYTES];
+    item->is_skipped = true;
+    if (item->deletion->failure.text[0] == '\0') {
+        err_set(&item->deletion->failure, "cannot delete remote segment %s at offset %lld: %s",
+                uuid_format(&item->segment->id, id), (long long)item->segment->start_offset, cause);
+    }
+}
+
+static void report_result(struct segment_deletion *deletion)
+{
+    struct tiered_partition *partition = deletion->partition;
+    size_t deleted = 0;
+    for (size_t i = 0; i < deletion->count; i++) {
+        deleted += !deletion->items[i].is_skipped;
+    }
+    if (deleted > 0) {
+        tier_log_line(partition, LOGGER_INFO, "deleted %zu remote segments, from offset %lld on",
+                      deleted, (long long)deletion->items[0].segment->start_offset);
+    }
+    if (deletion->failure.text[0] != '\0') {
+        tiered_partition_fail(partition, &partition->delete_backoff, &deletion->failure);
+    } else {
+        tier_reset_backoff(&partition->delete_backoff);
+    }
+    end_deletion(deletion);
+}
+
+static void write_states(struct segment_deletion *deletion, enum remote_segment_state state);
+
+static void delete_run(void *ctx, struct env_fs *fs)
+{
+    struct delete_task *task = ctx;
+    struct segment_deletion *deletion = task->deletion;
+    bool is_store_failing = false;
+    task->call.objects.fs = fs;
+    for (size_t i = 0; i < deletion->count; i++) {
+        struct deleted_segment *item = &deletion->items[i];
+        item->is_skipped |= is_store_failing;
+        if (item->is_skipped) {
+            continue;
+        }
+        struct remote_location location = tier_locate(task->log, item->segment);
+        struct err_text text = {""};
+        enum err error = remote_objects_delete(&task->call, &location,
+                                               item->segment->state != REMOTE_COPY_FINISHED, &text);
+        task->requests++;
+        if (error != ERR_NONE) {
+            task->errors++;
+            skip_segment(item, text.text);
+            /* A bad or protected key must not keep the other segments. */
+            is_store_failing = error != ERR_INVALID && error != ERR_ACCESS;
+        }
+    }
+}
+
+static void delete_finished(void *ctx)
+{
+    struct delete_task *task = ctx;
+    struct tiered_partition *partition = task->deletion->partition;
+    struct counters *counters = partition->tier->env->counters;
+    counters_add_topic(counters, &partition->key.topic_id, COUNTER_REMOTE_DELETE_REQUESTS,
+                       task->requests);
+    counters_add_topic(counters, &partition->key.topic_id, COUNTER_REMOTE_DELETE_ERRORS,
+                       task->errors);
+    if (task->errors > 0) {
+        tier_note_store_error(partition->tier);
+    }
+    task->deletion->step = DELETION_FINISHING;
+    write_states(task->deletion, REMOTE_DELETE_FINISHED);
+}
+
+static void delete_release(void *ctx)
+{
+    (void)ctx;
+}
+
+static void on_states_written(struct segment_deletion *deletion)
+{
+    static const struct env_task_ops ops = {delete_run, delete_finished, delete_release};
+    struct tier *tier = deletion->partition->tier;
+    if (deletion->step == DELETION_FINISHING) {
+        report_result(deletion);
+        return;
+    }
+    struct delete_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
+    task->deletion = deletion;
+    task->log = deletion->partition->remote;
+    task->call = (struct remote_call){{.store = tier->store}, &tier->storage};
+    deletion->step = DELETION_DELETING;
+    tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
+}
+
+static void on_state_written(struct remote_request *request, enum err error, const char *why)
+{
+    struct deleted_segment *item = CONTAINER_OF(request, struct deleted_segment, request);
+    /* ERR_STALE means that another broker is further along with the same deletion. */
+    if (error != ERR_NONE && error != ERR_STALE) {
+        skip_segment(item, why);
+    }
+    if (--item->deletion->pending_writes == 0) {
+        on_states_written(item->deletion);
+    }
+}
+
+static void write_states(struct segment_deletion *deletion, enum remote_segment_state state)
+{
+    for (size_t i = 0; i < deletion->count; i++) {
+        struct deleted_segment *item = &deletion->items[i];
+        if (!item->is_skipped && item->segment->state != state) {
+            deletion->pending_writes++;
+            item->request.done = on_state_written;
+            remote_log_write(deletion->partition->remote, item->segment, state, &item->request);
+        }
+    }
+    if (deletion->pending_writes == 0) {
+        on_states_written(deletion);
+    }
+}
+
+static void start_writing(struct segment_deletion *deletion)
+{
+    deletion->step = DELETION_STARTING;
+    write_states(deletion, REMOTE_DELETE_STARTED);
+}
+
+static void on_image_synced(struct image_wait *wait)
+{
+    struct segment_deletion *deletion = CONTAINER_OF(wait, struct segment_deletion, image_wait);
+    if (retention_owns_orphan(deletion->partition)) {
+        start_writing(deletion);
+    } else {
+        end_deletion(deletion);
+    }
+}
+
+void deletion_apply_image(struct tier *tier)
+{
+    LIST_FOREACH(node, &tier->deletions.running) {
+        struct segment_deletion *deletion = CONTAINER_OF(node, struct segment_deletion, node);
+        if (deletion->is_for_orphan && deletion->step <= DELETION_STARTING &&
+            !retention_is_orphan(tier, deletion->partition->remote)) {
+            end_deletion(deletion);
+        }
+    }
+}
+
+static void choose_segments(struct segment_deletion *deletion)
+{
+    const struct remote_log *remote = deletion->partition->remote;
+    size_t limit =
+        remote->segment_count < TIER_BATCH_SEGMENTS ? remote->segment_count : TIER_BATCH_SEGMENTS;
+    deletion->items = mem_array(limit, sizeof *deletion->items);
+    for (size_t i = 0; i < remote->segment_count && deletion->count < limit; i++) {
+        if (retention_is_obsolete(deletion->partition, remote->segments[i])) {
+            deletion->items[deletion->count++] = (struct deleted_segment){
+                .deletion = deletion, .segment = remote_segment_clone(remote->segments[i])};
+        }
+    }
+}
+
+static void start_deletion(struct segment_deletion *deletion)
+{
+    struct tiered_partition *partition = deletion->partition;
+    struct tier *tier = partition->tier;
+    list_push(&tier->deletions.running, &deletion->node);
+    tier->deletions.running_count++;
+    deletion->step = DELETION_CONFIRMING;
+    deletion->is_for_orphan = retention_owns_orphan(partition);
+    if (deletion->is_for_orphan || tiered_partition_leads(partition)) {
+        choose_segments(deletion);
+    }
+    if (deletion->count == 0) {
+        end_deletion(deletion);
+    } else if (deletion->is_for_orphan) {
+        deletion->image_wait.done = on_image_synced;
+        image_sync_wait(tier, &deletion->image_wait);
+    } else {
+        start_writing(deletion);
+    }
+}
+
+void deletion_dispatch(struct tier *tier)
+{
+    struct job_slots *slots = &tier->deletions;
+    while (slots->running_count < slots->limit && !list_empty(&slots->waiting)) {
+        start_deletion(CONTAINER_OF(list_pop(&slots->waiting), struct segment_deletion, node));
+    }
+}
+
+void deletion_review(struct tiered_partition *partition)
+{
+    struct remote_summary *summary = &partition->summary;
+    summary->obsolete_bytes = 0;
+    summary->obsolete_segments = 0;
+    retention_track_unfinished(partition);
+    for (size_t i = 0; i < partition->remote->segment_count; i++) {
+        const struct remote_segment *segment = partition->remote->segments[i];
+        if (retention_is_obsolete(partition, segment)) {
+            summary->obsolete_bytes += segment->size_bytes;
+            summary->obsolete_segments++;
+        }
+    }
+    if (summary->obsolete_segments == 0) {
+        tier_reset_backoff(&partition->delete_backoff);
+    } else if (partition->delete_backoff.due_ms > env_now_ms(partition->tier->env)) {
+        tiered_partition_wake_at(partition, partition->delete_backoff.due_ms);
+    } else if (partition->deletion == NULL) {
+        partition->deletion = mem_zalloc(sizeof *partition->deletion);
+        partition->deletion->partition = partition;
+        list_init(&partition->deletion->image_wait.node);
+        list_push(&partition->tier->deletions.waiting, &partition->deletion->node);
+    }
+}

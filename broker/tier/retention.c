@@ -1,0 +1,275 @@
+/* Decides where a tiered log starts, and which remote segments are obsolete.
+ *
+ * Happy path: retention.ms and retention.bytes advance the leader's log start offset past whole
+ * remote segments. A segment below that offset is obsolete, as is every segment of a topic that was
+ * deleted or is no longer tiered (an orphan).
+ *
+ * Failure modes:
+ * - A predecessor has deleted segments above this leader's log start offset, which moves past them.
+ * - Segments of another lineage remain until they expire or the log start offset passes them, as in
+ *   Kafka, because another unclean election may need them. A leader never judges later epochs.
+ * - An unfinished copy may still be running on a replaced leader. It is deleted once that broker
+ *   must have noticed, and other segments hold its records: if it finished just before the
+ * deletion, replicas could otherwise rely on it.
+ * - The last leader of an orphan may be down. The leader of its metadata partition also acts.
+ *
+ * Source: KIP-405, KIP-950; Kafka's RLMExpirationTask. */
+#include "broker/tier/tier_internal.h"
+
+/* How long a fenced broker is assumed to be paused, and able to continue an upload. */
+enum { PAUSE_MAX_MS = 600000, RECOVERY_WARNING_INTERVAL_MS = 3600000 };
+
+/* Returns the offset after the segment's last record in the replica's lineage, or -1 if the segment
+ * has none at or above the log start offset. Where the log has lost its leader epochs, all segments
+ * count. */
+static int64_t useful_end(const struct tiered_partition *partition,
+                          const struct remote_segment *segment)
+{
+    struct remote_lineage lineage = tier_lineage(partition);
+    int64_t known_from =
+        lineage.epochs->count > 0 ? lineage.epochs->entries[0].start_offset : lineage.end_offset;
+    int64_t end = segment->end_offset < known_from ? segment->end_offset + 1
+                                                   : remote_segment_valid_end(segment, lineage);
+    return end > segment->start_offset && end > log_start(partition->log) ? end : -1;
+}
+
+/* Visits the finished segments that each add records to the replica's log, in offset order. */
+struct segment_walk {
+    const struct tiered_partition *partition;
+    size_t next;
+    const struct remote_segment *segment;
+    int64_t end; /* The useful_end() of `segment`; -1 before the first. */
+    /* Its size, or 0 if it overlaps the previous one, so that no record counts twice. */
+    int64_t counted_bytes;
+};
+
+static bool walk_next(struct segment_walk *walk)
+{
+    const struct remote_log *remote = walk->partition->remote;
+    while (walk->next < remote->segment_count) {
+        const struct remote_segment *segment = remote->segments[walk->next++];
+        int64_t end =
+            segment->state == REMOTE_COPY_FINISHED ? useful_end(walk->partition, segment) : -1;
+        if (end > walk->end) {
+            bool is_whole = segment->start_offset >= walk->end && end > segment->end_offset;
+            walk->counted_bytes = is_whole ? segment->size_bytes : 0;
+            walk->segment = segment;
+            walk->end = end;
+            return true;
+        }
+    }
+    return false;
+}
+
+void retention_summarize(struct tiered_partition *partition)
+{
+    struct remote_summary *summary = &partition->summary;
+    struct segment_walk walk = {.partition = partition, .end = -1};
+    summary->bytes = 0;
+    summary->segments = 0;
+    while (walk_next(&walk)) {
+        summary->bytes += walk.segment->size_bytes;
+        summary->segments++;
+    }
+    summary->end_offset = walk.end;
+    summary->covered_end = remote_log_covered_end(partition->remote, tier_lineage(partition),
+                                                  log_local_start(partition->log));
+}
+
+/* Returns the lowest offset that is local or in a remote segment.
+ *
+ * A later gap is an error that an operator must look into, unless disabling can explain it: a
+ * replica that was down at the time lacks the records between its own local log and the leader's.
+ */
+static int64_t first_stored_offset(const struct tiered_partition *partition)
+{
+    bool skips_gaps = log_configuration(partition->log)->remote_delete_on_disable;
+    int64_t local_start = log_local_start(partition->log);
+    int64_t first = local_start;
+    int64_t end = -1;
+    struct segment_walk walk = {.partition = partition, .end = -1};
+    while (walk_next(&walk) && walk.segment->start_offset < local_start) {
+        skips_gaps &= walk.segment->is_recorded;
+        if (end < 0 || (skips_gaps && walk.segment->start_offset > end)) {
+            first = walk.segment->start_offset;
+        }
+        end = walk.end;
+    }
+    return skips_gaps && end < local_start ? local_start : first;
+}
+
+static bool has_expired(const struct tiered_partition *partition,
+                        const struct remote_segment *segment)
+{
+    const struct log_config *config = log_configuration(partition->log);
+    int64_t wall_ms = env_wall_ms(partition->tier->env);
+    return config->cleanup_delete && config->retention_ms >= 0 && config->retention_ms < wall_ms &&
+           segment->max_timestamp_ms < wall_ms - config->retention_ms;
+}
+
+/* Returns by how much the remote and the local segments together exceed retention.bytes. */
+static int64_t excess_bytes(const struct tiered_partition *partition)
+{
+    const struct log_config *config = log_configuration(partition->log);
+    if (!config->cleanup_delete || config->retention_bytes < 0) {
+        return 0;
+    }
+    int64_t bytes = 0;
+    struct segment_walk walk = {.partition = partition, .end = -1};
+    while (walk_next(&walk)) {
+        bytes += walk.counted_bytes;
+    }
+    struct log_segment_info local;
+    if (log_describe_segment(partition->log, walk.end, &local)) {
+        bytes += local.later_bytes + (local.base_offset >= walk.end ? local.bytes : 0);
+    }
+    return bytes - config->retention_bytes;
+}
+
+int64_t retention_start_offset(const struct tiered_partition *partition)
+{
+    int64_t start = log_start(partition->log);
+    int64_t first_stored = first_stored_offset(partition);
+    if (first_stored > start) {
+        tier_log_line(partition, LOGGER_INFO,
+                      "no remote segment has offsets %lld to %lld, so the log starts after them",
+                      (long long)start, (long long)first_stored - 1);
+        start = first_stored;
+    }
+    int64_t unexpired = start;
+    int64_t high_watermark = partition->ops->state(partition->replica).high_watermark;
+    int64_t local_start = log_local_start(partition->log);
+    int64_t excess = excess_bytes(partition);
+    struct segment_walk walk = {.partition = partition, .end = -1};
+    while (walk_next(&walk) && walk.end <= high_watermark) {
+        bool skips_local_records =
+            walk.segment->start_offset > unexpired && walk.segment->start_offset > local_start;
+        bool exceeds_size = excess > 0 && excess >= walk.counted_bytes;
+        if (skips_local_records || !(exceeds_size || has_expired(partition, walk.segment))) {
+            break;
+        }
+        excess -= walk.counted_bytes;
+        unexpired = walk.end > unexpired ? walk.end : unexpired;
+    }
+    if (unexpired > start) {
+        tier_log_line(partition, LOGGER_INFO,
+                      "retention advances the log start offset from %lld to %lld", (long long)start,
+                      (long long)unexpired);
+    }
+    return unexpired;
+}
+
+/* Returns true if the topic's config has exactly this value. Both configs default to false. */
+static bool config_equals(const struct tier *tier, const struct image_topic *topic,
+                          const char *name, bool wanted)
+{
+    const char *text =
+        image_config_value(tier->config.image, IMAGE_RESOURCE_TOPIC, topic->name, name);
+    const struct setting_def *def = settings_table_find(tier->config.settings->topic_table, name);
+    struct setting_value value;
+    return setting_parse(def, text != NULL ? text : "false", &value, NULL) == ERR_NONE &&
+           value.flag == wanted;
+}
+
+bool retention_is_orphan(const struct tier *tier, const struct remote_log *log)
+{
+    const struct image_topic *topic = image_topic_by_id(tier->config.image, &log->topic_id);
+    return topic == NULL || (config_equals(tier, topic, "remote.storage.enable", false) &&
+                             config_equals(tier, topic, "remote.log.delete.on.disable", true));
+}
+
+bool retention_owns_orphan(const struct tiered_partition *partition)
+{
+    struct tier *tier = partition->tier;
+    const struct remote_log *remote = partition->remote;
+    if (partition->log != NULL || remote->segment_count == 0 || !remote_log_is_loaded(remote) ||
+        !(partition->was_leader || remote_log_leads_metadata(remote)) ||
+        !retention_is_orphan(tier, remote)) {
+        return false;
+    }
+    if (partition->saw_removal || !tier->config.was_quorum_recovered(tier->config.ctx)) {
+        return true;
+    }
+    if (logger_limit_is_first(&tier->recovery_warning, env_now_ms(tier->env),
+                              RECOVERY_WARNING_INTERVAL_MS)) {
+        char id[UUID_TEXT_BYTES];
+        tier_log_line(partition, LOGGER_WARN,
+                      "topic id %s has %zu remote segments, but no tiered topic has that id. They "
+                      "are kept, because the metadata quorum was once recovered and may have lost "
+                      "the topic. If it was deleted, delete its objects by hand",
+                      uuid_format(&remote->topic_id, id), remote->segment_count);
+    }
+    return false;
+}
+
+static const struct unfinished_copy *find_unfinished(const struct tiered_partition *partition,
+                                                     const struct uuid *id)
+{
+    for (size_t i = 0; i < partition->unfinished_count; i++) {
+        if (uuid_equal(&partition->unfinished[i].id, id)) {
+            return &partition->unfinished[i];
+        }
+    }
+    return NULL;
+}
+
+/* A broker that is not fenced learns of a leader change within moments, and ends its upload. */
+static bool may_be_paused(const struct tier *tier, const struct remote_segment *segment)
+{
+    const struct image_broker *uploader = image_broker(tier->config.image, segment->broker_id);
+    int64_t wall_ms = env_wall_ms(tier->env);
+    return uploader != NULL && uploader->fenced &&
+           segment->event_timestamp_ms > wall_ms - PAUSE_MAX_MS &&
+           segment->event_timestamp_ms < wall_ms + PAUSE_MAX_MS;
+}
+
+void retention_track_unfinished(struct tiered_partition *partition)
+{
+    const struct remote_log *remote = partition->remote;
+    int64_t now_ms = env_now_ms(partition->tier->env);
+    struct unfinished_copy found[TIER_BATCH_SEGMENTS];
+    size_t count = 0;
+    for (size_t i = 0; i < remote->segment_count && count < TIER_BATCH_SEGMENTS; i++) {
+        const struct remote_segment *segment = remote->segments[i];
+        if (segment->state == REMOTE_COPY_STARTED && !copy_is_running(partition, &segment->id) &&
+            !may_be_paused(partition->tier, segment)) {
+            const struct unfinished_copy *known = find_unfinished(partition, &segment->id);
+            found[count++] = known != NULL ? *known : (struct unfinished_copy){segment->id, now_ms};
+        }
+    }
+    mem_free(partition->unfinished);
+    partition->unfinished = count > 0 ? mem_dup(found, count * sizeof found[0]) : NULL;
+    partition->unfinished_count = count;
+}
+
+bool retention_is_obsolete(const struct tiered_partition *partition,
+                           const struct remote_segment *segment)
+{
+    if (segment->state == REMOTE_DELETE_STARTED) {
+        return true;
+    }
+    if (segment->state == REMOTE_COPY_STARTED) {
+        const struct unfinished_copy *copy = find_unfinished(partition, &segment->id);
+        if (copy == NULL || env_now_ms(partition->tier->env) - copy->since_ms < TIER_TRANSIT_MS) {
+            return false;
+        }
+    }
+    if (partition->log == NULL) {
+        return true;
+    }
+    if (segment->epochs[segment->epoch_count - 1].epoch > partition->synced_epoch) {
+        return false;
+    }
+    int64_t start = log_start(partition->log);
+    if (segment->state == REMOTE_COPY_FINISHED) {
+        /* A leader that never saw a segment whose records were lost may have skipped it. */
+        bool may_be_wanted =
+            !segment->is_recorded && log_configuration(partition->log)->retention_bytes < 0;
+        return (segment->end_offset < start && !may_be_wanted) ||
+               (has_expired(partition, segment) && useful_end(partition, segment) < 0);
+    }
+    /* The local log counts only if no other copy is going to be made. */
+    bool counts_local = log_configuration(partition->log)->remote_copy_disabled;
+    return remote_segment_is_redundant(partition->remote, segment, tier_lineage(partition), start,
+                                       counts_local ? log_local_start(partition->log) : INT64_MAX);
+}

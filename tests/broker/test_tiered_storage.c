@@ -1,0 +1,381 @@
+/* Copying to remote storage, remote retention and cleanup. Facts marked "Kafka" were observed on
+ * Apache Kafka 4.4.0 with LocalTieredStorage. */
+#include "broker/server/server_internal.h"
+#include "broker/tier/tier_internal.h"
+#include "tests/broker/tiered_fixture.h"
+
+enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT };
+
+static const struct sim_store_fault hung_manifests = {
+    .op_mask = 1U << SIM_STORE_PUT, .key_part = ".rsm-manifest", .hangs = true};
+
+static struct three_brokers *cluster_with_topic(int count, const char *const *overrides)
+{
+    struct three_brokers *t = tiered_brokers_new(1, count, overrides);
+    tiered_create_topic(t, "t");
+    return t;
+}
+
+/* Fills `count` segments, and starts the next one. */
+static void produce_segments(struct three_brokers *t, const char *topic, int count)
+{
+    brokers_produce(t, topic, count * SEGMENT + 1);
+}
+
+static struct log *log_of(struct three_brokers *t, int32_t id)
+{
+    return replica_log(brokers_replica(t, id, "t"));
+}
+
+static struct tiered_partition_status status_of(struct three_brokers *t, int32_t id)
+{
+    return tiered_partition_status(replica_tiered(brokers_replica(t, id, "t")));
+}
+
+static struct tier *tier_of(struct three_brokers *t, int32_t id)
+{
+    return brokers_get(t, id)->broker->tier;
+}
+
+static size_t object_count(struct three_brokers *t)
+{
+    return sim_store_totals(t->sim).objects;
+}
+
+static int64_t segment_count(struct three_brokers *t, int32_t id)
+{
+    return remote_metadata_status(tier_of(t, id)->metadata).segments;
+}
+
+static void copies_closed_segments_and_every_replica_deletes_its_own(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    produce_segments(t, "t", 3);
+    for (int32_t id = 1; id <= 3; id++) {
+        tiered_await_local_start(t, id, "t", 3 * SEGMENT);
+        assert_int_equal(log_start(log_of(t, id)), 0);
+    }
+    assert_int_equal(object_count(t), 3 * OBJECTS);
+    int32_t leader = brokers_leader(t, "t");
+    struct tiered_partition_status status = status_of(t, leader);
+    assert_int_equal(status.remote_end_offset, 3 * SEGMENT);
+    assert_int_equal(status.remote_segments, 3);
+    assert_int_equal(status.copy_lag_bytes, 0);
+    assert_int_equal(status.remote_bytes, 3 * SEGMENT * status.local_only_bytes);
+    assert_null(status.failure.message);
+    const struct counters *counters = brokers_get(t, leader)->broker->env->counters;
+    assert_int_equal(counters->totals[COUNTER_REMOTE_COPY_BYTES], status.remote_bytes);
+
+    /* The next leader continues where this one stopped. */
+    brokers_kill(t, leader);
+    brokers_run(t, 4000);
+    brokers_produce(t, "t", SEGMENT);
+    tiered_await_local_start(t, brokers_leader(t, "t"), "t", 4 * SEGMENT);
+    assert_int_equal(object_count(t), 4 * OBJECTS);
+    three_brokers_free(t);
+}
+
+static void an_outage_keeps_local_segments_and_is_reported(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    static const char *const others[] = {"u", "v", "w"};
+    tiered_set_outage(t, true);
+    produce_segments(t, "t", 2);
+    for (int i = 0; i < 3; i++) {
+        tiered_create_topic(t, others[i]);
+        produce_segments(t, others[i], 1);
+    }
+    int64_t attempts = segment_count(t, 1);
+    brokers_run(t, 20000);
+    assert_int_equal(log_local_start(log_of(t, 1)), 0);
+    assert_int_equal(brokers_read(t, 1, "t", 0), 2 * SEGMENT + 1);
+    assert_int_equal(status_of(t, 1).copy_lag_segments, 2);
+    assert_non_null(strstr(status_of(t, 1).failure.message, "cannot copy the segment at offset 0"));
+    assert_non_null(tier_status(tier_of(t, 1)).store.message);
+    /* The broker makes one attempt per backoff of 1.6 to 2 s, not one for each partition. */
+    assert_in_range(segment_count(t, 1) - attempts, 5, 14);
+
+    tiered_set_outage(t, false);
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+    brokers_run(t, TIER_TRANSIT_MS + 3000);
+    assert_int_equal(segment_count(t, 1), 5);
+    assert_int_equal(object_count(t), 5 * OBJECTS);
+    assert_null(status_of(t, 1).failure.message);
+    assert_null(tier_status(tier_of(t, 1)).store.message);
+    three_brokers_free(t);
+}
+
+static void a_broker_starts_with_a_failing_store_and_reports_it(void **state)
+{
+    (void)state;
+    struct three_brokers *t = tiered_brokers_new(1, ONE_BROKER, NULL);
+    brokers_stop(t, 1);
+    sim_store_set_fault(t->sim,
+                        (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .error = ERR_ACCESS});
+    brokers_start(t, 1);
+    brokers_run(t, 1000);
+    assert_true(brokers_get(t, 1)->ready);
+    assert_non_null(tier_status(tier_of(t, 1)).store.message);
+    tiered_set_outage(t, false);
+    brokers_run(t, 3000);
+    assert_null(tier_status(tier_of(t, 1)).store.message);
+    assert_int_equal(object_count(t), 0);
+    three_brokers_free(t);
+}
+
+static void a_hung_store_is_reported_and_does_not_delay_shutdown(void **state)
+{
+    (void)state;
+    static const char *const slow[] = {"remote.log.manager.task.interval.ms=5000", NULL};
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, slow);
+    sim_store_set_fault(t->sim, hung_manifests);
+    produce_segments(t, "t", 1);
+    tiered_await_objects(t, OBJECTS - 1);
+    assert_null(status_of(t, 1).failure.message);
+    brokers_run(t, 600000);
+    assert_non_null(strstr(status_of(t, 1).failure.message, "waited over 10 minutes"));
+    brokers_stop(t, 1);
+    tiered_set_outage(t, false);
+    brokers_start(t, 1);
+    tiered_await_local_start(t, 1, "t", SEGMENT);
+    tiered_await_objects(t, OBJECTS);
+    three_brokers_free(t);
+}
+
+static void the_next_leader_deletes_an_interrupted_copy(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    int32_t leader = brokers_leader(t, "t");
+    sim_store_set_fault(t->sim, hung_manifests);
+    produce_segments(t, "t", 1);
+    tiered_await_objects(t, OBJECTS - 1);
+    brokers_kill(t, leader);
+    tiered_set_outage(t, false);
+    int32_t other = leader % 3 + 1;
+    tiered_await_local_start(t, other, "t", SEGMENT);
+    /* A fenced broker may only be paused, and could still add objects. */
+    brokers_run(t, TIER_TRANSIT_MS + 2000);
+    assert_int_equal(segment_count(t, other), 2);
+    brokers_start(t, leader);
+    tiered_await_objects(t, OBJECTS);
+    brokers_run(t, 1000);
+    assert_int_equal(segment_count(t, other), 1);
+    three_brokers_free(t);
+}
+
+/* Kafka: a segment is copied when either lag is reached, and never if both are unlimited. */
+static void copying_waits_for_either_lag(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
+    brokers_set_topic_config(t, "t", "remote.copy.lag.ms", "-1");
+    produce_segments(t, "t", 3);
+    brokers_run(t, 3000);
+    assert_int_equal(object_count(t), 0);
+    brokers_set_topic_config(t, "t", "remote.copy.lag.bytes", "1500");
+    brokers_run(t, 3000);
+    assert_int_equal(object_count(t), OBJECTS);
+    brokers_set_topic_config(t, "t", "remote.copy.lag.ms", "9000000000000");
+    brokers_run(t, 3000);
+    assert_int_equal(object_count(t), OBJECTS);
+    brokers_set_topic_config(t, "t", "remote.copy.lag.ms", "0");
+    tiered_await_objects(t, 3 * OBJECTS);
+    assert_int_equal(log_local_start(log_of(t, 1)), 0);
+    three_brokers_free(t);
+}
+
+static void partitions_share_the_copy_quota_in_turns(void **state)
+{
+    (void)state;
+    static const char *const quota[] = {"remote.log.manager.copy.max.bytes.per.second=200", NULL};
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, quota);
+    tiered_create_topic(t, "u");
+    produce_segments(t, "t", 10);
+    produce_segments(t, "u", 1);
+    /* A segment takes over four seconds of the quota. */
+    brokers_run(t, 12000);
+    assert_in_range(object_count(t), 2 * OBJECTS, 4 * OBJECTS);
+    assert_non_null(tiered_find_object(t, "u-", ".rsm-manifest"));
+    three_brokers_free(t);
+}
+
+/* Kafka: only whole remote segments are deleted, and the log may start inside one. */
+static void retention_deletes_whole_remote_segments(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    produce_segments(t, "t", 5);
+    tiered_await_local_start(t, 1, "t", 5 * SEGMENT);
+    int64_t offset = SEGMENT + 2;
+    assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &offset), KAFKA_NONE);
+    tiered_await_objects(t, 4 * OBJECTS);
+    assert_int_equal(log_start(log_of(t, 1)), SEGMENT + 2);
+
+    /* Two segments and the active one are the least that reaches this size. */
+    brokers_set_topic_config(t, "t", "retention.bytes", "1500");
+    tiered_await_objects(t, 2 * OBJECTS);
+    brokers_run(t, 2000);
+    assert_int_equal(log_start(log_of(t, 1)), 3 * SEGMENT);
+
+    /* Kafka: local.retention.ms rolls an idle active segment. */
+    brokers_set_topic_config(t, "t", "retention.ms", "60000");
+    tiered_await_local_start(t, 1, "t", 5 * SEGMENT + 1);
+    tiered_await_objects(t, 0);
+    assert_int_equal(log_start(log_of(t, 1)), 5 * SEGMENT + 1);
+    three_brokers_free(t);
+}
+
+static void on_written(struct remote_request *request, enum err error, const char *why)
+{
+    (void)request;
+    (void)why;
+    assert_int_equal(error, ERR_NONE);
+}
+
+static void a_new_leader_starts_after_what_its_predecessor_deleted(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    produce_segments(t, "t", 3);
+    int32_t leader = brokers_leader(t, "t");
+    for (int32_t id = 1; id <= 3; id++) {
+        tiered_await_local_start(t, id, "t", 3 * SEGMENT);
+    }
+    /* The leader begins a deletion, but its log start offset never reaches the followers. */
+    struct tiered_partition *partition = replica_tiered(brokers_replica(t, leader, "t"));
+    struct remote_request request = {.done = on_written};
+    partition->sync_after_ms = INT64_MAX;
+    partition->synced_epoch = -1;
+    remote_log_write(partition->remote, partition->remote->segments[0], REMOTE_DELETE_STARTED,
+                     &request);
+    brokers_run(t, 1000);
+    assert_int_equal(log_start(log_of(t, leader % 3 + 1)), 0);
+    brokers_kill(t, leader);
+    tiered_await_objects(t, 2 * OBJECTS);
+    assert_int_equal(log_start(log_of(t, brokers_leader(t, "t"))), SEGMENT);
+    three_brokers_free(t);
+}
+
+/* Kafka: with remote.log.copy.disable the objects stay. Disabling deletes them, and moves the log
+ * start offset to the local one. Tiering can be enabled again. */
+static void disabling_deletes_the_objects(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    produce_segments(t, "t", 2);
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
+    brokers_set_topic_config(t, "t", "remote.log.copy.disable", "true");
+    brokers_produce(t, "t", SEGMENT);
+    brokers_run(t, 3000);
+    assert_int_equal(object_count(t), 2 * OBJECTS);
+    assert_int_equal(log_start(log_of(t, 1)), 0);
+
+    brokers_set_topic_config(t, "t", "remote.log.delete.on.disable", "true");
+    brokers_set_topic_config(t, "t", "remote.storage.enable", "false");
+    tiered_await_objects(t, 0);
+    assert_int_equal(log_start(log_of(t, 1)), 2 * SEGMENT);
+    brokers_run(t, 1000);
+    assert_null(tier_of(t, 1)->by_key);
+
+    brokers_set_topic_config(t, "t", "remote.log.copy.disable", "false");
+    brokers_set_topic_config(t, "t", "remote.storage.enable", "true");
+    tiered_await_objects(t, OBJECTS);
+    three_brokers_free(t);
+}
+
+static void a_deleted_topic_is_cleaned_up_after_a_crash(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    produce_segments(t, "t", 3);
+    int32_t leader = brokers_leader(t, "t");
+    tiered_await_local_start(t, leader, "t", 3 * SEGMENT);
+    tiered_set_outage(t, true);
+    brokers_delete_topic(t, "t");
+    brokers_kill(t, leader);
+    tiered_set_outage(t, false);
+    tiered_await_objects(t, 0);
+    brokers_run(t, 2000);
+    assert_int_equal(segment_count(t, leader % 3 + 1), 0);
+    three_brokers_free(t);
+}
+
+static bool always(void *ctx)
+{
+    (void)ctx;
+    return true;
+}
+
+static void a_recovered_quorum_does_not_prove_a_deletion(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    tiered_create_topic(t, "u");
+    produce_segments(t, "t", 1);
+    produce_segments(t, "u", 1);
+    tiered_await_objects(t, 2 * OBJECTS);
+    brokers_run(t, 1000);
+    tier_of(t, 1)->config.was_quorum_recovered = always;
+    brokers_delete_topic(t, "u");
+    tiered_await_objects(t, OBJECTS);
+    /* The topic disappears in an image that is far ahead of the last one. */
+    tier_of(t, 1)->image_offset = -100000000;
+    brokers_delete_topic(t, "t");
+    brokers_run(t, 5000);
+    assert_int_equal(object_count(t), OBJECTS);
+    three_brokers_free(t);
+}
+
+static void a_stale_image_does_not_prove_a_deletion(void **state)
+{
+    (void)state;
+    static const char *const settings[] = {"rlmm.config.remote.log.metadata.topic.num.partitions=3",
+                                           "replica.lag.time.max.ms=2000", NULL};
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, settings);
+    brokers_run(t, 2000);
+    /* Each broker leads a metadata partition. This one does not learn of the new topics. */
+    int32_t stale = brokers_active_controller(t) == 3 ? 2 : 3;
+    quorum_pause_delivery(brokers_get(t, stale)->broker->quorum, true);
+    size_t objects = 0;
+    for (char name[] = "a"; HASH_COUNT(tier_of(t, stale)->by_key) == 1; name[0]++) {
+        assert_true(name[0] < 't');
+        tiered_create_topic(t, name);
+        if (brokers_leader(t, name) != stale) {
+            brokers_run(t, 3000);
+            produce_segments(t, name, 1);
+            objects += OBJECTS;
+            tiered_await_objects(t, objects);
+            brokers_run(t, 2000);
+        }
+    }
+    assert_int_equal(object_count(t), objects);
+    quorum_pause_delivery(brokers_get(t, stale)->broker->quorum, false);
+    brokers_run(t, 3000);
+    assert_int_equal(object_count(t), objects);
+    three_brokers_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(copies_closed_segments_and_every_replica_deletes_its_own),
+        cmocka_unit_test(an_outage_keeps_local_segments_and_is_reported),
+        cmocka_unit_test(a_broker_starts_with_a_failing_store_and_reports_it),
+        cmocka_unit_test(a_hung_store_is_reported_and_does_not_delay_shutdown),
+        cmocka_unit_test(the_next_leader_deletes_an_interrupted_copy),
+        cmocka_unit_test(copying_waits_for_either_lag),
+        cmocka_unit_test(partitions_share_the_copy_quota_in_turns),
+        cmocka_unit_test(retention_deletes_whole_remote_segments),
+        cmocka_unit_test(a_new_leader_starts_after_what_its_predecessor_deleted),
+        cmocka_unit_test(disabling_deletes_the_objects),
+        cmocka_unit_test(a_deleted_topic_is_cleaned_up_after_a_crash),
+        cmocka_unit_test(a_recovered_quorum_does_not_prove_a_deletion),
+        cmocka_unit_test(a_stale_image_does_not_prove_a_deletion),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
