@@ -60,7 +60,7 @@ enum err remote_objects_read_manifest(const struct remote_call *call,
     }
     struct manifest_wrapped_key wrapped = {0};
     struct remote_manifest *manifest;
-    e = manifest_parse(json.data, json.size, &manifest, &wrapped, text);
+    e = remote_manifest_parse(json.data, json.size, &manifest, &wrapped, text);
     if (e == ERR_NONE && manifest->segment_bytes != segment_bytes) {
         err_set(text,
                 "it gives the segment's size as %" PRId32 " bytes, but the metadata has %" PRId32,

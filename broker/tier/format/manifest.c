@@ -241,8 +241,8 @@ static enum err parse_layout(const json_t *root, const json_t *chunks,
     return ERR_NONE;
 }
 
-enum err manifest_parse(const void *data, size_t size, struct remote_manifest **out,
-                        struct manifest_wrapped_key *wrapped, struct err_text *text)
+enum err remote_manifest_parse(const void *data, size_t size, struct remote_manifest **out,
+                               struct manifest_wrapped_key *wrapped, struct err_text *text)
 {
     *out = NULL;
     if (size > MANIFEST_MAX_BYTES) {
@@ -323,10 +323,10 @@ static int append_json(const char *data, size_t size, void *out)
     return 0;
 }
 
-enum err manifest_format(const struct remote_manifest *manifest,
-                         const struct manifest_wrapped_key *wrapped,
-                         const struct remote_upload *upload, const struct epochs *epochs,
-                         struct bytes *out, struct err_text *text)
+enum err remote_manifest_format(const struct remote_manifest *manifest,
+                                const struct manifest_wrapped_key *wrapped,
+                                const struct remote_upload *upload, const struct epochs *epochs,
+                                struct bytes *out, struct err_text *text)
 {
     ASSERT(!manifest->compressed && manifest->has_checksums);
     int32_t count = manifest_chunk_count(manifest);

@@ -41,13 +41,13 @@ int64_t manifest_chunk_position(const struct remote_manifest *manifest, int32_t 
 /* Parses and checks an untrusted manifest. Returns ERR_CORRUPT or ERR_UNSUPPORTED, or sets *out.
  * For an encrypted segment, it leaves key.secret to be unwrapped from *wrapped. The caller frees
  * wrapped->secret, also after an error. */
-enum err manifest_parse(const void *data, size_t size, struct remote_manifest **out,
-                        struct manifest_wrapped_key *wrapped, struct err_text *text);
+enum err remote_manifest_parse(const void *data, size_t size, struct remote_manifest **out,
+                               struct manifest_wrapped_key *wrapped, struct err_text *text);
 /* Appends the manifest of an uncompressed segment with checksums to `out`. `epochs` is the content
  * of the upload's leader epoch index. */
-enum err manifest_format(const struct remote_manifest *manifest,
-                         const struct manifest_wrapped_key *wrapped,
-                         const struct remote_upload *upload, const struct epochs *epochs,
-                         struct bytes *out, struct err_text *text);
+enum err remote_manifest_format(const struct remote_manifest *manifest,
+                                const struct manifest_wrapped_key *wrapped,
+                                const struct remote_upload *upload, const struct epochs *epochs,
+                                struct bytes *out, struct err_text *text);
 
 #endif

@@ -159,7 +159,8 @@ enum err remote_objects_copy(const struct remote_call *call, const struct remote
                                     text);
     }
     e = e == ERR_NONE ? encode_indexes(upload, &manifest, &indexes, text) : e;
-    e = e == ERR_NONE ? manifest_format(&manifest, &wrapped, upload, &epochs, &json, text) : e;
+    e = e == ERR_NONE ? remote_manifest_format(&manifest, &wrapped, upload, &epochs, &json, text)
+                      : e;
     if (e == ERR_NONE) {
         e = put_log(call, keys[REMOTE_OBJECT_LOG], upload, &manifest, &epochs, file_failed, text);
     }
