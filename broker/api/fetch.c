@@ -4,7 +4,8 @@
  * of whole record batches for each fetch offset. It responds once min_bytes is available or a
  * partition needs an immediate response. Otherwise the request waits for up to max_wait_ms, and
  * each change to a partition triggers another pass. If the file position of an offset is not
- * cached, the pass pauses while a worker thread finds it.
+ * cached, the pass pauses while a worker thread finds it. It never pauses for remote storage: such
+ * a partition has no records until its download ends, which triggers another pass.
  *
  * Failure modes: a partition error causes an immediate response, unless a consumer fetches a
  * partition that was already unknown. If the client disconnects, the timer and the read are
@@ -17,6 +18,7 @@
 #include "broker/log/range_check.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/memory/budget.h"
+#include "broker/replica/read.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -48,7 +50,10 @@ struct fetch {
     int32_t unknown; /* The number of requested partitions that do not exist. */
     /* Respond once all partitions have been checked, even if min_bytes is not reached. */
     bool urgent;
-    struct log_read read;
+    bool awaits_remote; /* Some partition's records are being downloaded. */
+    bool remote_wait_expired;
+    struct env_timer remote_timer;
+    struct replica_read read;
     struct log *log; /* The log that `read` refers to. */
     int64_t read_started_ms;
     bool reading;
@@ -97,8 +102,9 @@ static void detach(struct fetch *fetch)
     }
     set->fetch = NULL;
     long_poll_stop(&fetch->poll);
+    env_timer_cancel(fetch->poll.request->api->env, &fetch->remote_timer);
     if (fetch->reading) {
-        log_read_cancel(&fetch->read);
+        log_read_cancel(&fetch->read.log);
     }
 }
 
@@ -207,9 +213,9 @@ static bool is_authorized(const struct fetch_part *part, const struct image_topi
     return api_authorize(request, ACL_READ, ACL_TOPIC, name) == KAFKA_NONE;
 }
 
-/* Checks a partition and fills in its result. Returns its log if there may be records to read,
- * otherwise NULL. */
-static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
+/* Checks a partition and fills in its result. Returns its replica if there may be records to
+ * read, otherwise NULL. */
+static struct replica *check_partition(struct fetch *fetch, struct fetch_part *part)
 {
     struct request *request = fetch->poll.request;
     int16_t error = KAFKA_NONE;
@@ -251,7 +257,7 @@ static struct log *check_partition(struct fetch *fetch, struct fetch_part *part)
     bool more = fetch_replica_id(request) >= 0 ? fetch_check_follower(part, replica)
                 : fetch_is_repair(request)     ? fetch_check_repair(part, replica)
                                                : fetch_check_consumer(part, replica);
-    return more ? replica_log(replica) : NULL;
+    return more ? replica : NULL;
 }
 
 static void add_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
@@ -267,13 +273,12 @@ static void list_aborted_transactions(struct fetch_part *part, const struct fetc
 {
     struct request *request = fetch_part_request(part);
     int64_t from = part->requested.fetch_offset;
-    int64_t to = fetch->read.next_offset;
-    if (fetch_reads_committed(request)) {
+    if (fetch->read.needs_aborted) {
         API_ARRAY(request, part->out.aborted_transactions,
-                  log_each_aborted_txn(fetch->log, from, to, NULL, NULL));
+                  replica_read_each_aborted(&fetch->read, fetch->log, from, NULL, NULL));
         part->out.aborted_transactions.count = 0;
-        (void)log_each_aborted_txn(fetch->log, from, to, add_aborted,
-                                   &part->out.aborted_transactions);
+        (void)replica_read_each_aborted(&fetch->read, fetch->log, from, add_aborted,
+                                        &part->out.aborted_transactions);
     }
 }
 
@@ -281,7 +286,7 @@ static void list_aborted_transactions(struct fetch_part *part, const struct fetc
  * as it does from Kafka for a batch that Kafka notices to be invalid. */
 static void apply_damage(const struct fetch *fetch, struct fetch_part *part)
 {
-    const struct log_read *read = &fetch->read;
+    const struct log_read *read = &fetch->read.log;
     if (fetch_is_repair(fetch->poll.request) && read->damage_end_offset >= 0) {
         fetch_error(part, KAFKA_CORRUPT_MESSAGE);
         part->out.damage_end_offset = read->damage_end_offset;
@@ -294,15 +299,14 @@ static void apply_damage(const struct fetch *fetch, struct fetch_part *part)
 static void apply_read_result(struct fetch *fetch)
 {
     struct fetch_part *part = fetch->current;
-    struct log_read *read = &fetch->read;
+    struct log_read *read = &fetch->read.log;
     if (read->error == ERR_NONE) {
         ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
-        part->range =
-            (struct api_range){read->file, read->bytes, read->file != NULL ? read->at : 0,
-                               read->size, log_read_validation(read, fetch->read_started_ms)};
+        part->range = (struct api_range){read->file, read->bytes, read->at, read->size,
+                                         log_read_validation(read, fetch->read_started_ms)};
         part->record_count = read->next_offset - part->requested.fetch_offset;
         fetch->bytes += read->size;
-        fetch->copied += read->bytes != NULL ? read->size : 0;
+        fetch->copied += read->bytes != NULL && !fetch->read.is_remote ? read->size : 0;
         bool hit_limit = fetch->bytes > 0 && read->next_offset < read->limit_offset &&
                          read->size < read->max_bytes;
         fetch->counted_bytes += hit_limit ? read->max_bytes : read->size;
@@ -315,6 +319,12 @@ static void apply_read_result(struct fetch *fetch)
     }
     if (read->error == ERR_OUT_OF_RANGE) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
+    } else if (fetch->read.is_remote && read->error == ERR_BUSY) {
+        fetch->awaits_remote = true;
+    } else if (fetch->read.is_remote && read->error != ERR_CANCELLED) {
+        /* The reader has logged the cause. */
+        fetch_error(part, read->error == ERR_CORRUPT ? KAFKA_CORRUPT_MESSAGE
+                                                     : KAFKA_UNKNOWN_SERVER_ERROR);
     } else if (read->damage_end_offset >= 0 || read->error == ERR_BUSY) {
         apply_damage(fetch, part);
     } else if (read->error == ERR_CANCELLED) {
@@ -342,9 +352,9 @@ static void requeue_current(struct fetch *fetch, bool more)
     }
 }
 
-static void on_read(struct log_read *read)
+static void on_read(struct replica_read *read)
 {
-    struct fetch *fetch = read->ctx;
+    struct fetch *fetch = CONTAINER_OF(read, struct fetch, read);
     fetch->reading = false;
     apply_read_result(fetch);
     requeue_current(fetch, true);
@@ -352,9 +362,11 @@ static void on_read(struct log_read *read)
 }
 
 /* Starts reading a partition. Returns true if the read completed synchronously. */
-static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log *log, int64_t left)
+static bool start_read(struct fetch *fetch, struct fetch_part *part, struct replica *replica,
+                       int64_t left)
 {
-    struct log_read *read = &fetch->read;
+    struct request *request = fetch->poll.request;
+    struct log_read *read = &fetch->read.log;
     *read = (struct log_read){0};
     read->offset = part->requested.fetch_offset;
     read->limit_offset = part->limit_offset;
@@ -372,16 +384,14 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct log 
         read->copy_max_bytes = 0;
     }
     /* A request that waits for a lot of data discards the results of many passes. */
-    const struct fetch_request *body = fetch->poll.request->body;
+    const struct fetch_request *body = request->body;
     read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && !fetch->poll.wait_expired;
-    int32_t replica_id = fetch_replica_id(fetch->poll.request);
+    int32_t replica_id = fetch_replica_id(request);
     read->for_consumer = replica_id < 0 && replica_id != DEBUGGING_REPLICA_ID;
     read->recheck = part->follower.repeated;
-    read->done = on_read;
-    read->ctx = fetch;
-    fetch->log = log;
-    fetch->read_started_ms = env_now_ms(fetch->poll.request->api->env);
-    if (log_read(log, read)) {
+    fetch->log = replica_log(replica);
+    fetch->read_started_ms = env_now_ms(request->api->env);
+    if (replica_read(replica, &fetch->read)) {
         return true;
     }
     fetch->reading = true;
@@ -419,10 +429,34 @@ static bool has_enough(const struct fetch *fetch)
            fetch->counted_bytes >= (body->min_bytes < limit ? body->min_bytes : limit);
 }
 
+static void on_remote_timeout(struct env_timer *timer)
+{
+    struct fetch *fetch = CONTAINER_OF(timer, struct fetch, remote_timer);
+    fetch->remote_wait_expired = true;
+    long_poll_expire(&fetch->poll);
+}
+
+/* As in Kafka, a request waits for remote storage for remote.fetch.max.wait.ms, whether its own
+ * wait is shorter or longer. Unlike in Kafka, it does not if it has other records to return. */
+static bool waits_for_remote(struct fetch *fetch)
+{
+    const struct request *request = fetch->poll.request;
+    if (!fetch->awaits_remote || fetch->remote_wait_expired || fetch->urgent) {
+        return false;
+    }
+    int64_t until_ms = request->arrived_ms +
+                       settings_int(request->api->settings->values, "remote.fetch.max.wait.ms");
+    fetch->remote_timer.fire = on_remote_timeout;
+    env_timer_set(request->api->env, &fetch->remote_timer,
+                  until_ms < request->session_end_ms ? until_ms : request->session_end_ms);
+    return fetch->bytes == 0;
+}
+
 static void end_pass(struct fetch *fetch)
 {
     bool all_unknown = !fetch->incremental && fetch->unknown == fetch_set_count(fetch->set);
-    if (!fetch->urgent && !fetch->poll.wait_expired && !all_unknown && !has_enough(fetch)) {
+    if (waits_for_remote(fetch) ||
+        (!fetch->urgent && !fetch->poll.wait_expired && !all_unknown && !has_enough(fetch))) {
         wait_for_more(fetch);
     } else if (fetch->bytes > 0 && fetch->quota_bytes != INT32_MAX &&
                throttling_fetch_allowance(fetch->poll.request) == 0) {
@@ -455,16 +489,16 @@ static void continue_pass(struct long_poll *poll)
         }
         fetch->current = CONTAINER_OF(fetch->todo.next, struct fetch_part, due);
         list_remove(&fetch->current->due);
-        struct log *log = check_partition(fetch, fetch->current);
+        struct replica *replica = check_partition(fetch, fetch->current);
         int64_t left = remaining_bytes(fetch);
-        if (log != NULL && fetch->quota_bytes > 0 && (left > 0 || fetch->bytes == 0)) {
-            if (!start_read(fetch, fetch->current, log, left)) {
+        if (replica != NULL && fetch->quota_bytes > 0 && (left > 0 || fetch->bytes == 0)) {
+            if (!start_read(fetch, fetch->current, replica, left)) {
                 /* The read is asynchronous; on_read() continues with the remaining partitions. */
                 return;
             }
             apply_read_result(fetch);
         }
-        requeue_current(fetch, log != NULL);
+        requeue_current(fetch, replica != NULL);
     }
     end_pass(fetch);
 }
@@ -480,6 +514,7 @@ static void begin_pass(struct long_poll *poll)
     fetch->unknown = 0;
     fetch->behind = false;
     fetch->urgent = false;
+    fetch->awaits_remote = false;
 }
 
 void fetch_wake(struct fetch *fetch)
@@ -551,6 +586,10 @@ void api_fetch(struct request *request)
     }
     struct fetch *fetch = arena_alloc(&request->arena, sizeof *fetch);
     *fetch = (struct fetch){.quota_bytes = throttling_fetch_allowance(request)};
+    fetch->read.requester =
+        (struct remote_requester){request->client, request->context.account, request->client};
+    fetch->read.needs_aborted = fetch_reads_committed(request);
+    fetch->read.done = on_read;
     fetch->incremental = set != NULL && body->session_epoch > 0;
     fetch->set = set != NULL ? set : new_sessionless_set(request);
     fetch->set->fetch = fetch;

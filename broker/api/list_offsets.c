@@ -1,11 +1,12 @@
 /* ListOffsets returns the earliest or latest offset, or the offset for a timestamp (KIP-79,
- * KIP-734).
+ * KIP-734), or the boundaries of remote storage (KIP-405, KIP-1005, KIP-1023).
  *
  * For a consumer (replica id -1) only the leader responds, and the latest offset is the high
  * watermark, which is unavailable just after an election (KIP-207). For the debugging replica id
  * -2, any replica returns its log end offset; tools use this to measure follower lag. */
 #include "broker/api/handlers.h"
 #include "broker/api/batch_validation_job.h"
+#include "broker/replica/read.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
 
@@ -23,7 +24,7 @@ enum {
 struct list_offsets;
 
 struct lookup_part {
-    struct log_lookup lookup;
+    struct replica_lookup lookup;
     struct list_offsets *operation;
     struct list_offsets_response_partition *out;
     /* True if the upper bound of the timestamp search (the high watermark or last stable offset) is
@@ -138,20 +139,20 @@ static void finish_steps(struct list_offsets *operation)
     stop_waiting(operation);
 }
 
-static void on_found(struct log_lookup *lookup)
+static void on_found(struct replica_lookup *found)
 {
-    struct lookup_part *part = lookup->ctx;
+    struct lookup_part *part = CONTAINER_OF(found, struct lookup_part, lookup);
+    const struct log_lookup *lookup = &found->log;
     struct list_offsets *operation = part->operation;
     if (operation->request != NULL) {
-        if (lookup->error == ERR_NONE && lookup->offset < 0 && !part->end_known) {
+        if (found->error != KAFKA_NONE) {
+            part->out->error_code = found->error;
+        } else if (lookup->offset < 0 && !part->end_known) {
             part->out->error_code = offset_unavailable_error(operation->request);
-        } else if (lookup->error == ERR_NONE && lookup->offset < part->visible_end) {
+        } else if (lookup->offset < part->visible_end) {
             part->out->offset = lookup->offset;
             part->out->timestamp = lookup->offset >= 0 ? lookup->found_timestamp_ms : -1;
             set_epoch(operation->request, part->out, lookup->leader_epoch);
-        } else if (lookup->error != ERR_NONE) {
-            part->out->error_code = lookup->error == ERR_CANCELLED ? KAFKA_NOT_LEADER_OR_FOLLOWER
-                                                                   : KAFKA_KAFKA_STORAGE_ERROR;
         }
     }
     stop_waiting(operation);
@@ -162,6 +163,9 @@ static void on_cancel(struct request *request)
     struct list_offsets *operation = request->state;
     operation->request = NULL;
     list_push(&request->api->orphans, &operation->orphan);
+    for (int32_t i = 0; i < operation->part_count; i++) {
+        replica_lookup_abandon(&operation->parts[i].lookup);
+    }
     if (operation->is_starting) {
         finish_steps(operation);
     }
@@ -193,28 +197,30 @@ static bool end_known(const struct request *request, const struct replica *repli
 }
 
 static void start_lookup(struct list_offsets *operation,
-                         struct list_offsets_response_partition *out, const struct replica *replica,
+                         struct list_offsets_response_partition *out, struct replica *replica,
                          int64_t timestamp_ms)
 {
-    struct log *log = replica_log(replica);
+    const struct request *request = operation->request;
     if (operation->parts == NULL) {
         operation->parts = mem_array(HASH_COUNT(operation->queries), sizeof *operation->parts);
     }
     struct lookup_part *part = &operation->parts[operation->part_count++];
     part->operation = operation;
     part->out = out;
-    part->lookup.timestamp_ms = timestamp_ms;
-    part->visible_end = visible_end_offset(operation->request, replica);
-    part->lookup.limit_offset = part->visible_end;
+    part->lookup.log.timestamp_ms = timestamp_ms;
+    part->visible_end = visible_end_offset(request, replica);
+    part->lookup.log.limit_offset = part->visible_end;
     if (timestamp_ms == TIME_MAX && part->visible_end < replica_high_watermark(replica)) {
         /* As in Kafka, there is no result if the maximum lies beyond the last stable offset. */
-        part->lookup.limit_offset = replica_high_watermark(replica);
+        part->lookup.log.limit_offset = replica_high_watermark(replica);
     }
-    part->end_known = end_known(operation->request, replica);
+    part->end_known = end_known(request, replica);
     part->lookup.done = on_found;
-    part->lookup.ctx = part;
+    part->lookup.requester =
+        (struct remote_requester){request->client, request->context.account, request->client};
+    part->lookup.timeout_ms = ((const struct list_offsets_request *)request->body)->timeout_ms;
     operation->waiting++;
-    log_lookup(log, &part->lookup);
+    replica_lookup(replica, &part->lookup);
 }
 
 static void fill_latest(struct request *request, struct list_offsets_response_partition *out,
@@ -226,6 +232,18 @@ static void fill_latest(struct request *request, struct list_offsets_response_pa
     }
     out->offset = visible_end_offset(request, replica);
     set_epoch(request, out, replica_leader_epoch(replica));
+}
+
+/* As in Kafka, an offset that the client cannot read yet is reported as -1. */
+static void fill_tiered(struct request *request, struct list_offsets_response_partition *out,
+                        const struct replica *replica, int64_t offset)
+{
+    if (offset >= 0 && offset < visible_end_offset(request, replica)) {
+        out->offset = offset;
+        set_epoch(request, out, log_epoch_at(replica_log(replica), offset));
+    } else if (offset >= 0 && !end_known(request, replica)) {
+        out->error_code = offset_unavailable_error(request);
+    }
 }
 
 static void handle_partition(struct list_offsets *operation, const struct image_topic *topic,
@@ -255,12 +273,15 @@ static void handle_partition(struct list_offsets *operation, const struct image_
         return;
     case TIME_EARLIEST:
     case TIME_EARLIEST_LOCAL:
-        out->offset = log_start(log);
-        set_epoch(request, out, log_epoch_at(log, log_start(log)));
+        out->offset = requested->timestamp == TIME_EARLIEST ? log_start(log) : log_local_start(log);
+        set_epoch(request, out, log_epoch_at(log, out->offset));
         return;
     case TIME_LATEST_TIERED:
+        fill_tiered(request, out, replica, replica_highest_remote_offset(replica));
+        return;
     case TIME_EARLIEST_PENDING_UPLOAD:
-        return; /* Tiered storage is not supported, so the returned offset stays -1. */
+        fill_tiered(request, out, replica, replica_pending_upload_offset(replica));
+        return;
     default:
         break;
     }

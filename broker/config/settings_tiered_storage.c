@@ -23,20 +23,20 @@ const struct setting_def table_remote[] = {
     NUMBER("log.remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
            "A segment is copied to remote storage when it reaches this age, or the lag in bytes. "
            "A value of -1 means the local retention time."),
-    NUMBER("remote.fetch.max.wait.ms", INT, "500", 1, INT32_MAX, "ms", IGNORED, CLUSTER,
+    NUMBER("remote.fetch.max.wait.ms", INT, "500", 1, INT32_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long the broker waits for a read from remote storage before it responds "
            "to a Fetch request."),
-    NUMBER("remote.list.offsets.request.timeout.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED,
+    NUMBER("remote.list.offsets.request.timeout.ms", LONG, "30000", 1, INT64_MAX, "ms", IMPLEMENTED,
            CLUSTER,
            "Specifies how long the broker waits for an offset lookup in remote storage before a "
            "ListOffsets request times out."),
     NUMBER("remote.log.index.file.cache.total.size.bytes", LONG, "1073741824", 1, INT64_MAX,
-           "bytes", IGNORED, CLUSTER,
-           "The amount of local disk space that is used to cache the index files of remote log "
-           "segments."),
-    NUMBER("remote.log.index.file.cache.ttl.ms", LONG, "900000", -1, INT64_MAX, "ms", IGNORED,
+           "bytes", IMPLEMENTED, CLUSTER,
+           "The memory for the indexes of remote log segments. At most a quarter of "
+           "remote.log.reader.cache.bytes is used, in addition to that cache."),
+    NUMBER("remote.log.index.file.cache.ttl.ms", LONG, "900000", -1, INT64_MAX, "ms", IMPLEMENTED,
            HIDDEN,
-           "Specifies how long an unused index file of a remote log segment stays in the local "
+           "Specifies how long an unused index file of a remote log segment stays in the "
            "cache. A value of -1 means no limit."),
     NUMBER("remote.log.manager.copier.thread.pool.size", INT, "10", 1, INT32_MAX, "", IMPLEMENTED,
            CLUSTER, "The number of threads that copy segments to remote storage."),
@@ -51,7 +51,7 @@ const struct setting_def table_remote[] = {
            IMPLEMENTED, CLUSTER,
            "The number of threads that delete expired segments from remote storage."),
     NUMBER("remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", 1,
-           INT64_MAX, "bytes per second", IGNORED, CLUSTER,
+           INT64_MAX, "bytes per second", IMPLEMENTED, CLUSTER,
            "The maximum number of bytes per second that are read from remote storage."),
     NUMBER("remote.log.manager.fetch.quota.window.num", INT, "11", 1, INT32_MAX, "", IGNORED, 0,
            "The number of rate samples that are kept for throttling reads from remote storage."),
@@ -93,10 +93,14 @@ const struct setting_def table_remote[] = {
     TEXT("remote.log.metadata.manager.listener.name", STRING, NULL, IGNORED, 0,
          "The name of the broker listener to which the RemoteLogMetadataManager plug-in connects. "
          "The built-in code uses the inter-broker listener."),
+    NUMBER("remote.log.reader.cache.bytes", LONG, "67108864", 262144, INT64_MAX, "bytes",
+           IMPLEMENTED, CLUSTER | OURS | UNLISTED,
+           "The memory for records that are read from remote storage. Principals, and their "
+           "connections, have equal shares."),
     NUMBER("remote.log.reader.max.pending.tasks", INT, "100", 1, INT32_MAX, "", IGNORED, 0,
            "The maximum number of reads from remote storage that may be queued while all reader "
            "threads are busy."),
-    NUMBER("remote.log.reader.threads", INT, "10", 1, INT32_MAX, "", IGNORED, CLUSTER,
+    NUMBER("remote.log.reader.threads", INT, "10", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
            "The number of threads that read log segments from remote storage."),
     CHOICE("remote.log.storage.manager.class.name", STRING, NULL,
            "io.aiven.kafka.tieredstorage.RemoteStorageManager", IMPLEMENTED, 0,

@@ -1,4 +1,5 @@
 /* Queries and simple updates of a log's in-memory state. Nothing here starts a disk job. */
+#include "broker/log/format/txn_overlap.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/producer_list.h"
 #include "common/base/assert.h"
@@ -276,21 +277,7 @@ size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,
                             void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
                             void *ctx)
 {
-    const struct txns *aborted = &log->producers->aborted;
-    size_t count = 0;
-    for (size_t i = txns_count_below(aborted, from); i < aborted->count; i++) {
-        const struct txn *txn = &aborted->items[i];
-        if (txn->first_offset < to) {
-            count++;
-            if (each != NULL) {
-                each(ctx, txn->producer_id, txn->first_offset);
-            }
-        }
-        if (txn->stable_offset >= to) {
-            break; /* Every transaction that began below `to` had ended by this marker. */
-        }
-    }
-    return count;
+    return txns_each_overlapping(&log->producers->aborted, from, to, each, ctx);
 }
 
 void write_queue_schedule(struct log *log)

@@ -1,1 +1,1 @@
-module(replica USES tier rpc log metrics metadata memory env wire base)
+module(replica USES tier tier_reader tier_metadata rpc log log_format metrics metadata memory env wire base)

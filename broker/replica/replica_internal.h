@@ -191,6 +191,7 @@ struct replica_manager {
     struct peer_contacts contacts;
     struct dir_moves moves;
     struct repairs repairs;
+    struct list remote_lookups; /* See read.c. */
     struct replica_throttle leader_throttle;
     struct replica_throttle follower_throttle;
     struct isolation isolation;
@@ -381,6 +382,9 @@ void replica_reject_unwritten(struct replica *replica);
 /* Fails the waiting acks=all appends with NOT_LEADER_OR_FOLLOWER. */
 void replica_reject_acks_all(struct replica *replica);
 void replica_fire_watches(struct replica *replica);
+/* read.c. The second function drops the pending lookups without completing them. */
+void remote_reads_start(struct replica_manager *manager);
+void remote_reads_stop(struct replica_manager *manager);
 /* Advances a leader's high watermark as far as possible. Returns true if it moved. */
 bool replica_advance_high_watermark(struct replica *replica);
 /* Moves the high watermark back into the log's offset range after a truncation. */

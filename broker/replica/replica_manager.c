@@ -465,6 +465,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     throttle_load_rates(manager);
     change_table_init(&manager->changes);
     list_init(&manager->removed);
+    remote_reads_start(manager);
     list_init(&manager->fetchers);
     isr_sender_init(manager);
     leader_recoveries_init(manager);
@@ -580,6 +581,7 @@ void replicas_free(struct replica_manager *manager)
 {
     struct replica *replica;
     struct replica *next;
+    remote_reads_stop(manager);
     HASH_ITER(hh, manager->by_key, replica, next)
     {
         HASH_DEL(manager->by_key, replica);

@@ -56,7 +56,7 @@ void acquire_init(struct share_partition *p)
 void acquire_reset(struct share_partition *p)
 {
     if (p->ahead.read != NULL) {
-        log_read_cancel(p->ahead.read);
+        log_read_cancel(&p->ahead.read->log);
         mem_free(p->ahead.read);
     }
     drop(p, true);
@@ -144,12 +144,13 @@ static bool is_aborted(struct aborted_txns *txns, const struct batch *batch)
     return !latest->has_ended && (batch->attributes & BATCH_TRANSACTIONAL) != 0;
 }
 
-static void index_batches(struct read_ahead *ahead, const struct log *log)
+static void index_batches(struct read_ahead *ahead, const struct replica_read *read,
+                          const struct log *log)
 {
     struct aborted_txns txns = {0};
     size_t capacity = 0;
     if (ahead->is_committed &&
-        log_each_aborted_txn(log, ahead->first_offset, ahead->end_offset, add_aborted, &txns) > 0) {
+        replica_read_each_aborted(read, log, ahead->first_offset, add_aborted, &txns) > 0) {
         qsort(txns.items, txns.count, sizeof *txns.items, compare_txns);
     }
     for (uint32_t at = 0; at < held_bytes(ahead);) {
@@ -169,7 +170,8 @@ static void end_read(struct share_partition *p)
 {
     struct shares *shares = p->group->shares;
     struct read_ahead *ahead = &p->ahead;
-    struct log_read *read = ahead->read;
+    struct replica_read *result = ahead->read;
+    const struct log_read *read = &result->log;
     struct replica *replica = share_partition_replica(p);
     ahead->read = NULL;
     ahead->error = replica != NULL ? read->error : ERR_CANCELLED;
@@ -178,23 +180,23 @@ static void end_read(struct share_partition *p)
         ahead->bytes = read->bytes;
         ahead->end_offset = read->next_offset;
         ahead->is_new = true;
-        index_batches(ahead, replica_log(replica));
+        index_batches(ahead, result, replica_log(replica));
         shares->read_ahead_bytes += held_bytes(ahead);
         shares->read_ahead_expiry.fire = on_expiry;
         mark_used(p);
         trim(shares);
     } else if (read->error == ERR_NONE) {
         buf_unref(read->bytes);
-    } else if (read->error == ERR_IO && read->damage_end_offset < 0) {
+    } else if (read->error == ERR_IO && read->damage_end_offset < 0 && !result->is_remote) {
         logger_warn(env_logger(shares->env), "cannot read records for a ShareFetch request: %s",
                     read->text.text);
     }
-    mem_free(read);
+    mem_free(result);
 }
 
-static void on_read(struct log_read *read)
+static void on_read(struct replica_read *read)
 {
-    struct share_partition *p = read->ctx;
+    struct share_partition *p = read->log.ctx;
     end_read(p);
     LIST_FOREACH(node, &p->users) {
         struct share_session_part *part = CONTAINER_OF(node, struct share_session_part, user_node);
@@ -221,16 +223,18 @@ static void start_read(struct share_partition *p, struct replica *replica, int64
     ahead->limit_offset = limit_offset_of(p, replica);
     ahead->is_committed = share_group_settings(p->group)->read_committed;
     ahead->read = mem_alloc(sizeof *ahead->read);
-    *ahead->read = (struct log_read){.offset = offset,
-                                     .limit_offset = ahead->limit_offset,
-                                     .max_bytes = ahead->read_bytes,
-                                     .min_one_batch = true,
-                                     .want_bytes = true,
-                                     .copy_max_bytes = ahead->read_bytes,
-                                     .for_consumer = true,
-                                     .done = on_read,
-                                     .ctx = p};
-    if (log_read(replica_log(replica), ahead->read)) {
+    *ahead->read = (struct replica_read){.log = {.offset = offset,
+                                                 .limit_offset = ahead->limit_offset,
+                                                 .max_bytes = ahead->read_bytes,
+                                                 .min_one_batch = true,
+                                                 .want_bytes = true,
+                                                 .copy_max_bytes = ahead->read_bytes,
+                                                 .for_consumer = true,
+                                                 .ctx = p},
+                                         .requester = {p->group, p->charge.account, NULL},
+                                         .needs_aborted = ahead->is_committed,
+                                         .done = on_read};
+    if (replica_read(replica, ahead->read)) {
         end_read(p);
     }
 }
@@ -351,7 +355,7 @@ static bool report_read_error(struct share_session_part *part, struct share_fetc
         (void)share_session_wake(part);
         return false;
     }
-    /* With ERR_BUSY, the replica's watch fires when the damaged batch has been repaired. */
+    /* With ERR_BUSY, the replica's watch fires when the batch has been repaired or downloaded. */
     fetch->error = error == ERR_BUSY                               ? KAFKA_NONE
                    : error == ERR_CORRUPT                          ? KAFKA_CORRUPT_MESSAGE
                    : error == ERR_CANCELLED || error == ERR_CLOSED ? KAFKA_NOT_LEADER_OR_FOLLOWER

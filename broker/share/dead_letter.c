@@ -46,7 +46,7 @@ struct dead_letters {
     struct uuid topic_id;
     int32_t topic_partition;
     int32_t max_bytes;
-    struct log_read read;
+    struct replica_read read;
     struct list jobs;
     struct list entries;
     struct env_timer timer; /* Begins the attempt, or ends a failed one. */
@@ -99,7 +99,7 @@ void dead_letter_cancel(struct share_partition *p)
     struct dead_letters *letters = p->dead_letters;
     if (letters != NULL) {
         release_slot(letters);
-        log_read_cancel(&letters->read);
+        log_read_cancel(&letters->read.log);
         client_jobs_cancel(&letters->jobs);
         rpc_cancel_entries(&letters->entries);
         env_timer_cancel(p->group->shares->env, &letters->timer);
@@ -371,9 +371,10 @@ static void start_build(struct dead_letters *letters, struct buf *source, int64_
     client_job_submit(env, NULL, &job->job, &letters->jobs);
 }
 
-static void on_source_read(struct log_read *read)
+static void on_source_read(struct replica_read *result)
 {
-    struct dead_letters *letters = read->ctx;
+    struct dead_letters *letters = CONTAINER_OF(result, struct dead_letters, read);
+    const struct log_read *read = &result->log;
     int64_t first_offset = letters->ranges.items[0].first_offset;
     if (read->error == ERR_NONE) {
         start_build(letters, read->bytes,
@@ -381,27 +382,31 @@ static void on_source_read(struct log_read *read)
     } else if (read->error == ERR_CORRUPT) {
         start_build(letters, NULL, first_offset + 1);
     } else {
-        retry(letters, read->error == ERR_OUT_OF_RANGE ? NULL : read->text.text);
+        retry(letters,
+              read->error == ERR_OUT_OF_RANGE || result->is_remote ? NULL : read->text.text);
     }
 }
 
 static void read_source(struct dead_letters *letters)
 {
-    struct log *log = replica_log(share_partition_replica(letters->partition));
+    struct share_partition *p = letters->partition;
+    struct replica *replica = share_partition_replica(p);
+    const struct log *log = replica_log(replica);
     const struct in_flight_ranges *ranges = &letters->ranges;
     int64_t offset = ranges->items[0].first_offset;
     if (offset < log_start(log) || offset >= log_end(log)) {
         start_build(letters, NULL, offset < log_start(log) ? log_start(log) : INT64_MAX);
         return;
     }
-    letters->read = (struct log_read){.offset = offset,
-                                      .limit_offset = log_end(log),
-                                      .max_bytes = BATCH_MAX_BYTES,
-                                      .min_one_batch = true,
-                                      .want_bytes = true,
-                                      .done = on_source_read,
-                                      .ctx = letters};
-    if (log_read(log, &letters->read)) {
+    /* The requester differs from that of acquisitions, so as not to disturb their read-ahead. */
+    letters->read = (struct replica_read){.log = {.offset = offset,
+                                                  .limit_offset = log_end(log),
+                                                  .max_bytes = BATCH_MAX_BYTES,
+                                                  .min_one_batch = true,
+                                                  .want_bytes = true},
+                                          .requester = {p->group->id, p->charge.account, NULL},
+                                          .done = on_source_read};
+    if (replica_read(replica, &letters->read)) {
         on_source_read(&letters->read);
     }
 }

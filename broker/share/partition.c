@@ -14,7 +14,7 @@ enum { STORE_START_DELAY_MS = 60000 };
 /* A log cannot cancel a search, so this may outlive its partition. */
 struct start_lookup {
     struct list node;
-    struct log_lookup lookup;
+    struct replica_lookup lookup;
     struct share_partition *partition; /* NULL once the result is not needed. */
 };
 
@@ -60,6 +60,7 @@ static void unload(struct share_partition *p, int16_t error)
     complete(&p->sent, error);
     complete(&p->queued, error);
     if (p->lookup != NULL) {
+        replica_lookup_abandon(&p->lookup->lookup);
         p->lookup->partition = NULL;
         p->lookup = NULL;
     }
@@ -204,15 +205,16 @@ static void on_state_read(struct persister_call *call)
     advance(p);
 }
 
-static void on_start_found(struct log_lookup *lookup)
+static void on_start_found(struct replica_lookup *found)
 {
-    struct start_lookup *search = lookup->ctx;
+    struct start_lookup *search = CONTAINER_OF(found, struct start_lookup, lookup);
+    const struct log_lookup *lookup = &found->log;
     struct share_partition *p = search->partition;
     if (p != NULL) {
         p->lookup = NULL;
-        if (lookup->error != ERR_NONE) {
-            fail_load(p, lookup->error == ERR_CANCELLED ? KAFKA_NOT_LEADER_OR_FOLLOWER
-                                                        : KAFKA_KAFKA_STORAGE_ERROR);
+        if (found->error != KAFKA_NONE) {
+            fail_load(p, found->error == KAFKA_NOT_LEADER_OR_FOLLOWER ? KAFKA_NOT_LEADER_OR_FOLLOWER
+                                                                      : KAFKA_KAFKA_STORAGE_ERROR);
         } else {
             activate(p, lookup->offset >= 0 ? lookup->offset : lookup->limit_offset, NULL, 0);
         }
@@ -244,13 +246,14 @@ static void choose_start(struct share_partition *p, struct replica *replica)
     } else {
         int64_t since_ms = env_wall_ms(env_of(p)) - settings->offset_reset_duration_ms;
         p->lookup = mem_alloc(sizeof *p->lookup);
-        *p->lookup = (struct start_lookup){.partition = p,
-                                           .lookup.timestamp_ms = since_ms > 0 ? since_ms : 0,
-                                           .lookup.limit_offset = replica_high_watermark(replica),
-                                           .lookup.done = on_start_found,
-                                           .lookup.ctx = p->lookup};
+        *p->lookup =
+            (struct start_lookup){.partition = p,
+                                  .lookup.log.timestamp_ms = since_ms > 0 ? since_ms : 0,
+                                  .lookup.log.limit_offset = replica_high_watermark(replica),
+                                  .lookup.requester = {p->group, p->charge.account, NULL},
+                                  .lookup.done = on_start_found};
         list_push(&p->group->shares->lookups, &p->lookup->node);
-        log_lookup(replica_log(replica), &p->lookup->lookup);
+        replica_lookup(replica, &p->lookup->lookup);
     }
 }
 

@@ -8,6 +8,7 @@
 #define BROKER_SHARE_SHARE_INTERNAL_H
 
 #include "broker/env/scheduler.h"
+#include "broker/replica/read.h"
 #include "broker/share/share.h"
 #include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
@@ -78,9 +79,9 @@ struct read_ahead {
     bool is_committed; /* It was read with read_committed, so is_aborted is set. */
     bool is_new;       /* No fetch has looked at it yet. */
     int64_t used_ms;
-    uint32_t read_bytes;   /* The size of the next read. */
-    struct log_read *read; /* NULL unless a read is in progress. */
-    enum err error;        /* The failure of the last read, until a fetch has seen it. */
+    uint32_t read_bytes;       /* The size of the next read. */
+    struct replica_read *read; /* NULL unless a read is in progress. */
+    enum err error;            /* The failure of the last read, until a fetch has seen it. */
 };
 
 enum share_partition_phase {

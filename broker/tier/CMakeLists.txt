@@ -1,3 +1,4 @@
 add_subdirectory(format)
 add_subdirectory(metadata)
-module(tier USES tier_metadata tier_format rpc log log_format metrics metadata config memory env wire base)
+add_subdirectory(reader)
+module(tier USES tier_reader tier_metadata tier_format rpc log log_format metrics metadata config memory env wire base)

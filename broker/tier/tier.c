@@ -216,6 +216,7 @@ static void apply_dynamic_settings(struct tier *tier)
     tier->deletions.limit = settings_int(values, "remote.log.manager.expiration.thread.pool.size");
     env_set_threads(tier->env, ENV_WORKER_REMOTE_COPY, tier->copier.slots.limit);
     env_set_threads(tier->env, ENV_WORKER_REMOTE_DELETE, tier->deletions.limit);
+    tier_reads_configure(tier);
     copy_set_quota(tier, settings_long(values, "remote.log.manager.copy.max.bytes.per.second"));
 }
 
@@ -253,6 +254,7 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     env_post_init(&tier->review_post, run_slice);
     tier->sweep_timer.fire = start_sweep;
     tier->check.timer.fire = start_check;
+    tier_reads_start(tier);
     apply_dynamic_settings(tier);
     logger_info(env_logger(env), "tiered storage: using %s", tier->store->location);
     start_check(&tier->check.timer);
@@ -283,7 +285,8 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
 
 static bool is_idle(struct tier *tier)
 {
-    return list_empty(&tier->tasks) && remote_metadata_is_idle(tier->metadata);
+    return remote_reader_is_idle(tier->reads.reader) && list_empty(&tier->tasks) &&
+           remote_metadata_is_idle(tier->metadata);
 }
 
 static void poll_stop(struct env_timer *timer)
@@ -309,6 +312,7 @@ bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx)
     }
     if (!tier->is_stopping) {
         tier->is_stopping = true;
+        remote_reader_stop(tier->reads.reader);
         object_store_cancel(tier->store);
         remote_metadata_stop(tier->metadata);
         controller_request_cancel(&tier->image_sync.request, tier->env);
@@ -343,6 +347,7 @@ void tier_free(struct tier *tier)
     }
     remote_log_close(tier->sweep_next);
     remote_metadata_free(tier->metadata);
+    remote_reader_free(tier->reads.reader);
     object_store_close(tier->store);
     tier_reset_backoff(&tier->check.backoff);
     tier_reset_backoff(&tier->copier.backoff);

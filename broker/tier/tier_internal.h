@@ -8,6 +8,7 @@
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
 #include "broker/tier/metadata/remote_metadata.h"
+#include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
 #include "common/base/hash.h"
 
@@ -132,6 +133,7 @@ struct tier {
     struct env_post review_post;
     struct env_timer sweep_timer;
     struct remote_log *sweep_next; /* NULL unless a sweep over all remote logs is in progress. */
+    struct tier_reads reads;
     struct copier copier;
     struct job_slots deletions;
     struct image_sync image_sync;

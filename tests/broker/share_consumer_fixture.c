@@ -18,8 +18,13 @@ void create_topic_elsewhere(struct share_fixture *f, const char *name)
 
 struct share_fixture *share_fixture_new(int brokers)
 {
+    return share_fixture_new_on(txn_fixture_new(brokers));
+}
+
+struct share_fixture *share_fixture_new_on(struct txn_fixture *txn)
+{
     struct share_fixture *f = mem_zalloc(sizeof *f);
-    f->txn = txn_fixture_new(brokers);
+    f->txn = txn;
     f->cluster = f->txn->cluster;
     f->topic_id = *replica_topic_id(brokers_replica(f->cluster, 1, "t"));
     create_topic_elsewhere(f, STATE_TOPIC);

@@ -29,6 +29,7 @@ struct share_fixture {
 /* The group's share.auto.offset.reset is "earliest". With 3 brokers, t-0 and the share coordinator
  * have different leaders. */
 struct share_fixture *share_fixture_new(int brokers);
+struct share_fixture *share_fixture_new_on(struct txn_fixture *txn); /* Takes over `txn`. */
 void share_fixture_free(struct share_fixture *f);
 /* Creates a topic with one partition that the leader of t-0 does not lead, if that is possible. */
 void create_topic_elsewhere(struct share_fixture *f, const char *name);

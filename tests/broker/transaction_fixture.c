@@ -19,14 +19,19 @@ void *call_leader(struct txn_fixture *f, const char *topic, int16_t key, int16_t
 
 struct txn_fixture *txn_fixture_new(int brokers)
 {
+    return txn_fixture_new_on(three_brokers_new(1, brokers));
+}
+
+struct txn_fixture *txn_fixture_new_on(struct three_brokers *cluster)
+{
     struct txn_fixture *f = mem_zalloc(sizeof *f);
-    f->cluster = three_brokers_new(1, brokers);
+    f->cluster = cluster;
     f->timeout_ms = 60000;
     brokers_create_topic(f->cluster, "__transaction_state");
     brokers_create_topic(f->cluster, "__consumer_offsets");
     brokers_create_topic(f->cluster, "t");
-    for (int i = 0; brokers > 1 && brokers_leader(f->cluster, "t") ==
-                                       brokers_leader(f->cluster, "__transaction_state");
+    for (int i = 0; cluster->count > 1 && brokers_leader(f->cluster, "t") ==
+                                              brokers_leader(f->cluster, "__transaction_state");
          i++) {
         assert_true(i < 20);
         brokers_delete_topic(f->cluster, "t");

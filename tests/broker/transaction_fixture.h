@@ -20,6 +20,7 @@ struct txn_fixture {
 /* Starts 1 or 3 brokers, and initializes the producer with epoch 0. With 3 brokers, the transaction
  * coordinator does not lead t-0. */
 struct txn_fixture *txn_fixture_new(int brokers);
+struct txn_fixture *txn_fixture_new_on(struct three_brokers *cluster); /* Takes over `cluster`. */
 void txn_fixture_free(struct txn_fixture *f);
 /* Sends a request to the leader of the topic's partition 0, and returns the response. */
 void *call_leader(struct txn_fixture *f, const char *topic, int16_t key, int16_t version,

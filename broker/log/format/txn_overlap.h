@@ -1,0 +1,13 @@
+/* Selects the aborted transactions that a read_committed consumer needs for a range of offsets. */
+#ifndef BROKER_LOG_FORMAT_TXN_OVERLAP_H
+#define BROKER_LOG_FORMAT_TXN_OVERLAP_H
+
+#include "broker/log/format/format.h"
+
+/* Returns the number of transactions that begin below `to` and whose marker is at or above `from`,
+ * and calls `each` for every one unless it is NULL. */
+size_t txns_each_overlapping(const struct txns *aborted, int64_t from, int64_t to,
+                             void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
+                             void *ctx);
+
+#endif

@@ -1,0 +1,61 @@
+#include "broker/tier/reads.h"
+
+#include "broker/tier/tier_internal.h"
+
+static struct remote_reader_limits get_limits(const struct tier *tier)
+{
+    const struct settings *values = tier->config.settings->values;
+    int64_t cache_bytes = settings_long(values, "remote.log.reader.cache.bytes");
+    /* Kafka's default is meant for a cache on disk. */
+    int64_t index_bytes = settings_long(values, "remote.log.index.file.cache.total.size.bytes");
+    return (struct remote_reader_limits){
+        .cache_bytes = cache_bytes,
+        .index_cache_bytes = index_bytes < cache_bytes / 4 ? index_bytes : cache_bytes / 4,
+        .index_ttl_ms = settings_long(values, "remote.log.index.file.cache.ttl.ms"),
+        .bytes_per_second = settings_long(values, "remote.log.manager.fetch.max.bytes.per.second"),
+        .threads = settings_int(values, "remote.log.reader.threads")};
+}
+
+static void on_ready(void *ctx, const struct uuid *topic_id, int32_t partition)
+{
+    const struct tier_reads *reads = tier_reads(ctx);
+    if (reads->ready != NULL) {
+        reads->ready(reads->ctx, topic_id, partition);
+    }
+}
+
+static void on_download_failed(void *ctx)
+{
+    tier_note_store_error(ctx);
+}
+
+void tier_reads_start(struct tier *tier)
+{
+    struct remote_reader_config config = {.store = tier->store,
+                                          .storage = &tier->storage,
+                                          .ready = on_ready,
+                                          .download_failed = on_download_failed,
+                                          .ctx = tier};
+    tier->reads.reader = remote_reader_new(tier->env, &config, get_limits(tier));
+}
+
+void tier_reads_configure(struct tier *tier)
+{
+    tier->reads.lookup_timeout_ms =
+        settings_long(tier->config.settings->values, "remote.list.offsets.request.timeout.ms");
+    remote_reader_configure(tier->reads.reader, get_limits(tier));
+}
+
+struct tier_reads *tier_reads(struct tier *tier)
+{
+    return &tier->reads;
+}
+
+struct remote_range tiered_partition_range(const struct tiered_partition *partition)
+{
+    const struct log *log = partition->log;
+    return (struct remote_range){.log = partition->remote,
+                                 .lineage = tier_lineage(partition),
+                                 .end_offset = log_local_start(log),
+                                 .max_message_bytes = log_configuration(log)->max_message_bytes};
+}

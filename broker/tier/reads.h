@@ -1,0 +1,26 @@
+/* Connects the remote reader to the settings and to tiered partitions. */
+#ifndef BROKER_TIER_READS_H
+#define BROKER_TIER_READS_H
+
+#include "broker/tier/reader/remote_reader.h"
+
+struct tier;
+struct tiered_partition;
+
+struct tier_reads {
+    struct remote_reader *reader;
+    int64_t lookup_timeout_ms; /* remote.list.offsets.request.timeout.ms */
+    /* Receives the reader's `ready` callback. The replica manager sets both fields. */
+    void (*ready)(void *ctx, const struct uuid *topic_id, int32_t partition);
+    void *ctx;
+};
+
+struct tier_reads *tier_reads(struct tier *tier);
+/* The result is valid until the caller returns to the event loop. */
+struct remote_range tiered_partition_range(const struct tiered_partition *partition);
+
+/* For the rest of the module. These create the reader, and apply dynamic settings to it. */
+void tier_reads_start(struct tier *tier);
+void tier_reads_configure(struct tier *tier);
+
+#endif
