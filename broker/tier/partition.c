@@ -186,6 +186,8 @@ static void review_leader(struct tiered_partition *partition)
         partition->ops->advance_start(partition->replica, start_offset);
         retention_summarize(partition);
     }
+    remote_log_rewrite_lost_records(partition->remote, log_start(partition->log),
+                                    log_local_start(partition->log));
     copy_review(partition);
     deletion_review(partition);
 }

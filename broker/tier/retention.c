@@ -6,6 +6,7 @@
  *
  * Failure modes:
  * - A predecessor has deleted segments above this leader's log start offset, which moves past them.
+ *   If the metadata topic has ever lost records, a gap proves no deletion, and reads of it fail.
  * - Segments of another lineage remain until they expire or the log start offset passes them, as in
  *   Kafka, because another unclean election may need them. A leader never judges later epochs.
  * - An unfinished copy may still be running on a replaced leader. It is deleted once that broker
@@ -130,7 +131,7 @@ int64_t retention_start_offset(const struct tiered_partition *partition)
 {
     int64_t start = log_start(partition->log);
     int64_t first_stored = first_stored_offset(partition);
-    if (first_stored > start) {
+    if (first_stored > start && remote_log_is_complete(partition->remote)) {
         tier_log_line(partition, LOGGER_INFO,
                       "no remote segment has offsets %lld to %lld, so the log starts after them",
                       (long long)start, (long long)first_stored - 1);

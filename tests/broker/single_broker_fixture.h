@@ -106,6 +106,7 @@ void test_configs_validation(void **state);
 void test_configs_of_groups_are_bounded(void **state);
 void test_configs_canonical(void **state);
 void test_configs_stored_unsupported(void **state);
+void test_configs_of_tiered_topics(void **state);
 void test_configs_take_effect(void **state);
 void test_configs_of_lists(void **state);
 void test_legacy_alter_configs(void **state);

@@ -280,6 +280,7 @@ int main(void)
         cmocka_unit_test(test_configs_of_groups_are_bounded),
         cmocka_unit_test(test_configs_canonical),
         cmocka_unit_test(test_configs_stored_unsupported),
+        cmocka_unit_test(test_configs_of_tiered_topics),
         cmocka_unit_test(test_configs_take_effect),
         cmocka_unit_test(test_configs_of_lists),
         cmocka_unit_test(test_legacy_alter_configs),

@@ -320,6 +320,52 @@ void test_configs_stored_unsupported(void **state)
     one_broker_free(b);
 }
 
+/* The rules are those observed on Apache Kafka 4.4.0. Each step starts from the previous ones. */
+void test_configs_of_tiered_topics(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *key;
+        const char *value;
+        const char *why; /* NULL if the change is valid. */
+    } steps[] = {
+        {"cleanup.policy", "compact,delete", NULL},
+        {"remote.storage.enable", "true", "compacted"},
+        {"cleanup.policy", "", NULL},
+        {"remote.storage.enable", "true", NULL},
+        {"cleanup.policy", "compact", "compacted"},
+        {"retention.ms", "1000", NULL},
+        {"local.retention.ms", "1001", "more than retention.ms"},
+        {"local.retention.ms", "-1", "no limit"},
+        {"remote.copy.lag.ms", "1001", "more than the local retention"},
+        {"remote.copy.lag.ms", "-1", NULL},
+        {"local.retention.ms", "1000", NULL},
+        {"local.retention.bytes", "500", NULL},
+        {"retention.bytes", "499", "more than retention.bytes"},
+        {"remote.copy.lag.bytes", "501", "more than the local retention"},
+        {"remote.copy.lag.bytes", "500", NULL},
+        {"remote.log.copy.disable", "true", "must equal retention.bytes"},
+        {"retention.bytes", "500", NULL},
+        {"remote.log.copy.disable", "true", NULL},
+        {"remote.storage.enable", "false", "remote.log.delete.on.disable=true"},
+        {"remote.storage.enable", NULL, "remote.log.delete.on.disable=true"},
+        {"remote.log.delete.on.disable", "true", NULL},
+        {"remote.storage.enable", NULL, NULL},
+        {"local.retention.ms", "-1", NULL},
+    };
+    struct one_broker *b = one_broker_new(
+        50, (const char *const[]){"remote.log.storage.system.enable=true",
+                                  "rsm.config.storage.root=/remote",
+                                  "rlmm.config.remote.log.metadata.topic.num.partitions=1", NULL});
+    struct raw_conn *c = raw_conn_new(b);
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        assert_int_equal(alter(c, TOPIC, "t", steps[i].key, steps[i].value, steps[i].why),
+                         steps[i].why != NULL ? KAFKA_INVALID_CONFIG : KAFKA_NONE);
+    }
+    raw_conn_free(c);
+    one_broker_free(b);
+}
+
 void test_configs_take_effect(void **state)
 {
     (void)state;

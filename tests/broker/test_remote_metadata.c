@@ -446,6 +446,7 @@ static void a_deleted_topic_leaves_segments_readable_but_not_safe(void **state)
     (void)state;
     copy_segment(segment_of(1, 0, 10));
     struct bytes old_snapshot = take_snapshot();
+    assert_true(remote_log_is_complete(view->log));
     brokers_delete_topic(cluster, TOPIC);
     remote_metadata_image_changed(view->metadata);
     expect_ends(view, 10, 0);
@@ -455,10 +456,16 @@ static void a_deleted_topic_leaves_segments_readable_but_not_safe(void **state)
     assert_int_equal(write_state(segment_of(1, 0, 10), REMOTE_COPY_FINISHED), ERR_STALE);
     take_snapshot();
     expect_ends(view, 10, 0);
+    assert_false(remote_log_is_complete(view->log));
     copy_segment(segment_of(2, 0, 5));
     start_from_snapshot(old_snapshot);
     expect_ends(view, 10, 5);
-    copy_segment(segment_of(1, 0, 10));
+    remote_log_rewrite_lost_records(view->log, 0, 9);
+    run(500);
+    expect_ends(view, 10, 5);
+    remote_log_rewrite_lost_records(view->log, 0, 10);
+    run(500);
+    start_from_snapshot((struct bytes){old_snapshot.data, 0, 0});
     expect_ends(view, 10, 10);
     assert_true(status().unrecorded_segments == 0 && status().segments == 2);
 }
@@ -478,6 +485,8 @@ static void deleted_records_make_their_segments_unsafe(void **state)
     start_from_snapshot(old_snapshot);
     expect_ends(view, 10, 0);
     assert_int_equal(remote_log_covered_end(view->log, LINEAGE, 20), 30);
+    start_from_snapshot((struct bytes){old_snapshot.data, 0, 0});
+    assert_false(remote_log_is_complete(view->log));
 }
 
 /* The snapshot is given the new topic's id, as if an unclean election had cut off the end. */

@@ -262,6 +262,48 @@ static void a_new_leader_starts_after_what_its_predecessor_deleted(void **state)
 
 /* Kafka: with remote.log.copy.disable the objects stay. Disabling deletes them, and moves the log
  * start offset to the local one. Tiering can be enabled again. */
+/* Restarts broker 1 without what it knew of the remote segments. */
+static void restart_without_snapshots(struct three_brokers *t)
+{
+    brokers_stop(t, 1);
+    sim_disk_remove(brokers_get(t, 1)->node, "/data/a/remote-log-metadata-0.snapshot");
+    sim_disk_remove(brokers_get(t, 1)->node, "/data/a/remote-log-metadata-1.snapshot");
+    brokers_start(t, 1);
+    brokers_run(t, 15000);
+}
+
+static void a_deleted_metadata_topic_is_filled_again(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    produce_segments(t, "t", 3);
+    tiered_await_local_start(t, 1, "t", 3 * SEGMENT);
+    brokers_delete_topic(t, "__remote_log_metadata");
+    brokers_run(t, 5000);
+    restart_without_snapshots(t);
+    assert_int_equal(segment_count(t, 1), 3);
+    assert_int_equal(log_start(log_of(t, 1)), 0);
+    assert_int_equal(object_count(t), 3 * OBJECTS);
+    three_brokers_free(t);
+}
+
+static void lost_metadata_does_not_advance_the_log_start(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    produce_segments(t, "t", 3);
+    tiered_await_local_start(t, 1, "t", 3 * SEGMENT);
+    /* The broker's tier is stopped, so that it cannot write the records again. */
+    remote_metadata_stop(tier_of(t, 1)->metadata);
+    brokers_set_topic_config(t, "__remote_log_metadata", "retention.ms", "1");
+    brokers_run(t, 60000);
+    restart_without_snapshots(t);
+    assert_int_equal(segment_count(t, 1), 0);
+    assert_int_equal(log_start(log_of(t, 1)), 0);
+    assert_int_equal(object_count(t), 3 * OBJECTS);
+    three_brokers_free(t);
+}
+
 static void disabling_deletes_the_objects(void **state)
 {
     (void)state;
@@ -372,6 +414,8 @@ int main(void)
         cmocka_unit_test(partitions_share_the_copy_quota_in_turns),
         cmocka_unit_test(retention_deletes_whole_remote_segments),
         cmocka_unit_test(a_new_leader_starts_after_what_its_predecessor_deleted),
+        cmocka_unit_test(a_deleted_metadata_topic_is_filled_again),
+        cmocka_unit_test(lost_metadata_does_not_advance_the_log_start),
         cmocka_unit_test(disabling_deletes_the_objects),
         cmocka_unit_test(a_deleted_topic_is_cleaned_up_after_a_crash),
         cmocka_unit_test(a_recovered_quorum_does_not_prove_a_deletion),

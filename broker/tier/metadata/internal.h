@@ -30,6 +30,7 @@ struct stored_log {
     size_t capacity;
     int64_t longest_span; /* No segment has had a larger end_offset - start_offset. */
     int32_t references;
+    bool is_rewriting;
     UT_hash_handle hh;
     char key[]; /* The topic id, the partition and the topic name, as in Kafka. */
 };
@@ -51,6 +52,7 @@ struct metadata_partition {
     int64_t high_watermark;
     int64_t load_end_offset; /* The position at which the partition is loaded; -1 if unknown. */
     bool is_loaded;
+    bool has_lost_records;   /* At any time, also in an earlier topic of the same name. */
     bool has_just_looked_up; /* Lookups and fetches alternate, so that neither starves the other. */
     struct list waits;
     struct list entries;     /* The pending Fetch or ListOffsets, if any. */
@@ -92,6 +94,7 @@ struct remote_metadata {
     struct list ready; /* The partitions that have something to do. */
     struct list waits_for_topic;
     struct list ended_waits;
+    struct list rewrites;
     struct turn turn;
     struct env_timer creation_timer;
     struct err_text creation_failure;
@@ -100,6 +103,7 @@ struct remote_metadata {
     struct remote_metadata_status status;
     struct warning_limit read_warning;
     struct warning_limit record_warning;
+    struct warning_limit rewrite_warning;
     struct warning_limit snapshot_warning;
     bool is_stopped;
 };
@@ -152,6 +156,10 @@ void metadata_partition_free(struct metadata_partition *partition);
 void remote_snapshot_read(struct metadata_partition *partition);
 bool remote_snapshot_continue_restore(struct metadata_partition *partition);
 bool remote_snapshot_continue_save(struct metadata_partition *partition);
+
+/* rewrite.c */
+
+void remote_rewrites_stop(struct remote_metadata *metadata);
 
 /* requests.c */
 

@@ -75,12 +75,16 @@ static void note_request_failure(struct rpc_entry *entry, const struct client_re
 static void lose_records(struct metadata_partition *p, int64_t offset, const char *cause)
 {
     int64_t count = remote_segments_lose_records(p, offset);
+    if (!p->has_lost_records) {
+        p->has_lost_records = true;
+        p->differs_from_snapshot = true;
+    }
     if (count > 0) {
         logger_error(logger_of(p),
                      REMOTE_LOG_METADATA_TOPIC
                      "-%" PRId32 " %s, and may have lost the records of %" PRId64
-                     " remote segments. This broker can still read them, but a broker that did not "
-                     "know them cannot. Do not delete or truncate this topic, and keep its "
+                     " remote segments. This broker can still read them, and their leaders write "
+                     "the records again. Do not delete or truncate this topic, and keep its "
                      "retention above that of every tiered topic",
                      p->index, cause, count);
     }
@@ -88,7 +92,9 @@ static void lose_records(struct metadata_partition *p, int64_t offset, const cha
 
 static void start_again(struct metadata_partition *p, const char *cause)
 {
-    lose_records(p, INT64_MAX, cause);
+    if (!uuid_is_zero(&p->topic_id)) {
+        lose_records(p, INT64_MAX, cause);
+    }
     p->metadata->loaded_partitions -= p->is_loaded;
     p->is_loaded = false;
     p->topic_id = p->metadata->topic_id;

@@ -185,6 +185,7 @@ struct remote_metadata *remote_metadata_new(struct env *env,
     list_init(&metadata->ready);
     list_init(&metadata->waits_for_topic);
     list_init(&metadata->ended_waits);
+    list_init(&metadata->rewrites);
     list_init(&metadata->tasks);
     memory_charge_set(&metadata->charge, memory_unowned(env), MEMORY_REMOTE_SEGMENTS,
                       (int64_t)sizeof *metadata);
@@ -198,6 +199,7 @@ void remote_metadata_stop(struct remote_metadata *metadata)
         return;
     }
     metadata->is_stopped = true;
+    remote_rewrites_stop(metadata);
     for (int32_t i = 0; i < metadata->partition_count; i++) {
         metadata_partition_stop(metadata->partitions[i]);
     }

@@ -10,7 +10,8 @@
  * - Records may be repeated, late or from a replaced leader. Replay drops a change that is not a
  *   valid transition, as Kafka does. It skips and counts a record that is not valid metadata.
  * - The topic may lose records: it is deleted, truncated or has an unclean election. The broker
- *   keeps the segments that it knew, and they stay readable, but they lose `is_recorded`.
+ *   keeps the segments that it knew, and they stay readable, but they lose `is_recorded` until
+ *   their leader has written their records again.
  * - The topic may have gained partitions. Records count in whichever partition they are.
  * - A damaged snapshot is ignored, and the partition is replayed from its start.
  *
@@ -83,6 +84,9 @@ struct remote_log *remote_log_next(struct remote_metadata *metadata, struct remo
  * topic last lost records. Afterwards it is usually less than a second behind. Before, a missing
  * segment may still appear, and nothing is covered. */
 bool remote_log_is_loaded(const struct remote_log *log);
+/* Returns true if the log is loaded and this broker has seen no sign that the topic ever lost
+ * records. Only then does a missing segment mean that it was deleted. */
+bool remote_log_is_complete(const struct remote_log *log);
 /* Returns true if this broker leads the metadata partition to which the log's records go. */
 bool remote_log_leads_metadata(const struct remote_log *log);
 
@@ -140,6 +144,12 @@ void remote_log_sync(struct remote_log *log, struct remote_request *request);
  * must be retried with a new segment id: a repeated one could bring back a deleted segment. */
 void remote_log_write(struct remote_log *log, const struct remote_segment *segment,
                       enum remote_segment_state state, struct remote_request *request);
+/* Starts writing the records of the finished segments that have lost `is_recorded`, and that end
+ * between the two offsets. The leader calls this regularly. Later segments are copied again
+ * instead, because a segment that was deleted unnoticed must not justify the deletion of its local
+ * copy. */
+void remote_log_rewrite_lost_records(struct remote_log *log, int64_t log_start_offset,
+                                     int64_t local_log_start_offset);
 /* Ensures that `done` never runs. A write may still take effect. Does nothing unless pending. */
 void remote_request_cancel(struct remote_request *request);
 

@@ -108,6 +108,16 @@ bool remote_log_is_loaded(const struct remote_log *log)
             (!metadata->is_scattered && remote_segments_home(log)->is_loaded));
 }
 
+bool remote_log_is_complete(const struct remote_log *log)
+{
+    const struct remote_metadata *metadata = stored(log)->metadata;
+    bool is_complete = remote_log_is_loaded(log);
+    for (int32_t i = 0; i < metadata->partition_count && is_complete; i++) {
+        is_complete = !metadata->partitions[i]->has_lost_records;
+    }
+    return is_complete;
+}
+
 bool remote_log_leads_metadata(const struct remote_log *log)
 {
     const struct remote_metadata *metadata = stored(log)->metadata;

@@ -2,7 +2,7 @@
  * since. It is the file remote-log-metadata-N.snapshot in a log directory, where Kafka ignores it:
  *
  *     int32 magic, the cluster id and a NUL, int32 partition, uuid topic id, int64 position,
- *     int32 leader epoch of the last batch
+ *     int32 leader epoch of the last batch, int8 has_lost_records
  *     for each segment: int64 offset of its first record or -1, int8 is_recorded, a record value
  *     uint32 CRC-32C of everything before
  *
@@ -84,6 +84,7 @@ static enum err begin_restore(struct metadata_partition *p, struct snapshot_task
     struct uuid topic_id = wire_get_uuid(&in);
     int64_t position = wire_get_i64(&in);
     int32_t last_epoch = wire_get_i32(&in);
+    bool has_lost_records = wire_get_i8(&in) != 0;
     bool matches =
         in.error == ERR_NONE && memcmp(identity, expected.bytes.data, expected.bytes.size) == 0;
     wire_out_free(&expected);
@@ -94,6 +95,7 @@ static enum err begin_restore(struct metadata_partition *p, struct snapshot_task
     p->topic_id = topic_id;
     p->position = position;
     p->last_epoch = last_epoch;
+    p->has_lost_records = has_lost_records;
     p->input = task->content;
     p->input_at = p->input.size - wire_in_left(&in);
     p->work = WORK_RESTORE;
@@ -208,6 +210,7 @@ bool remote_snapshot_continue_save(struct metadata_partition *p)
         wire_put_uuid(&p->output, p->topic_id);
         wire_put_i64(&p->output, p->position);
         wire_put_i32(&p->output, p->last_epoch);
+        wire_put_i8(&p->output, p->has_lost_records ? 1 : 0);
         p->next_to_save = p->segments.next;
     }
     while (p->next_to_save != &p->segments) {

@@ -45,6 +45,21 @@ static void defaults_match_kafka_except_flush(void **state)
     broker_settings_free(bs);
 }
 
+static void default_local_retention_must_fit(void **state)
+{
+    (void)state;
+    struct broker_settings *bs = broker_settings_new();
+    struct err_text text = {""};
+    assert_int_equal(broker_settings_set(bs, "log.local.retention.ms=-1", &text), ERR_NONE);
+    assert_int_equal(broker_settings_set(bs, "rsm.config.storage.root=/remote", &text), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    assert_int_equal(broker_settings_set(bs, "remote.log.storage.system.enable=true", &text),
+                     ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_INVALID);
+    assert_non_null(strstr(text.text, "more than log.retention.ms"));
+    broker_settings_free(bs);
+}
+
 static void topic_overrides_broker(void **state)
 {
     (void)state;
@@ -189,6 +204,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_match_kafka_except_flush),
+        cmocka_unit_test(default_local_retention_must_fit),
         cmocka_unit_test(topic_overrides_broker),
         cmocka_unit_test(flush_ms_precedence),
         cmocka_unit_test(validates_overrides),
