@@ -5,7 +5,7 @@
 #
 #   fuzz         every fuzzer; failing inputs are saved in build/fuzz/found
 #   sim          many simulator seeds
-#   exhaustive   the tests in tests/exhaustive_tests.sh, under sanitizers
+#   exhaustive   the tests in tests/exhaustive_tests.sh and the simulator under sanitizers, and test_request_work under Valgrind
 #   power        200 simulated power failures of a whole cluster
 #   power-cuts   100 rounds of power cuts of a real broker, and 30 of three, on ext4 and on XFS images (needs root)
 #   damage       truncated files and flipped bits
@@ -156,6 +156,11 @@ run_exhaustive() {
     build asan
     ctest --test-dir build/asan --output-on-failure --no-tests=error -j "$(nproc)" -R "$EXHAUSTIVE_PATTERN"
     record_result $? "the exhaustive tests under sanitizers"
+    build/asan/tests/sim/sim --seed "$SIM_FIRST" --count 100 && build/asan/tests/sim/sim --quorum --seed "$SIM_FIRST" --count 200
+    record_result $? "the simulator under sanitizers, from seed $SIM_FIRST"
+    build release
+    build/release/tests/broker/test_request_work
+    record_result $? "the growth of each request's instruction count"
 }
 
 run_power() {

@@ -1,4 +1,4 @@
-/* The delegation token APIs (KIP-48, KIP-373). This file decides who may use them, and lists
+/* The delegation token APIs (KIP-48, KIP-373). This file authorizes their requests, and lists
  * tokens. The controller makes the changes. As in Kafka, a broker checks a change before forwarding
  * it, and the controller checks it again. */
 #include <stdlib.h>

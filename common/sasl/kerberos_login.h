@@ -1,4 +1,4 @@
-/* The options of Java's Krb5LoginModule that say who logs in, and with which credentials. The
+/* The options of Java's Krb5LoginModule that name the principal and its credentials. The
  * others concern Java's own handling of tickets, and have no effect. */
 #ifndef COMMON_SASL_KERBEROS_LOGIN_H
 #define COMMON_SASL_KERBEROS_LOGIN_H

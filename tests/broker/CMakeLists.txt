@@ -69,7 +69,7 @@ set(generated_requests generated_requests.c populated_broker_fixture.c single_br
 unit_test(test_every_response SOURCES test_every_response.c ${generated_requests} USES server simenv)
 unit_test(test_controller_limits SOURCES test_controller_limits.c ${generated_requests} USES server simenv)
 unit_test(test_request_sequences SOURCES test_request_sequences.c ${generated_requests} USES server simenv)
-# Valgrind cannot run a sanitizer build. tests/run.sh --all runs this test from the release build.
+# Valgrind cannot run a sanitizer build. tests/long.sh exhaustive runs this test from the release build.
 if(NOT BARNABAS_SANITIZE)
   unit_test(test_request_work SOURCES test_request_work.c ${generated_requests} USES server simenv)
   set_property(TEST test_request_work APPEND PROPERTY LABELS slow)

@@ -180,10 +180,10 @@ cluster_tests() {
     local clients=()
     [ -z "$HAVE_JAVA" ] || try cluster-tools python3 -B $HERE/three_broker_compatibility.py tools
     [ -z "$HAVE_JAVA" ] || try reassignment python3 -B $HERE/reassignment.py
-    [ -z "$HAVE_JAVA" ] || try voter-changes python3 -B $HERE/voter_changes.py
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try voter-changes python3 -B $HERE/voter_changes.py
     [ -z "$HAVE_JAVA" ] || try replication-throttle python3 -B $HERE/replication_throttle.py
     [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try hung-disk python3 -B $HERE/hung_disk_in_mixed_cluster.py
-    [ -z "$HAVE_JAVA" ] || [ ! -x "$CACHE/python/bin/python" ] || try log-dir-moves "$CACHE/python/bin/python" -B $HERE/log_dir_moves.py
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try log-dir-moves "$CACHE/python/bin/python" -B $HERE/log_dir_moves.py
     [ ! -x "$CACHE/python/bin/python" ] || clients+=(python)
     [ ! -x "$CACHE/go/bin/failover_client" ] || clients+=(go)
     [ -z "$HAVE_JAVA" ] || clients+=(java)
@@ -191,7 +191,7 @@ cluster_tests() {
     [ -z "$HAVE_JAVA" ] || try kafka-joins-barnabas python3 -B $HERE/three_broker_compatibility.py apache
     [ -z "$HAVE_JAVA" ] || try barnabas-joins-kafka python3 -B $HERE/three_broker_compatibility.py joins
     [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try kerberos-and-tokens python3 -B $HERE/kerberos_and_tokens.py
-    [ -z "$HAVE_JAVA" ] || try exactly-once "$CACHE/python/bin/python" -B $HERE/exactly_once.py
+    [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try exactly-once "$CACHE/python/bin/python" -B $HERE/exactly_once.py
     [ -z "$HAVE_JAVA" ] || try transactions-tool "$CACHE/python/bin/python" -B $HERE/transactions_tool.py
     [ -z "$HAVE_JAVA" ] || try mixed-transactions "$CACHE/python/bin/python" -B $HERE/mixed_transactions.py
     [ -z "$HAVE_JAVA" ] || try consumer-protocol "$CACHE/python/bin/python" -B $HERE/consumer_protocol.py ${LONG:+--kafka}

@@ -12,7 +12,7 @@ fail() {
     exit 1
 }
 
-cmake --preset release -B build/console-only -DBARNABAS_BROKER=OFF -DBARNABAS_TESTS=ON -DBARNABAS_WERROR=ON >"$LOG" 2>&1 &&
+cmake --preset debug -B build/console-only -DBARNABAS_BROKER=OFF -DBARNABAS_TESTS=ON -DBARNABAS_WERROR=ON >"$LOG" 2>&1 &&
     cmake --build build/console-only >>"$LOG" 2>&1 || fail 'the build failed'
 [ ! -e build/console-only/broker ] || fail 'the broker was built despite BARNABAS_BROKER=OFF'
 # memfd_create is allowed, because the console uses it only if the system headers declare it.
