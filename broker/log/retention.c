@@ -329,20 +329,6 @@ static int64_t locally_expired_end(const struct log *log)
     return by_time > by_size ? by_time : by_size;
 }
 
-/* Returns the offset after the last range below `limit` that no other replica could supply, or 0.
- */
-static int64_t unrepaired_end(const struct log *log, int64_t limit)
-{
-    int64_t end = 0;
-    for (size_t i = 0; i < log_damage_count(log); i++) {
-        const struct log_damage *range = log_damage_at(log, i);
-        if (range->state != LOG_DAMAGE_REPAIRING && range->next_offset <= limit) {
-            end = range->next_offset;
-        }
-    }
-    return end;
-}
-
 void log_apply_local_retention(struct log *log, int64_t remote_end)
 {
     ASSERT(log->state == LOG_OPEN);
@@ -353,18 +339,16 @@ void log_apply_local_retention(struct log *log, int64_t remote_end)
     }
     int64_t limit = remote_end < log->high_watermark ? remote_end : log->high_watermark;
     int64_t expired_end = locally_expired_end(log);
-    int64_t damaged_end = unrepaired_end(log, limit);
-    if ((expired_end == active->end_offset && limit >= active->base_offset) ||
-        damaged_end > active->base_offset) {
+    if (expired_end == active->end_offset && limit >= active->base_offset) {
         log_roll(log);
     }
     int64_t start = log->local_start;
     for (size_t i = 0; i + 1 < log->segment_count; i++) {
         int64_t end = log->segments[i + 1]->base_offset;
-        bool is_due = end <= expired_end || log->segments[i]->base_offset < damaged_end;
         /* Once the batches are gone, only leader-epoch-checkpoint has their epochs. On a full disk
          * that file cannot be written until something is deleted. */
-        if (!is_due || end > limit || (log_has_unsaved_epoch(log, end) && !log->dir->space.full)) {
+        if (end > expired_end || end > limit ||
+            (log_has_unsaved_epoch(log, end) && !log->dir->space.full)) {
             break;
         }
         start = end;

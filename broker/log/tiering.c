@@ -30,6 +30,20 @@ const struct epochs *log_leader_epochs(const struct log *log)
     return &log->epochs;
 }
 
+bool log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset)
+{
+    if (log->failed || log_is_truncating(log)) {
+        return false;
+    }
+    bool changed =
+        epochs_insert(&log->epochs, epoch, start_offset > log->start ? start_offset : log->start);
+    ASSERT(changed);
+    log->epoch_file.dirty = true;
+    log->epoch_file.end_offset = 0;
+    epoch_checkpoint_schedule(log);
+    return true;
+}
+
 static int64_t end_of_segment(const struct log *log, size_t i)
 {
     return i + 1 < log->segment_count ? log->segments[i + 1]->base_offset

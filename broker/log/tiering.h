@@ -14,6 +14,9 @@
  * may have no records yet. The first may begin above the log start offset, if the log was opened
  * without a usable leader-epoch-checkpoint: the epochs of the offsets below are then unknown. */
 const struct epochs *log_leader_epochs(const struct log *log);
+/* Supplies the unknown epoch of the offsets from `start_offset` up to the first known epoch, which
+ * must not be lower. Returns false, and changes nothing, during a truncation or after a failure. */
+bool log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset);
 
 struct log_segment_info {
     int64_t base_offset;
@@ -73,8 +76,7 @@ void log_export_free(struct log_export *segment);
  * remote_end  Remote segments of this log's leader epochs hold all offsets from the local log start
  *             offset up to this one (exclusive). No segment that ends above it is deleted.
  *
- * An expired active segment is rolled, so that it can be copied. Damage that no replica can repair
- * is deleted whatever the limits are, so that reads go to the remote copy. */
+ * An expired active segment is rolled, so that it can be copied. */
 void log_apply_local_retention(struct log *log, int64_t remote_end);
 /* Deletes the local segments below `offset`, which must be at a segment boundary, whether or not
  * they are remote. In a log that is not tiered, this equals log_advance_start. */

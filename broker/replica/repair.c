@@ -5,7 +5,8 @@
  * the range from another replica, the leader first, and the log puts the batches in place.
  *
  * The request is a Fetch from Kafka's debugging consumer, which any replica serves. Its private tag
- * makes barnabasd serve the whole log, and report where its own damage ends.
+ * makes barnabasd serve the whole log, and report where its own damage ends. For a tiered topic,
+ * remote storage is the last source, because the other replicas may have deleted their segments.
  *
  * Failure modes: if no replica has the first batch of a range, the attempt continues after the
  * shortest damage that one of them reported. What remains is marked as having no copy, or as having
@@ -15,6 +16,7 @@
 #include "broker/log/damage.h"
 #include "broker/log/tiering.h"
 #include "broker/replica/replica_internal.h"
+#include "broker/tier/reads.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
@@ -26,6 +28,7 @@ enum {
     FETCH_MAX_BYTES = 1 << 20,
     FETCH_TIMEOUT_MS = 5000,
     ACTIVE_MAX = 8, /* replicas that are repaired at once, each with one response in memory */
+    REMOTE_POLL_MS = 50,
     QUICK_RETRY_MS = 200,
     RETRY_MS = 5000,
     /* Readers wait this long for a replica that does not respond, before they get an error. */
@@ -48,6 +51,8 @@ struct repair {
     int32_t compacted_source; /* A replica that has the range, but has compacted too far, or -1. */
     bool needs_copy;
     struct err_text reasons; /* Why each replica could not help. */
+    bool asked_remote;       /* Remote storage has been asked for `offset`. */
+    int64_t remote_until_ms; /* The deadline while that read is polled with `timer`, or else 0. */
     bool fetching;
     struct rpc_call call;
     struct fetch_request request;
@@ -57,6 +62,7 @@ struct repair {
 
 static void start_range(struct repair *repair, int64_t offset);
 static void ask_next_source(struct repair *repair);
+static void read_remote(struct repair *repair);
 
 static void start_waiting_rounds(struct repairs *repairs)
 {
@@ -80,7 +86,9 @@ static void leave_round(struct repair *repair)
 static void on_timer(struct env_timer *timer)
 {
     struct repair *repair = CONTAINER_OF(timer, struct repair, timer);
-    if (repair->active) {
+    if (repair->remote_until_ms != 0) {
+        read_remote(repair);
+    } else if (repair->active) {
         repair->repeat = false;
         start_range(repair, 0);
     } else {
@@ -177,9 +185,12 @@ static void note_reason(struct repair *repair, bool answered, const char *reason
 {
     struct err_text before = repair->reasons;
     repair->unanswered = repair->unanswered || !answered;
-    if (repair->offset == repair->range_start) {
-        err_set(&repair->reasons, "%s%sbroker %d: %s", before.text,
-                before.text[0] != '\0' ? "; " : "", repair->call.broker_id, reason);
+    const char *separator = before.text[0] != '\0' ? "; " : "";
+    if (repair->offset == repair->range_start && repair->asked_remote) {
+        err_set(&repair->reasons, "%s%sremote storage: %s", before.text, separator, reason);
+    } else if (repair->offset == repair->range_start) {
+        err_set(&repair->reasons, "%s%sbroker %d: %s", before.text, separator,
+                repair->call.broker_id, reason);
     }
 }
 
@@ -230,7 +241,7 @@ static void on_repaired(void *ctx, enum err error, const struct err_text *text)
         on_patched(repair);
         return;
     }
-    if (repair->source > 0) {
+    if (repair->source > 0 || repair->asked_remote) {
         note_reason(repair, true, text->text);
     }
     ask_next_source(repair);
@@ -322,6 +333,47 @@ static void send_fetch(struct repair *repair, int32_t broker_id, const struct lo
     rpc_send(replica->manager->config.rpc, &repair->call);
 }
 
+static enum err read_remote_batches(struct repair *repair, struct remote_read *read,
+                                    struct err_text *text)
+{
+    const struct replica *replica = repair->replica;
+    if (replica->tiered == NULL) {
+        err_set(text, "the topic is no longer tiered");
+        return ERR_OUT_OF_RANGE;
+    }
+    struct remote_range range = tiered_partition_range(replica->tiered);
+    if (remote_log_find(range.log, range.lineage, read->offset, &range.end_offset) == NULL) {
+        err_set(text, "no segment has the offset");
+        return remote_log_is_loaded(range.log) ? ERR_OUT_OF_RANGE : ERR_BUSY;
+    }
+    read->limit_offset = range.end_offset;
+    return remote_read(tier_reads(replica->manager->config.tier)->reader,
+                       &(struct remote_requester){.id = repair}, &range, read, text);
+}
+
+static void read_remote(struct repair *repair)
+{
+    struct env *env = repair->replica->manager->env;
+    struct err_text text = {"it returned no records"};
+    struct remote_read read = {
+        .offset = repair->offset, .max_bytes = FETCH_MAX_BYTES, .min_one_batch = true};
+    enum err error = read_remote_batches(repair, &read, &text);
+    if (error == ERR_BUSY && env_now_ms(env) < repair->remote_until_ms) {
+        env_timer_after(env, &repair->timer, REMOTE_POLL_MS);
+        return;
+    }
+    repair->remote_until_ms = 0;
+    if (error == ERR_NONE && read.batches.size > 0) {
+        log_repair(repair->replica->log, repair->offset, read.batches.data, read.batches.size,
+                   on_repaired, repair);
+    } else {
+        note_reason(repair, error == ERR_NONE || error == ERR_OUT_OF_RANGE || error == ERR_CORRUPT,
+                    error == ERR_BUSY ? "it did not respond in time" : text.text);
+        ask_next_source(repair);
+    }
+    slice_unref(read.batches);
+}
+
 /* Returns the `number`th replica to ask, counting from 0, or -1. The leader comes first, and fenced
  * brokers last, because a request to them may take until its timeout. */
 static int32_t source_at(const struct replica *replica, int32_t number)
@@ -348,7 +400,14 @@ static void ask_next_source(struct repair *repair)
         return;
     }
     int32_t broker_id = source_at(repair->replica, repair->source);
+    if (broker_id < 0 && repair->replica->tiered != NULL && !repair->asked_remote) {
+        repair->asked_remote = true;
+        repair->remote_until_ms = env_now_ms(repair->replica->manager->env) + FETCH_TIMEOUT_MS;
+        read_remote(repair);
+        return;
+    }
     if (broker_id < 0 && repair->resume_at < range->next_offset) {
+        repair->asked_remote = false;
         repair->offset = repair->resume_at;
         repair->resume_at = INT64_MAX;
         repair->source = 0;
@@ -378,6 +437,7 @@ static void start_range(struct repair *repair, int64_t offset)
     repair->range_start = range->first_offset > offset ? range->first_offset : offset;
     repair->offset = repair->range_start;
     repair->source = 0;
+    repair->asked_remote = false;
     repair->resume_at = INT64_MAX;
     repair->unanswered = false;
     repair->compacted_source = -1;

@@ -216,6 +216,9 @@ static void review_replica(struct tiered_partition *partition)
         (state.is_leader && state.leader_epoch != partition->synced_epoch)) {
         start_sync(partition, state.leader_epoch);
     }
+    if (partition->is_synced) {
+        tier_recover_epochs(partition);
+    }
     retention_summarize(partition);
     if (tiered_partition_leads(partition)) {
         review_leader(partition);

@@ -227,6 +227,14 @@ void deletion_dispatch(struct tier *tier);
 /* Frees the partition's deletion, if any, which no job may be using. */
 void deletion_free(struct tiered_partition *partition);
 
+/* epoch_recovery.c */
+/* Of the finished segments that contain `offset`, returns the one with the highest leader epoch
+ * there, up to `max_epoch`, and then the one that ends first. Returns NULL if there is none. */
+const struct remote_segment *tier_guess_segment(const struct remote_log *remote, int64_t offset,
+                                                int32_t max_epoch);
+/* Gives the replica's log the leader epochs of its remote records, if it lacks them. */
+void tier_recover_epochs(struct tiered_partition *partition);
+
 /* image_sync.c */
 void image_sync_wait(struct tier *tier, struct image_wait *wait);
 /* Ends the waits that the image now satisfies. */

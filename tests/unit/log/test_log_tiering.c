@@ -379,14 +379,7 @@ static void test_damaged_segment_is_not_exported_but_can_be_deleted(void **state
     assert_int_equal(export_error(fx, 1), ERR_CORRUPT);
     assert_int_equal(log_damage_count(fx->log), 1);
     assert_int_equal(export_error(fx, 1), ERR_CORRUPT);
-    fx->config.local_retention_bytes = -1;
-    log_configure(fx->log, &fx->config);
-    retain(fx, END);
-    assert_int_equal(log_local_start(fx->log), 0);
-    log_damage_set_state(fx->log, base_of(1), LOG_DAMAGE_NO_COPY);
-    retain(fx, base_of(1));
-    assert_int_equal(log_local_start(fx->log), 0);
-    retain(fx, END);
+    retain(fx, base_of(2));
     assert_starts(fx, 0, base_of(2));
     assert_history(fx);
     fixture_free(fx);
@@ -427,6 +420,23 @@ static void test_truncation_around_the_local_start(void **state)
     assert_starts(fx, 1, 1);
     assert_true(log_end(fx->log) == 1 && log_last_epoch(fx->log) == -1);
     assert_int_equal(log_producers(fx->log, NULL), 0);
+    fixture_free(fx);
+}
+
+static void test_lost_epochs_can_be_supplied(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled(13);
+    retain(fx, base_of(2));
+    assert_true(fixture_close(fx));
+    sim_disk_remove(fx->node, PARTITION "/leader-epoch-checkpoint");
+    sim_disk_remove(fx->node, PARTITION "/leader-epoch-checkpoint.tmp");
+    assert_true(fixture_open(fx));
+    assert_starts(fx, 0, base_of(2));
+    assert_int_equal(log_epoch_at(fx->log, base_of(2) - 1), -1);
+    assert_true(log_prepend_epoch(fx->log, 2, base_of(1)) && log_prepend_epoch(fx->log, 1, 0));
+    reopen(fx);
+    assert_history(fx);
     fixture_free(fx);
 }
 
@@ -626,6 +636,7 @@ int main(void)
         cmocka_unit_test(test_invalid_remote_state_is_rejected),
         cmocka_unit_test(test_truncation_around_the_local_start),
         cmocka_unit_test(test_append_and_truncate_during_restart),
+        cmocka_unit_test(test_lost_epochs_can_be_supplied),
         cmocka_unit_test(test_crash_during_local_retention),
         cmocka_unit_test(test_crash_during_restart_from_remote),
         cmocka_unit_test(test_crash_during_full_truncation),
