@@ -61,6 +61,10 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     bool more = replica_follower_fetch(replica, fetch);
     if (fetch->error != KAFKA_NONE) {
         fetch_error(part, fetch->error);
+        if (fetch->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) {
+            out->high_watermark = fetch->high_watermark; /* As in Kafka. */
+            out->log_start_offset = fetch->leader_log_start_offset;
+        }
         return false;
     }
     out->high_watermark = fetch->high_watermark;

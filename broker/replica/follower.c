@@ -10,31 +10,23 @@
  * - If that would remove committed records although no unclean election has accepted their loss,
  *   the follower keeps its log, reports the conflict and stays out of sync until an operator acts.
  * - After OFFSET_OUT_OF_RANGE, it looks up the leader's offsets with ListOffsets.
+ * - After OFFSET_MOVED_TO_TIERED_STORAGE, it skips the remote records (tiered_follower.c).
  * - Any other error causes a backoff.
  * - A response for an outdated leader epoch or fetch offset is ignored. */
+#include "broker/replica/follower.h"
+
 #include "broker/log/damage.h"
-#include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/legacy_message.h"
 
-enum { LATEST = -1, EARLIEST = -2 }; /* Special ListOffsets timestamps. */
-enum { ANY_REPLICA = -2 };           /* With this replica ID, a follower answers ListOffsets. */
-enum { PAUSE_MS = 500 };             /* The fetch delay while throttled or out of disk space. */
+enum { ANY_REPLICA = -2 }; /* With this replica ID, a follower answers ListOffsets. */
+enum { PAUSE_MS = 500 };   /* The fetch delay while throttled or out of disk space. */
 enum { ISOLATION_MS = 60000 };
-enum { PROBE_MIN_VERSION = 4 /* ListOffsets v4 adds the leader epoch. */, PROBE_MAX_VERSION = 9 };
-
-/* A ListOffsets lookup of the leader's log end offset and then its log start offset. */
-struct probe {
-    struct replica *replica;
-    struct rpc_call call;
-    struct list_offsets_request request;
-    struct list_offsets_request_topic topic;
-    struct list_offsets_request_partition partition;
-    int64_t leader_end; /* The leader's log end offset; -1 until ListOffsets has returned it. */
-};
+/* ListOffsets v4 adds the leader epoch, and v9 has both timestamps of tiered storage. */
+enum { PROBE_MIN_VERSION = 4, PROBE_MAX_VERSION = 9 };
 
 static bool writes_finished(const struct replica *replica)
 {
@@ -69,8 +61,7 @@ void follower_stop_awaiting_write(struct replica *replica)
  * once. Only persistent failures are warnings, at a limited rate for the whole broker. */
 enum { WARN_AFTER_FAILURES = 8, WARN_INTERVAL_MS = 10000 };
 
-/* Logs a fetch failure and delays the partition's next fetch with exponential backoff. */
-static void back_off(struct replica *replica, const char *reason)
+void follower_back_off(struct replica *replica, const char *reason)
 {
     struct following *following = replica->following;
     ASSERT(following->fetcher != NULL);
@@ -138,7 +129,7 @@ static bool refuse_truncation(struct replica *replica, int64_t offset)
     }
     following->conflict_offset = offset;
     replica_mark_changed(replica);
-    back_off(replica, "its log lacks committed records that this replica has");
+    follower_back_off(replica, "its log lacks committed records that this replica has");
     return true;
 }
 
@@ -170,7 +161,8 @@ static void handle_divergence(struct replica *replica, int32_t epoch, int64_t en
     int64_t before = log_assigned_end(replica->log);
     int32_t last_before = log_last_epoch(replica->log);
     if (epoch < 0 || end_offset < 0) {
-        back_off(replica, "the leader reported a divergence without a valid epoch and end offset");
+        follower_back_off(replica,
+                          "the leader reported a divergence without a valid epoch and end offset");
         return;
     }
     int64_t offset = truncation_offset(replica, epoch, end_offset);
@@ -179,40 +171,12 @@ static void handle_divergence(struct replica *replica, int32_t epoch, int64_t en
     }
     truncate_log(replica, offset);
     if (log_assigned_end(replica->log) == before && log_last_epoch(replica->log) == last_before) {
-        back_off(replica,
-                 "the leader reported a diverging epoch, but there is nothing to truncate");
+        follower_back_off(
+            replica, "the leader reported a diverging epoch, but there is nothing to truncate");
     }
 }
 
-static void on_probe(struct rpc_call *call, const struct client_result *result);
-
-static void probe_send(struct probe *probe, int64_t timestamp)
-{
-    struct replica *replica = probe->replica;
-    wire_defaults(&wire_list_offsets_request, &probe->request);
-    wire_struct_defaults(&wire_struct_list_offsets_request_topic, &probe->topic);
-    wire_struct_defaults(&wire_struct_list_offsets_request_partition, &probe->partition);
-    probe->partition.partition_index = replica->key.partition;
-    probe->partition.current_leader_epoch = replica->leader_epoch;
-    probe->partition.timestamp = timestamp;
-    probe->topic.name = wire_str(replica->topic);
-    probe->topic.partitions.items = &probe->partition;
-    probe->topic.partitions.count = 1;
-    bool asks_leader = replica->following->source == replica->leader_id;
-    probe->request.replica_id = asks_leader ? replica->manager->config.broker_id : ANY_REPLICA;
-    probe->request.topics.items = &probe->topic;
-    probe->request.topics.count = 1;
-    probe->call = (struct rpc_call){.broker_id = replica->following->source,
-                                    .channel = RPC_CHANNEL_LOOKUP,
-                                    .api_key = WIRE_LIST_OFFSETS,
-                                    .min_version = PROBE_MIN_VERSION,
-                                    .max_version = PROBE_MAX_VERSION,
-                                    .request = &probe->request,
-                                    .done = on_probe};
-    replicas_send(replica->manager, &probe->call);
-}
-
-static void probe_start(struct replica *replica)
+struct probe *follower_probe_start(struct replica *replica)
 {
     ASSERT(replica->following->probe == NULL);
     struct probe *probe = mem_zalloc(sizeof *probe);
@@ -220,36 +184,79 @@ static void probe_start(struct replica *replica)
     probe->leader_end = -1;
     replica->following->probe = probe;
     fetcher_mark_changed(replica);
-    probe_send(probe, LATEST);
+    return probe;
 }
 
-static void probe_end(struct replica *replica)
+void follower_probe_list_offset(struct probe *probe, int64_t timestamp, follower_probe_done *done)
 {
-    mem_free(replica->following->probe);
-    replica->following->probe = NULL;
+    struct replica *replica = probe->replica;
+    struct list_offsets_request *request = arena_alloc(&probe->arena, sizeof *request);
+    struct list_offsets_request_topic *topic = arena_alloc(&probe->arena, sizeof *topic);
+    struct list_offsets_request_partition *part = arena_alloc(&probe->arena, sizeof *part);
+    wire_defaults(&wire_list_offsets_request, request);
+    wire_struct_defaults(&wire_struct_list_offsets_request_topic, topic);
+    wire_struct_defaults(&wire_struct_list_offsets_request_partition, part);
+    part->partition_index = replica->key.partition;
+    part->current_leader_epoch = replica->leader_epoch;
+    part->timestamp = timestamp;
+    topic->name = wire_str(replica->topic);
+    topic->partitions.items = part;
+    topic->partitions.count = 1;
+    bool asks_leader = replica->following->source == replica->leader_id;
+    request->replica_id = asks_leader ? replica->manager->config.broker_id : ANY_REPLICA;
+    request->topics.items = topic;
+    request->topics.count = 1;
+    probe->call = (struct rpc_call){.broker_id = replica->following->source,
+                                    .channel = RPC_CHANNEL_LOOKUP,
+                                    .api_key = WIRE_LIST_OFFSETS,
+                                    .min_version = timestamp < EARLIEST ? PROBE_MAX_VERSION
+                                                                        : PROBE_MIN_VERSION,
+                                    .max_version = PROBE_MAX_VERSION,
+                                    .request = request,
+                                    .done = done};
+    replicas_send(replica->manager, &probe->call);
+}
+
+static void probe_free(struct following *following)
+{
+    struct probe *probe = following->probe;
+    if (probe != NULL) {
+        rpc_cancel(&probe->call);
+        follower_state_cancel(probe->load);
+        log_remote_state_free(&probe->state);
+        arena_free(&probe->arena);
+        mem_free(probe);
+        following->probe = NULL;
+    }
+}
+
+void follower_probe_end(struct replica *replica)
+{
+    probe_free(replica->following);
     fetcher_wake(replica->following->fetcher);
 }
 
-static int64_t probed_offset(const struct replica *replica, const struct client_result *result,
+const struct list_offsets_response_partition *
+follower_probe_listed_offset(const struct probe *probe, const struct client_result *result,
                              const char **reason)
 {
     const struct list_offsets_response *response = result->response;
     *reason = result->error_message;
     if (result->error != ERR_NONE) {
-        return -1;
+        return NULL;
     }
     *reason = "the partition is missing from the ListOffsets response";
     for (int32_t i = 0; i < response->topics.count; i++) {
         for (int32_t k = 0; k < response->topics.items[i].partitions.count; k++) {
             const struct list_offsets_response_partition *part =
                 &response->topics.items[i].partitions.items[k];
-            if (part->partition_index == replica->key.partition) {
+            if (part->partition_index == probe->replica->key.partition) {
                 *reason = kafka_error_name(part->error_code);
-                return part->error_code == KAFKA_NONE ? part->offset : -1;
+                return part->error_code == KAFKA_NONE ? part : NULL;
             }
         }
     }
-    return -1;
+    return NULL;
 }
 
 static void restart_log_at(struct replica *replica, int64_t offset)
@@ -266,21 +273,24 @@ static void restart_log_at(struct replica *replica, int64_t offset)
     update_writing(replica);
 }
 
+/* Receives the leader's log end offset, and then its log start offset. */
 static void on_probe(struct rpc_call *call, const struct client_result *result)
 {
     struct probe *probe = CONTAINER_OF(call, struct probe, call);
     struct replica *replica = probe->replica;
     const char *reason = NULL;
-    int64_t offset = probed_offset(replica, result, &reason);
+    const struct list_offsets_response_partition *part =
+        follower_probe_listed_offset(probe, result, &reason);
+    int64_t offset = part != NULL ? part->offset : -1;
     ASSERT(replica->following->probe == probe);
     if (offset < 0) {
-        probe_end(replica);
-        back_off(replica, reason);
+        follower_probe_end(replica);
+        follower_back_off(replica, reason);
         return;
     }
     if (probe->leader_end < 0 && offset >= log_assigned_end(replica->log)) {
         probe->leader_end = offset;
-        probe_send(probe, EARLIEST);
+        follower_probe_list_offset(probe, EARLIEST, on_probe);
         return;
     }
     if (probe->leader_end < 0) {
@@ -290,10 +300,11 @@ static void on_probe(struct rpc_call *call, const struct client_result *result)
     } else if (offset > log_assigned_end(replica->log)) {
         restart_log_at(replica, offset);
     } else {
-        back_off(replica,
-                 "the leader returned OFFSET_OUT_OF_RANGE, but its log contains the fetch offset");
+        follower_back_off(
+            replica,
+            "the leader returned OFFSET_OUT_OF_RANGE, but its log contains the fetch offset");
     }
-    probe_end(replica);
+    follower_probe_end(replica);
 }
 
 static struct buf *records_buffer(const struct wire_records *records, struct buf *frame,
@@ -346,7 +357,7 @@ static bool append_records(struct replica *replica, const struct fetch_response_
     size_t offset = 0;
     align_start_with_batch(replica, records);
     if (!log_copy_from(replica->log, part->clean_offset, part->removed_offset)) {
-        back_off(replica, "the leader's compaction state is still being saved");
+        follower_back_off(replica, "the leader's compaction state is still being saved");
         return false;
     }
     int64_t before = log_assigned_end(replica->log);
@@ -358,9 +369,9 @@ static bool append_records(struct replica *replica, const struct fetch_response_
     buf_unref(buf);
     counters_add(replica->manager->env->counters, COUNTER_REPLICATION_BYTES_IN, (int64_t)size);
     if (size == 0 && legacy_message_is_valid(records->data, (size_t)records->size)) {
-        back_off(replica, LEGACY_MESSAGE_ERROR);
+        follower_back_off(replica, LEGACY_MESSAGE_ERROR);
     } else if (error != ERR_NONE || next == before) {
-        back_off(
+        follower_back_off(
             replica,
             error != ERR_NONE
                 ? text.text
@@ -372,13 +383,11 @@ static bool append_records(struct replica *replica, const struct fetch_response_
 static void handle_error(struct replica *replica, int16_t error)
 {
     if (error == KAFKA_OFFSET_OUT_OF_RANGE) {
-        if (replica->following->probe == NULL) {
-            probe_start(replica);
-        }
+        follower_probe_list_offset(follower_probe_start(replica), LATEST, on_probe);
         return;
     }
     if (error != KAFKA_INELIGIBLE_REPLICA || !compaction_on_copy_allowed(replica)) {
-        back_off(replica, kafka_error_name(error));
+        follower_back_off(replica, kafka_error_name(error));
     }
 }
 
@@ -411,7 +420,7 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
     ASSERT(replica->state == REPLICA_ONLINE && !replica->leading);
     bool current =
         following->probe == NULL && following->last_sent.offset == log_assigned_end(replica->log);
-    if (!current || log_failed(replica->log)) {
+    if (!current || log_failed(replica->log) || tiered_follower_intercept(replica, part)) {
         return false;
     }
     if (part->error_code != KAFKA_NONE) {
@@ -424,7 +433,8 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
     }
     enum compaction_verdict verdict = compaction_check_response(replica, part);
     if (verdict == COMPACTION_OUTDATED) {
-        back_off(replica, "the log has missed a compaction, and will be copied again once the "
+        follower_back_off(replica,
+                          "the log has missed a compaction, and will be copied again once the "
                           "replica is out of the ISR and is not moving between log directories");
     }
     if (verdict != COMPACTION_UP_TO_DATE) {
@@ -493,9 +503,10 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
 bool follower_ready(const struct replica *replica, int64_t now_ms)
 {
     const struct following *following = replica->following;
+    /* A fetch tells the leader that the log survives a crash up to the fetch offset. */
     return following->probe == NULL && writes_finished(replica) &&
-           following->retry_at_ms <= now_ms && !log_failed(replica->log) &&
-           !is_kept_out_of_isr(replica);
+           !log_is_restarting(replica->log) && following->retry_at_ms <= now_ms &&
+           !log_failed(replica->log) && !is_kept_out_of_isr(replica);
 }
 
 void follower_start(struct replica *replica, int32_t source)
@@ -533,11 +544,7 @@ void follower_stop(struct replica *replica)
     if (following == NULL) {
         return;
     }
-    if (following->probe != NULL) {
-        rpc_cancel(&following->probe->call);
-        mem_free(following->probe);
-        following->probe = NULL;
-    }
+    probe_free(following);
     if (following->writing) {
         following->writing = false;
         fetcher_count_writing(following->fetcher, false);

@@ -221,6 +221,7 @@ struct following {
     int32_t failures;    /* Consecutive fetch failures. */
     bool writing;        /* Fetched records are still being written or fsynced. */
     bool write_overdue;  /* The fetcher has stopped waiting for that write. */
+    bool tried_to_skip;  /* The follower has looked for remote records that it need not copy. */
     /* After an oversized response, the replica uses the catch-up fetcher until this time. */
     int64_t isolated_until_ms;
     /* As last reported by the leader in the current leader epoch, or -1 before the first Fetch
@@ -231,7 +232,7 @@ struct following {
     int64_t leader_log_start;
     /* The leader's removed offset when this log last was a valid start for copying its log. */
     int64_t accepted_removed_offset;
-    struct probe *probe; /* The in-flight ListOffsets lookup, or NULL. */
+    struct probe *probe; /* The lookup in progress (follower.h), or NULL. */
 };
 
 /* Starts fetching from broker `source`, unless it is -1. The replica must be online. */

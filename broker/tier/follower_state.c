@@ -1,0 +1,174 @@
+/* Happy path: the broker already knows a suitable segment. A job downloads its manifest, leader
+ * epoch checkpoint and producer snapshot, and checks them.
+ *
+ * Failure modes: if no segment is known, the broker catches up with the remote log metadata and
+ * looks once more. Any other failure ends the load, and the follower tries again. */
+#include "broker/tier/follower_state.h"
+
+#include "broker/tier/tier_internal.h"
+
+struct follower_state_load {
+    struct tier *tier;
+    struct remote_log *remote;
+    int64_t offset;
+    int32_t max_leader_epoch;
+    follower_state_done *done;
+    void *ctx;
+    struct remote_request sync;
+    struct state_download *download; /* NULL unless the job is pending. */
+};
+
+struct state_download {
+    struct env_task task;
+    struct follower_state_load *load; /* NULL once the load is cancelled. */
+    struct tier *tier;
+    _Atomic bool cancelled;
+    char *topic;
+    struct remote_segment *segment;
+    struct remote_location location;
+    struct log_remote_state state;
+    enum err error;
+    struct err_text text;
+};
+
+void follower_state_cancel(struct follower_state_load *load)
+{
+    if (load == NULL) {
+        return;
+    }
+    if (load->download != NULL) {
+        load->download->load = NULL;
+        load->download->cancelled = true;
+    }
+    remote_request_cancel(&load->sync);
+    remote_log_close(load->remote);
+    mem_free(load);
+}
+
+static void finish(struct follower_state_load *load, struct log_remote_state *state,
+                   const char *why)
+{
+    follower_state_done *done = load->done;
+    void *ctx = load->ctx;
+    if (state == NULL) {
+        counters_add_topic(load->tier->env->counters, &load->remote->topic_id,
+                           COUNTER_REMOTE_BUILD_STATE_ERRORS, 1);
+    }
+    follower_state_cancel(load);
+    done(ctx, state, why);
+}
+
+static void download_run(void *task, struct env_fs *fs)
+{
+    struct state_download *d = task;
+    struct remote_call call = {{d->tier->store, fs, &d->cancelled}, &d->tier->storage};
+    struct remote_manifest *manifest = NULL;
+    struct bytes epochs = {0};
+    char key[OBJECT_KEY_MAX_BYTES + 1];
+    enum err e = remote_objects_read_manifest(&call, &d->location, d->segment->size_bytes,
+                                              &manifest, &d->text);
+    if (e == ERR_NONE) {
+        e = remote_objects_read_index(&call, &d->location, manifest, REMOTE_INDEX_LEADER_EPOCH,
+                                      &epochs, &d->text);
+    }
+    if (e == ERR_NONE) {
+        e = remote_objects_read_index(&call, &d->location, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
+                                      &d->state.producer_snapshot, &d->text);
+    }
+    if (e == ERR_NONE && (e = log_remote_state_parse(&d->state, &epochs, &d->text)) != ERR_NONE &&
+        remote_objects_key(call.config, &d->location, REMOTE_OBJECT_INDEXES, key, NULL) ==
+            ERR_NONE) {
+        err_wrap(&d->text, "object %s is damaged", key);
+    }
+    remote_manifest_free(manifest);
+    bytes_free(&epochs);
+    d->error = e;
+}
+
+static void download_finished(void *task)
+{
+    struct state_download *d = task;
+    if (d->load == NULL) {
+        return;
+    }
+    if (d->error != ERR_NONE) {
+        tier_note_store_error(d->tier);
+    }
+    finish(d->load, d->error == ERR_NONE ? &d->state : NULL, d->text.text);
+}
+
+static void download_release(void *task)
+{
+    struct state_download *d = task;
+    if (d->load != NULL) {
+        d->load->download = NULL;
+    }
+    log_remote_state_free(&d->state);
+    mem_free(d->segment);
+    mem_free(d->topic);
+}
+
+/* Returns false if no suitable segment is known. */
+static bool start_download(struct follower_state_load *load)
+{
+    static const struct env_task_ops ops = {download_run, download_finished, download_release};
+    const struct remote_segment *segment =
+        tier_guess_segment(load->remote, load->offset, load->max_leader_epoch);
+    if (segment == NULL) {
+        return false;
+    }
+    struct state_download *d = env_task_new(sizeof *d, &load->tier->tasks, &ops);
+    load->download = d;
+    d->load = load;
+    d->tier = load->tier;
+    d->topic = mem_strdup(load->remote->topic);
+    d->segment = remote_segment_clone(segment);
+    d->state.end_offset = segment->end_offset + 1;
+    d->location = tier_locate(load->remote, d->segment);
+    d->location.topic = d->topic;
+    tier_submit(load->tier, ENV_WORKER_REMOTE_READ, &d->task);
+    return true;
+}
+
+static void on_synced(struct remote_request *request, enum err error, const char *why)
+{
+    struct follower_state_load *load = CONTAINER_OF(request, struct follower_state_load, sync);
+    struct err_text text;
+    if (error != ERR_NONE) {
+        finish(load, NULL, why);
+    } else if (!start_download(load)) {
+        err_set(&text, "the remote log metadata lists no segment with offset %lld",
+                (long long)load->offset);
+        finish(load, NULL, text.text);
+    }
+}
+
+struct follower_state_load *follower_state_load(const struct tiered_partition *partition,
+                                                int64_t offset, int32_t max_leader_epoch,
+                                                follower_state_done *done, void *ctx)
+{
+    const struct remote_log *remote = partition->remote;
+    struct tier *tier = partition->tier;
+    struct follower_state_load *load = mem_alloc(sizeof *load);
+    *load = (struct follower_state_load){
+        .tier = tier,
+        .remote =
+            remote_log_open(tier->metadata, remote->topic, &remote->topic_id, remote->partition),
+        .offset = offset,
+        .max_leader_epoch = max_leader_epoch,
+        .done = done,
+        .ctx = ctx,
+        .sync.done = on_synced};
+    counters_add_topic(tier->env->counters, &remote->topic_id, COUNTER_REMOTE_BUILD_STATE_REQUESTS,
+                       1);
+    if (!remote_log_is_loaded(remote) || !start_download(load)) {
+        remote_log_sync(load->remote, &load->sync);
+    }
+    return load;
+}
+
+bool follower_state_skips_tiered(const struct tiered_partition *partition)
+{
+    return settings_bool(partition->tier->config.settings->values,
+                         "follower.fetch.last.tiered.offset.enable");
+}

@@ -1,0 +1,244 @@
+/* Replicas of tiered topics: followers that skip remote records, and replicas that recover their
+ * files from remote storage. Source: KIP-405, KIP-1023, and observations of Kafka 4.4.0. */
+#include "broker/log/damage.h"
+#include "broker/log/tiering.h"
+#include "broker/replica/replica.h"
+#include "tests/broker/tiered_fixture.h"
+
+#define TOPIC "tiered"
+
+enum { RECORDS = 4 * TIERED_SEGMENT_RECORDS + 2, TIERED = RECORDS - 2 };
+
+struct cluster {
+    struct three_brokers *t;
+    int32_t leader;
+    int32_t follower;
+};
+
+static struct log *log_of(const struct cluster *c, int32_t id)
+{
+    return replica_log(brokers_replica(c->t, id, TOPIC));
+}
+
+static const char *path_of(const struct cluster *c, int32_t id, int64_t offset, const char *suffix)
+{
+    static char path[100];
+    int length =
+        snprintf(path, sizeof path, "/data/%s/" TOPIC "-0/",
+                 sim_disk_exists(brokers_get(c->t, id)->node, "/data/a/" TOPIC "-0") ? "a" : "b");
+    snprintf(path + length, sizeof path - (size_t)length, "%.*lld%s", offset < 0 ? 0 : 20,
+             (long long)(offset < 0 ? 0 : offset), suffix);
+    return path;
+}
+
+static struct cluster start(uint64_t seed, bool skips_tiered)
+{
+    const char *const overrides[] = {"follower.fetch.last.tiered.offset.enable=true", NULL};
+    struct cluster c = {
+        .t = tiered_brokers_new(seed, THREE_BROKERS, skips_tiered ? overrides : NULL)};
+    (void)tiered_create_topic(c.t, TOPIC);
+    c.leader = brokers_leader(c.t, TOPIC);
+    c.follower = c.leader % THREE_BROKERS + 1;
+    return c;
+}
+
+static void await_copies(struct cluster *c, int segments)
+{
+    tiered_await_objects(c->t, (size_t)segments * OBJECTS_PER_SEGMENT);
+    brokers_run(c->t, 2000);
+}
+
+/* The follower misses all records but `replicated`. The leader keeps its last two or so closed
+ * segments, so that its local log start offset is below its last tiered offset. */
+static void leave_follower_behind(struct cluster *c, int replicated)
+{
+    brokers_set_topic_config(c->t, TOPIC, "local.retention.bytes", "2000");
+    brokers_produce(c->t, TOPIC, replicated);
+    brokers_stop(c->t, c->follower);
+    brokers_produce(c->t, TOPIC, RECORDS - replicated);
+    await_copies(c, 4);
+    assert_in_range(log_local_start(log_of(c, c->leader)), TIERED_SEGMENT_RECORDS, TIERED - 1);
+}
+
+static void expect_follower_at(struct cluster *c, int64_t local_start)
+{
+    brokers_await_isr(c->t, c->leader, TOPIC, THREE_BROKERS);
+    const struct log *leader = log_of(c, c->leader);
+    const struct log *follower = log_of(c, c->follower);
+    assert_int_equal(log_local_start(follower), local_start);
+    assert_int_equal(log_start(follower), log_start(leader));
+    assert_int_equal(log_end(follower), log_end(leader));
+    for (int64_t offset = log_start(leader); offset < log_end(leader); offset++) {
+        assert_int_equal(log_epoch_at(follower, offset), log_epoch_at(leader, offset));
+    }
+}
+
+static void follower_continues_at_the_local_log_start(void **state)
+{
+    (void)state;
+    /* The setting applies only to an empty follower. */
+    for (int replicated = 0; replicated < 2; replicated++) {
+        struct cluster c = start(1, replicated > 0);
+        leave_follower_behind(&c, replicated);
+        brokers_start(c.t, c.follower);
+        expect_follower_at(&c, log_local_start(log_of(&c, c.leader)));
+        three_brokers_free(c.t);
+    }
+}
+
+static void empty_follower_skips_all_tiered_records(void **state)
+{
+    (void)state;
+    struct cluster c = start(2, true);
+    leave_follower_behind(&c, 0);
+    brokers_start(c.t, c.follower);
+    expect_follower_at(&c, TIERED);
+    three_brokers_free(c.t);
+}
+
+static void skipping_is_optional_while_the_leader_has_all_records(void **state)
+{
+    (void)state;
+    for (int is_down = 0; is_down < 2; is_down++) {
+        struct cluster c = start(3, true);
+        brokers_set_topic_config(c.t, TOPIC, "local.retention.bytes", "-2");
+        brokers_stop(c.t, c.follower);
+        brokers_produce(c.t, TOPIC, RECORDS);
+        await_copies(&c, 4);
+        tiered_set_outage(c.t, is_down);
+        brokers_start(c.t, c.follower);
+        expect_follower_at(&c, is_down ? 0 : TIERED);
+        three_brokers_free(c.t);
+    }
+}
+
+/* Kafka 4.4.0 reports no earliest pending upload offset if everything is uploaded. */
+static void follower_of_idle_partition_joins_the_isr(void **state)
+{
+    (void)state;
+    struct cluster c = start(4, true);
+    leave_follower_behind(&c, 0);
+    brokers_set_topic_config(c.t, TOPIC, "local.retention.ms", "1");
+    tiered_await_local_start(c.t, c.leader, TOPIC, RECORDS);
+    brokers_start(c.t, c.follower);
+    expect_follower_at(&c, RECORDS);
+    three_brokers_free(c.t);
+}
+
+static void follower_waits_for_the_store_and_for_its_disk(void **state)
+{
+    (void)state;
+    struct cluster c = start(5, true);
+    leave_follower_behind(&c, 0);
+    brokers_set_topic_config(c.t, TOPIC, "local.retention.ms", "1");
+    tiered_await_local_start(c.t, c.leader, TOPIC, RECORDS);
+    tiered_set_outage(c.t, true);
+    brokers_start(c.t, c.follower);
+    brokers_run(c.t, 3000);
+    assert_int_equal(log_end(log_of(&c, c.follower)), 0);
+    tiered_set_outage(c.t, false);
+    sim_disk_hang(brokers_get(c.t, c.follower)->node, ~0U, "22.snapshot", 4000000);
+    brokers_run(c.t, 3000);
+    assert_true(log_is_restarting(log_of(&c, c.follower)));
+    assert_int_equal(replica_isr_count(brokers_replica(c.t, c.leader, TOPIC)), 2);
+    expect_follower_at(&c, RECORDS);
+    three_brokers_free(c.t);
+}
+
+static void follower_avoids_a_damaged_segment(void **state)
+{
+    (void)state;
+    struct cluster c = start(6, false);
+    char part[32];
+    leave_follower_behind(&c, 0);
+    snprintf(part, sizeof part, "/%020lld-",
+             (long long)log_local_start(log_of(&c, c.leader)) - TIERED_SEGMENT_RECORDS);
+    struct bytes *indexes = sim_store_peek(c.t->sim, tiered_find_object(c.t, part, ".indexes"));
+    memset(indexes->data, 0x55, indexes->size);
+    brokers_start(c.t, c.follower);
+    expect_follower_at(&c, TIERED);
+    three_brokers_free(c.t);
+}
+
+static void lost_leader_epochs_are_recovered(void **state)
+{
+    (void)state;
+    struct cluster c = {tiered_brokers_new(7, ONE_BROKER, NULL), 1, 1};
+    int32_t epochs[RECORDS];
+    (void)tiered_create_topic(c.t, TOPIC);
+    for (int i = 0; i < 2; i++) {
+        brokers_produce(c.t, TOPIC, RECORDS / 2);
+        tiered_await_local_start(c.t, 1, TOPIC, (i + 1) * TIERED / 2);
+        for (int64_t offset = 0; offset < log_end(log_of(&c, 1)); offset++) {
+            epochs[offset] = log_epoch_at(log_of(&c, 1), offset);
+        }
+        brokers_stop(c.t, 1);
+        sim_disk_remove(brokers_get(c.t, 1)->node, path_of(&c, 1, -1, EPOCH_CHECKPOINT_FILE));
+        sim_disk_remove(brokers_get(c.t, 1)->node,
+                        path_of(&c, 1, -1, EPOCH_CHECKPOINT_FILE ".tmp"));
+        brokers_start(c.t, 1);
+        brokers_run(c.t, 3000);
+    }
+    assert_true(epochs[0] < epochs[TIERED - 1]);
+    for (int64_t offset = 0; offset < RECORDS; offset++) {
+        assert_int_equal(log_epoch_at(log_of(&c, 1), offset), epochs[offset]);
+    }
+    assert_int_equal(brokers_read(c.t, 1, TOPIC, 0), RECORDS);
+    three_brokers_free(c.t);
+}
+
+static void damaged_batch_is_repaired_from_remote_storage(void **state)
+{
+    (void)state;
+    struct cluster c = {tiered_brokers_new(8, ONE_BROKER, NULL), 1, 1};
+    (void)tiered_create_topic(c.t, TOPIC);
+    brokers_set_topic_config(c.t, TOPIC, "local.retention.bytes", "-2");
+    brokers_produce(c.t, TOPIC, RECORDS);
+    await_copies(&c, 4);
+    assert_true(sim_disk_flip(brokers_get(c.t, 1)->node,
+                              path_of(&c, 1, TIERED_SEGMENT_RECORDS, ".log"), 300, 0xff));
+    log_check_segment(log_of(&c, 1), TIERED_SEGMENT_RECORDS);
+    brokers_run(c.t, 2000);
+    assert_int_equal(log_dir_damage_stats(replica_dir(brokers_replica(c.t, 1, TOPIC))).repaired, 1);
+    assert_int_equal(log_local_start(log_of(&c, 1)), 0);
+    assert_int_equal(brokers_read(c.t, 1, TOPIC, 0), RECORDS);
+    three_brokers_free(c.t);
+}
+
+static void moved_log_keeps_its_remote_records(void **state)
+{
+    (void)state;
+    struct cluster c = {tiered_brokers_new(9, ONE_BROKER, NULL), 1, 1};
+    (void)tiered_create_topic(c.t, TOPIC);
+    (void)brokers_create_topic(c.t, "other");
+    brokers_produce(c.t, TOPIC, RECORDS);
+    tiered_await_local_start(c.t, 1, TOPIC, TIERED);
+    struct replica *replica = brokers_replica(c.t, 1, TOPIC);
+    struct log_dir *target = replica_dir(brokers_replica(c.t, 1, "other"));
+    assert_ptr_not_equal(replica_dir(replica), target);
+    assert_int_equal(replica_move_to_dir(replica, target), 0);
+    brokers_run(c.t, 3000);
+    assert_ptr_equal(replica_dir(replica), target);
+    brokers_kill(c.t, 1);
+    brokers_start(c.t, 1);
+    brokers_run(c.t, 3000);
+    assert_int_equal(log_local_start(log_of(&c, 1)), TIERED);
+    assert_int_equal(brokers_read(c.t, 1, TOPIC, 0), RECORDS);
+    three_brokers_free(c.t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(follower_continues_at_the_local_log_start),
+        cmocka_unit_test(empty_follower_skips_all_tiered_records),
+        cmocka_unit_test(skipping_is_optional_while_the_leader_has_all_records),
+        cmocka_unit_test(follower_of_idle_partition_joins_the_isr),
+        cmocka_unit_test(follower_waits_for_the_store_and_for_its_disk),
+        cmocka_unit_test(follower_avoids_a_damaged_segment),
+        cmocka_unit_test(lost_leader_epochs_are_recovered),
+        cmocka_unit_test(damaged_batch_is_repaired_from_remote_storage),
+        cmocka_unit_test(moved_log_keeps_its_remote_records),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
