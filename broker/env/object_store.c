@@ -47,7 +47,6 @@ bool object_key_is_valid(const char *key)
 
 static enum err begin_call(const struct object_call *call, const char *key, struct err_text *text)
 {
-    call->store->counters.calls++;
     if (!object_key_is_valid(key)) {
         err_set(text,
                 "a key has at most %d bytes, and no part of it is empty, '.' or '..'; check "
@@ -70,7 +69,6 @@ static enum err end_call(const struct object_call *call, enum err e, const char 
     if (e == ERR_CANCELLED && object_call_is_cancelled(call)) {
         err_set(text, "the operation was cancelled");
     }
-    call->store->counters.errors += e != ERR_CANCELLED;
     size_t length = strlen(key);
     if (length > HEAD_BYTES + TAIL_BYTES) {
         err_wrap(text, "cannot %s %.*s...%s in %s", operation, HEAD_BYTES, key,
@@ -92,7 +90,6 @@ enum err object_store_put(const struct object_call *call, const char *key,
     if (e == ERR_NONE) {
         e = call->store->ops->put(call, key, source, text);
     }
-    call->store->counters.uploaded_bytes += e == ERR_NONE ? source->size : 0;
     return end_call(call, e, "write", key, text);
 }
 
@@ -126,7 +123,6 @@ enum err object_store_get(const struct object_call *call, const char *key, int64
         out->size = before;
     }
     ASSERT(out->size - before <= size);
-    call->store->counters.downloaded_bytes += (int64_t)(out->size - before);
     return end_call(call, e, "read", key, text);
 }
 

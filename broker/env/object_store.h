@@ -64,21 +64,11 @@ struct object_store_config {
     struct s3_config s3;
 };
 
-/* Totals since the store was opened. Any thread may read them. */
-struct object_store_counters {
-    _Atomic int64_t calls;
-    _Atomic int64_t errors; /* Failed calls, except for ERR_CANCELLED. */
-    _Atomic int64_t retries;
-    _Atomic int64_t uploaded_bytes;
-    _Atomic int64_t downloaded_bytes;
-};
-
 /* Each implementation embeds this struct as its first member, and sets the first two fields. */
 struct object_store {
     const struct object_store_ops *ops;
     const char *location; /* For messages: "bucket logs at https://s3.example.com". */
     _Atomic bool cancelled;
-    struct object_store_counters counters;
 };
 
 /* Creates a store without any I/O, and copies what it needs from `config`. Event loop only. */
@@ -139,7 +129,7 @@ enum err object_store_check(const struct object_call *call, const char *key, str
 
 /* The rest of this header is for implementations of the interface. */
 
-/* The functions above validate the key, count the call, and put the operation, the location and the
+/* The functions above validate the key, and put the operation, the location and the
  * key before the text of an error. An implementation sets only the cause and the remedy. */
 struct object_store_ops {
     enum err (*put)(const struct object_call *call, const char *key,

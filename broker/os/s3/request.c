@@ -321,7 +321,6 @@ enum err s3_request_send(const struct object_call *call, const struct s3_request
         if (object_call_is_cancelled(call)) {
             return ERR_CANCELLED;
         }
-        call->store->counters.retries++;
         *response = (struct s3_response){.xml.root = "", .code = "", .was_retried = true};
     }
 }

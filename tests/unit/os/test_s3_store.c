@@ -191,7 +191,6 @@ static void a_multipart_upload_survives_lost_responses(void **state)
             NULL},
            {"DELETE *k[?]uploadId=1 *", 204, NULL, NULL}, {"GET *", 206, "a", "bytes 0-0/6"});
     expect(object_store_put_bytes(&call, "k", "abcdef", 6, &text), ERR_NONE, "");
-    assert_int_equal(call.store->counters.retries, 4);
 }
 
 static void an_error_in_a_200_response_fails_the_upload(void **state)
@@ -353,7 +352,6 @@ static void a_request_to_a_hung_server_is_cancelled(void **state)
     int connection = listener;
     assert_int_equal(pthread_create(&thread, NULL, accept_and_cancel, &connection), 0);
     assert_int_equal(delete_key(), ERR_CANCELLED);
-    assert_int_equal(call.store->counters.retries, 0);
     pthread_join(thread, NULL);
     close(connection);
     close(listener);
