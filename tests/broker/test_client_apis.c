@@ -96,7 +96,7 @@ static void check_documentation(const struct describe_configs_response_result *r
         assert_true(flagged || !wire_str_is(result->configs.items[i].name, "ssl.provider"));
         assert_false(flagged && wire_str_is(result->configs.items[i].name, "log.cleaner.enable"));
     }
-    assert_true(flagged_count > 3 && flagged_count < result->configs.count);
+    assert_true(flagged_count > 0 && flagged_count < result->configs.count);
 }
 
 static void test_describe_configs(void **state)

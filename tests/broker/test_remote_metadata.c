@@ -8,7 +8,7 @@
 
 #define TOPIC      REMOTE_LOG_METADATA_TOPIC
 #define SETTING    "rlmm.config.remote.log.metadata."
-#define SNAPSHOT   "/data/a/remote-log-metadata-0.snapshot"
+#define SNAPSHOT   "/data/a/.barnabas-remote-metadata-0"
 #define CLUSTER_ID "cluster"
 
 /* Written by RemoteLogMetadataSerde of Apache Kafka 4.4.0. */
@@ -530,7 +530,7 @@ static void added_partitions_hide_no_segment(void **state)
         assert_int_equal(write_state(*view->log->segments[i], REMOTE_DELETE_STARTED), ERR_NONE);
     }
     close_view(view);
-    sim_disk_remove(brokers_get(cluster, 1)->node, "/data/a/remote-log-metadata-2.snapshot");
+    sim_disk_remove(brokers_get(cluster, 1)->node, "/data/a/.barnabas-remote-metadata-2");
     reopen_view();
     assert_true(view->log->segment_count == 3 && view->log->finished_bytes == 0);
 }

@@ -266,8 +266,8 @@ static void a_new_leader_starts_after_what_its_predecessor_deleted(void **state)
 static void restart_without_snapshots(struct three_brokers *t)
 {
     brokers_stop(t, 1);
-    sim_disk_remove(brokers_get(t, 1)->node, "/data/a/remote-log-metadata-0.snapshot");
-    sim_disk_remove(brokers_get(t, 1)->node, "/data/a/remote-log-metadata-1.snapshot");
+    sim_disk_remove(brokers_get(t, 1)->node, "/data/a/.barnabas-remote-metadata-0");
+    sim_disk_remove(brokers_get(t, 1)->node, "/data/a/.barnabas-remote-metadata-1");
     brokers_start(t, 1);
     brokers_run(t, 15000);
 }
@@ -281,8 +281,7 @@ static void a_deleted_metadata_topic_is_filled_again(void **state)
     brokers_delete_topic(t, "__remote_log_metadata");
     brokers_run(t, 5000);
     restart_without_snapshots(t);
-    assert_int_equal(segment_count(t, 1), 3);
-    assert_int_equal(log_start(log_of(t, 1)), 0);
+    assert_int_equal(brokers_read(t, 1, "t", 0), 3 * SEGMENT + 1);
     assert_int_equal(object_count(t), 3 * OBJECTS);
     three_brokers_free(t);
 }
@@ -300,6 +299,7 @@ static void lost_metadata_does_not_advance_the_log_start(void **state)
     restart_without_snapshots(t);
     assert_int_equal(segment_count(t, 1), 0);
     assert_int_equal(log_start(log_of(t, 1)), 0);
+    assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_UNKNOWN_SERVER_ERROR);
     assert_int_equal(object_count(t), 3 * OBJECTS);
     three_brokers_free(t);
 }

@@ -235,6 +235,16 @@ class Inspect(unittest.TestCase):
         self.assertRegex(self.dump(INTACT, '--transaction-log-decoder', *self.files('*.log', '__transaction_state-0')),
                          'key: {"type":"0","data":{"transactionalId":"x"}} .*"transactionStatus":"PrepareAbort","transactionPartitions"')
 
+    def test_dump_remote_log_metadata(self):
+        # RemoteLogMetadataSerde of Apache Kafka 4.4.0 wrote this update.
+        update = bytes.fromhex('01010002748123456789abcdeffedcba98765432110000000300000000000000000100000000000000020000000002'
+                               '0000000000000bb80307080100')
+        path = os.path.join(self.dir, '0' * 20 + '.log')
+        with open(path, 'wb') as file:
+            file.write(record_batch_builder.batch_of([update, b'garbage']))
+        self.assertRegex(self.dump(INTACT, '--remote-log-metadata-decoder', path),
+                         '"type":"REMOTE_LOG_SEGMENT_METADATA_UPDATE_RECORD".*"name":"t".*"remoteLogSegmentState":1.*\n.*Error at 1, skipping')
+
     def test_dump_hides_secrets(self):
         out = self.dump(INTACT, '--cluster-metadata-decoder', *self.files('*.log', '__cluster_metadata-0'))
         self.assertIn('"name":"alice","mechanism":1,"salt":"(redacted)","storedKey":"(redacted)","serverKey":"(redacted)"', out)

@@ -1,5 +1,5 @@
 /* The snapshot of one partition of __remote_log_metadata, so that a start replays only the records
- * since. It is the file remote-log-metadata-N.snapshot in a log directory, where Kafka ignores it:
+ * since. It is the file .barnabas-remote-metadata-N in a log directory, where Kafka ignores it:
  *
  *     int32 magic, the cluster id and a NUL, int32 partition, uuid topic id, int64 position,
  *     int32 leader epoch of the last batch, int8 has_lost_records
@@ -43,7 +43,7 @@ static void submit(struct metadata_partition *p, const struct env_task_ops *ops,
     struct remote_metadata *metadata = p->metadata;
     struct snapshot_task *task = env_task_new(sizeof *task, &metadata->tasks, ops);
     char name[64];
-    snprintf(name, sizeof name, "remote-log-metadata-%" PRId32 ".snapshot", p->index);
+    snprintf(name, sizeof name, ".barnabas-remote-metadata-%" PRId32, p->index);
     task->partition = p;
     task->path = path_join(metadata->config.snapshot_dir, name);
     task->content = content;

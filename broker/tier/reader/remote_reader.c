@@ -125,9 +125,13 @@ static enum err report_gap(struct remote_reader *reader, const struct remote_log
     return ERR_IO;
 }
 
-/* Returns the start offset of the first segment that can be read, or INT64_MAX. */
-static int64_t first_remote_offset(const struct remote_log *log)
+/* Returns the offset below which a missing segment has expired: the start of the first one that can
+ * be read, or INT64_MAX. Lost metadata must not make consumers skip records without an error. */
+static int64_t expired_end(const struct remote_log *log)
 {
+    if (!remote_log_is_complete(log)) {
+        return 0;
+    }
     for (size_t i = 0; i < log->segment_count; i++) {
         if (log->segments[i]->state == REMOTE_COPY_FINISHED) {
             return log->segments[i]->start_offset;
@@ -381,7 +385,7 @@ enum err remote_read(struct remote_reader *reader, const struct remote_requester
         const struct remote_segment *metadata =
             remote_log_find(range->log, range->lineage, read->offset, &valid_end);
         if (metadata == NULL) {
-            error = read->offset < first_remote_offset(range->log)
+            error = read->offset < expired_end(range->log)
                         ? ERR_OUT_OF_RANGE
                         : report_gap(reader, range->log, read->offset, text);
             break;
@@ -408,7 +412,7 @@ static const struct remote_segment *find_by_time(const struct remote_range *rang
 {
     const struct remote_log *log = range->log;
     search->from_offset =
-        larger_of(search->from_offset, smaller_of(first_remote_offset(log), range->end_offset));
+        larger_of(search->from_offset, smaller_of(expired_end(log), range->end_offset));
     for (size_t i = 0; i < log->segment_count && search->from_offset < range->end_offset; i++) {
         const struct remote_segment *segment = log->segments[i];
         if (segment->start_offset > search->from_offset) {
