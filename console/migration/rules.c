@@ -73,11 +73,12 @@ static const struct limitation providers = {
 static const struct limitation oauth_login = {
     MIGRATION_BLOCKER, "nodes do not request OAuth tokens",
     "Use SCRAM, PLAIN, Kerberos or mutual TLS between nodes, and remove the setting."};
-static const struct limitation tiered = {
-    MIGRATION_BLOCKER, "there is no tiered storage",
+static const struct limitation other_plugin = {
+    MIGRATION_BLOCKER,
+    "only the objects of Aiven's plug-in, with metadata in __remote_log_metadata, can be read",
     "Copy the remote records that you need to local topics. Then set remote.storage.enable=false "
     "and remote.log.delete.on.disable=true on each tiered topic, which deletes its remote records, "
-    "and remove the brokers' remote.log.* settings."};
+    "and remove the setting."};
 static const struct limitation two_phase = {
     MIGRATION_BLOCKER, "there is no two-phase commit",
     "Complete the prepared transactions, and remove the setting."};
@@ -128,10 +129,6 @@ static const struct rule {
     {"ssl.engine.factory.class", &plugins, ""},
     {"ssl.provider", &plugins, ""},
     {"ssl.trustmanager.algorithm", &plugins, "PKIX"},
-    {"remote.log.storage.manager.impl.prefix", &tiering_option, "rsm.config."},
-    {"rsm.config.key.prefix.mask", &tiering_option, "false"},
-    {"rsm.config.segment.format", &tiering_option, "kafka"},
-    {"rsm.config.upload.rate.limit.bytes.per.second", &tiering_option, ""},
     {"kafka.metrics.reporters", &reporters, ""},
     {"metric.reporters", &reporters, KAFKA "common.metrics.JmxReporter"},
     {"sasl.oauthbearer.assertion.algorithm", &oauth_login, "RS256"},
@@ -142,11 +139,16 @@ static const struct rule {
     {"sasl.oauthbearer.client.credentials.*", &oauth_login, ""},
     {"sasl.oauthbearer.scope", &oauth_login, ""},
     {"sasl.oauthbearer.token.endpoint.url", &oauth_login, ""},
-    {"remote.log.metadata.manager.class.name", &tiered,
+    {"remote.log.metadata.manager.class.name", &other_plugin,
      KAFKA "server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager"},
-    {"remote.log.storage.manager.class.name", &tiered, ""},
-    {"remote.log.storage.system.enable", &tiered, "false"},
-    {"remote.storage.enable", &tiered, "false"},
+    {"remote.log.storage.manager.class.name", &other_plugin,
+     "io.aiven.kafka.tieredstorage.RemoteStorageManager"},
+    {"remote.log.metadata.manager.impl.prefix", &tiering_option, "rlmm.config."},
+    {"remote.log.storage.manager.impl.prefix", &tiering_option, "rsm.config."},
+    /* Kafka hides these values, so only `barnabasd --check-config` can judge them. */
+    {"rsm.config.key.prefix.mask", &tiering_option, "false,hidden"},
+    {"rsm.config.segment.format", &tiering_option, "kafka,hidden"},
+    {"rsm.config.upload.rate.limit.bytes.per.second", &tiering_option, ""},
     {"transaction.two.phase.commit.enable", &two_phase, "false"},
 };
 
@@ -355,6 +357,23 @@ static void check_listeners(const struct node_check *n)
     }
 }
 
+/* Kafka hides the values of a plug-in's settings, but lists their names. */
+static void check_object_store(const struct node_check *n)
+{
+    for (int32_t i = 0; i < n->configs->configs.count; i++) {
+        const char *name = wire_str_dup(&n->report->arena, n->configs->configs.items[i].name);
+        if (name != NULL && (fnmatch("rsm.config.storage.gcs.*", name, 0) == 0 ||
+                             fnmatch("rsm.config.storage.azure.*", name, 0) == 0)) {
+            migration_report_add(n->report, MIGRATION_BLOCKER, n->object,
+                                 "Copy the objects to an S3-compatible store, and switch the "
+                                 "plug-in to its S3 backend.",
+                                 "Remote segments are in Google Cloud Storage or Azure, but only "
+                                 "S3 and directories are supported.");
+            return;
+        }
+    }
+}
+
 void migration_check_configs(struct migration_report *report, const char *object,
                              const struct describe_configs_response_result *configs)
 {
@@ -375,6 +394,8 @@ void migration_check_configs(struct migration_report *report, const char *object
     }
     arena_free(&scratch);
     if (of_node) {
-        check_listeners(&(struct node_check){report, object, configs});
+        const struct node_check node = {report, object, configs};
+        check_listeners(&node);
+        check_object_store(&node);
     }
 }

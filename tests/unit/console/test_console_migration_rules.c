@@ -51,6 +51,8 @@ static const char *const partly_supported[][3] = {
     {"group.share.assignors", "simple", "a.B"},
     {"group.streams.assignors", "sticky", "a.B"},
     {"max.connections.per.ip.overrides", "10.0.0.1:5,[::1]:5", "10.0.0.1:5,localhost:5"},
+    {"remote.log.storage.manager.class.name", "io.aiven.kafka.tieredstorage.RemoteStorageManager",
+     "a.B"},
     {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector", "a.B"},
     {"sasl.server.callback.handler.class",
      "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", "a.B"},
@@ -164,6 +166,15 @@ static void test_mechanisms(void **state)
     }
 }
 
+static void test_other_object_stores(void **state)
+{
+    (void)state;
+    expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
+                   "gcs.bucket.name", "b", true);
+    expect_blocker(MIGRATION_NODE, CONFIG_SOURCE_STATIC_BROKER, "rsm.config.storage.",
+                   "azure.container.name", "c", true);
+}
+
 static void test_feature_levels(void **state)
 {
     size_t count = 0;
@@ -186,6 +197,7 @@ int main(void)
         cmocka_unit_test(test_dynamic_settings),
         cmocka_unit_test(test_partly_supported_settings),
         cmocka_unit_test(test_mechanisms),
+        cmocka_unit_test(test_other_object_stores),
         cmocka_unit_test(test_feature_levels),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
