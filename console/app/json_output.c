@@ -22,6 +22,7 @@
 #include "console/model/transactions.h"
 #include "console/model/dir_contents.h"
 #include "console/model/group_type.h"
+#include "console/model/tiering.h"
 
 static json_t *number_of(int64_t value)
 {
@@ -231,6 +232,18 @@ static json_t *overrides_of(const struct model_settings *s)
     return o;
 }
 
+static json_t *topic_tiering_of(const struct model_topic *t)
+{
+    struct tiering_totals sum = tiering_totals_of(t);
+    if (sum.remote_bytes == MODEL_NONE) {
+        return json_null();
+    }
+    json_t *o = json_object();
+    set(o, "remote_bytes", number_of(sum.is_complete ? sum.remote_bytes : MODEL_UNKNOWN));
+    set(o, "copy_lag_bytes", number_of(sum.is_complete ? sum.copy_lag_bytes : MODEL_UNKNOWN));
+    return o;
+}
+
 static json_t *topics(const struct model *m, const struct view_target *target)
 {
     (void)target;
@@ -261,6 +274,7 @@ static json_t *topics(const struct model *m, const struct view_target *target)
                                     : json_integer(model_replication_factor(&t->partitions[0])));
         set(o, "min_insync_replicas", number_of(t->min_insync));
         set(o, "size_bytes", sized ? json_integer(size) : json_null());
+        set(o, "tiering", topic_tiering_of(t));
         struct model_throughput traffic = model_topic_throughput(t);
         set(o, "bytes_in_per_second",
             number_of(traffic.exact ? traffic.bytes_per_s : MODEL_UNKNOWN));
@@ -298,6 +312,22 @@ static json_t *replicas_of(const struct model_partition *p)
     return list;
 }
 
+static json_t *partition_tiering_of(const struct model_partition *p)
+{
+    const struct partition_tiering *t = tiering_of(p);
+    if (!tiering_applies(p)) {
+        return json_null();
+    }
+    json_t *o = json_object();
+    set(o, "local_log_start_offset", number_of(t->local_start_offset));
+    set(o, "remote_end_offset", number_of(t->remote_end_offset));
+    set(o, "remote_bytes", number_of(t->remote_bytes));
+    set(o, "copy_lag_bytes", number_of(t->copy_lag_bytes));
+    set(o, "failing_since_ms", time_of(t->failure.since_ms));
+    set(o, "error", json_text_encode(t->failure.message));
+    return o;
+}
+
 static json_t *partitions(const struct model *m, const struct view_target *target)
 {
     json_t *list = json_array();
@@ -319,6 +349,7 @@ static json_t *partitions(const struct model *m, const struct view_target *targe
             set(o, "rate_milli", number_of(p->rate_milli));
             set(o, "bytes_in_per_second", number_of(p->bytes_in_per_s));
             set(o, "bytes_out_per_second", number_of(p->bytes_out_per_s));
+            set(o, "tiering", partition_tiering_of(p));
             set(o, "replicas", replicas_of(p));
             json_array_append_new(list, o);
         }

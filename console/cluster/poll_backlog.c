@@ -8,6 +8,7 @@
 
 #include "console/cluster/poller_internal.h"
 #include "console/model/freshness.h"
+#include "console/model/tiering.h"
 
 enum { MAX_PARTITIONS = 100, MAX_FETCH_VERSION = 12, READ_COMMITTED = 1 };
 enum { PARTITION_BYTES = 64 << 10, RESPONSE_BYTES = 1 << 20 };
@@ -39,6 +40,10 @@ static bool needs_record(const struct model_offset *o, const struct model_partit
     bool consuming =
         (o->progress == MODEL_KEEPS_UP || o->progress == MODEL_FALLS_BEHIND) && p->rate_milli > 0;
     if (model_backlog_of(o)->record_ms != MODEL_UNKNOWN) {
+        return false;
+    }
+    /* The position of such a group changes in every poll, and each read would be a download. */
+    if (consuming && !opened && model_position(o) < tiering_of(p)->local_start_offset) {
         return false;
     }
     /* The history of high watermarks gives no time lag for records that are older than it. */

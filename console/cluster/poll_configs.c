@@ -24,12 +24,13 @@ static void send_configs(struct poll *p, int first, int count)
 {
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_CONFIGS, on_configs);
     struct describe_configs_request *r = c->request;
-    enum { KEY_COUNT = 4 };
+    enum { KEY_COUNT = 5 };
     struct wire_str *keys = arena_array(&c->arena, KEY_COUNT, sizeof *keys);
     keys[0] = wire_str("min.insync.replicas");
     keys[1] = wire_str("leader.replication.throttled.replicas");
     keys[2] = wire_str("follower.replication.throttled.replicas");
     keys[3] = wire_str("unclean.leader.election.enable");
+    keys[4] = wire_str("remote.storage.enable");
     r->resources.items = arena_array(&c->arena, (size_t)count, sizeof *r->resources.items);
     r->resources.count = count;
     for (int i = 0; i < count; i++) {
@@ -283,6 +284,7 @@ void poll_request_log_dirs(struct poll *p)
                       scaled_interval_ms(p, MODEL_LOG_DIRS, POLL_LOG_DIRS_EVERY_MS));
     if (due) {
         p->statistics.changed_parts &= ~(1u << MODEL_LOG_DIRS);
+        p->log_dirs_round = p->round;
     }
     for (int i = 0; i < p->draft->broker_count; i++) {
         const struct model_broker *b = &p->draft->brokers[i];

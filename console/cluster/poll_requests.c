@@ -119,6 +119,7 @@ void poll_stage_begin(struct poll *p, enum stage stage)
     case STAGE_FOLLOWERS:
         poll_request_log_ends(p, false);
         poll_request_groups(p);
+        poll_request_tiering(p);
         break;
     case STAGE_WATERMARKS:
         poll_request_watermarks(p);

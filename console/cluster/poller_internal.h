@@ -116,6 +116,7 @@ struct poll {
     uint64_t metadata_round; /* The last poll that received Metadata. */
     uint64_t configs_read_ms;
     uint64_t log_dirs_read_ms;
+    uint64_t log_dirs_round; /* The last poll that requested the sizes of all replicas. */
     uint64_t settings_read_ms;
     uint64_t probed_ms; /* When expiring certificates were last read again. */
     /* The first error of the current poll for each category of data (offsets, groups, ...), or
@@ -185,6 +186,7 @@ bool poll_watches_log_dirs(const struct poll *p, int32_t broker);
 void poll_request_configs(struct poll *p);
 void poll_request_settings(struct poll *p);
 void poll_request_log_dirs(struct poll *p);
+void poll_request_tiering(struct poll *p); /* Follows the configs and the log directories. */
 /* Optional requests (poll_partition_details.c) for eligible leader replicas and the sizes of
  * replicas being reassigned. */
 void poll_request_eligible(struct poll *p);

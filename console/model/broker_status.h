@@ -6,6 +6,7 @@
 
 #include "console/model/model.h"
 #include "console/model/text_format.h"
+#include "console/model/tiering.h"
 
 enum broker_traffic {
     TRAFFIC_IN, /* From producers. */
@@ -59,7 +60,9 @@ struct broker_status {
     const char *slow_dir;   /* The log directory behind slowness[SLOW_DISK], or NULL. */
     const char *slow_topic; /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */
     int32_t slow_partition;
-    int64_t behind_ms; /* When one of its in-sync replicas was last seen behind, or 0. */
+    struct tiering_failure remote_storage_failure;
+    bool skips_tiered_segments; /* Its follower.fetch.last.tiered.offset.enable. */
+    int64_t behind_ms;          /* When one of its in-sync replicas was last seen behind, or 0. */
     /* Earlier values of the broker's counters, owned by the snapshot. May be NULL. */
     struct broker_counters *counters;
 };

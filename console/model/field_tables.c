@@ -104,6 +104,13 @@ static struct field_table slowness_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct tiering_failure
+static struct field_table failure_fields = TABLE(
+    {1, AT(since_ms), FIELD_TIME},
+    {2, AT(message), FIELD_TEXT},
+);
+#undef OWNER
+
 #define OWNER struct broker_status
 struct field_table broker_status_fields = TABLE(
     {1, AT(response_us), FIELD_QUANTITY, MODEL_UNKNOWN},
@@ -123,6 +130,8 @@ struct field_table broker_status_fields = TABLE(
     {15, AT(slow_topic), FIELD_TEXT, TOPIC},
     {16, AT(slow_partition), FIELD_NUMBER},
     {17, AT(hung_dir), FIELD_TEXT, HASHED("dir")},
+    {18, AT(remote_storage_failure), FIELD_STRUCT, .of = &failure_fields},
+    {19, AT(skips_tiered_segments), FIELD_FLAG},
     {0, AT(fastest_us), FIELD_NUMBER, INT64_MAX},
     {0, AT(behind_ms), FIELD_TIME},
     {0, AT(counters), FIELD_OPTIONAL, .of = &counter_fields},
@@ -218,6 +227,18 @@ struct field_table replica_fields = TABLE(
 );
 #undef OWNER
 
+#define OWNER struct partition_tiering
+struct field_table tiering_fields = TABLE(
+    {1, AT(local_start_offset), FIELD_NUMBER, MODEL_UNKNOWN},
+    {2, AT(remote_end_offset), FIELD_NUMBER, MODEL_UNKNOWN},
+    {3, AT(high_watermark), FIELD_NUMBER, MODEL_UNKNOWN},
+    {4, AT(remote_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
+    {5, AT(local_only_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
+    {6, AT(copy_lag_bytes), FIELD_NUMBER, MODEL_UNKNOWN},
+    {7, AT(failure), FIELD_STRUCT, .of = &failure_fields},
+);
+#undef OWNER
+
 #define OWNER struct model_partition
 struct field_table partition_fields = TABLE(
     {1, AT(partition), FIELD_NUMBER},
@@ -232,6 +253,7 @@ struct field_table partition_fields = TABLE(
     {10, AT(bytes_out_per_s), FIELD_NUMBER, MODEL_UNKNOWN},
     {11, AT(record_bytes), FIELD_BOUNDED, .max = INT32_MAX},
     {12, LIST(replicas, replica_count), .of = &replica_fields},
+    {13, AT(tiering), FIELD_OPTIONAL, .of = &tiering_fields},
     {0, AT(topic), FIELD_BYTES},
     {0, AT(bytes_in), FIELD_NUMBER, MODEL_UNKNOWN},
     {0, AT(bytes_out), FIELD_NUMBER, MODEL_UNKNOWN},
@@ -252,6 +274,7 @@ struct field_table topic_fields = TABLE(
     {7, AT(throttled), FIELD_FLAG},
     {8, LIST(partitions, partition_count), .of = &partition_fields},
     {9, AT(unclean_election), FIELD_FLAG},
+    {10, AT(is_tiered), FIELD_FLAG},
     {0, ARRAY(throttled_replicas), FIELD_TEXT},
     {0, AT(overrides), FIELD_OPTIONAL, .of = &setting_list_fields},
     {0, AT(advised_replicas), FIELD_NUMBER},

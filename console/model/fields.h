@@ -62,8 +62,8 @@ struct field_table {
 
 extern struct field_table model_fields, broker_fields, broker_status_fields, integrity_fields,
     conflict_fields, damaged_range_fields, topic_fields, partition_fields, replica_fields,
-    progress_fields, group_fields, offset_fields, backlog_fields, client_list_fields,
-    transaction_list_fields, security_entry_fields;
+    progress_fields, tiering_fields, group_fields, offset_fields, backlog_fields,
+    client_list_fields, transaction_list_fields, security_entry_fields;
 
 /* Returns a shared struct in which every field has its initial value. Event-loop thread only. */
 const void *fields_initial(struct field_table *t);

@@ -125,6 +125,8 @@ enum model_reason_id {
     MODEL_REASON_VOTER_BEHIND,
     MODEL_REASON_CERTIFICATE, /* TLS certificates are near their expiry. */
     MODEL_REASON_DIR_FULL,
+    MODEL_REASON_REMOTE_STORAGE, /* Brokers cannot use the object store or its metadata. */
+    MODEL_REASON_TIERING,        /* Partitions fail to copy or delete remote segments. */
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     /* This condition and those below are informational and do not degrade the cluster's health. */
@@ -245,7 +247,7 @@ struct model_replica { /* Keep this struct small: large clusters have many repli
     bool reported;  /* The partition's reporter keeps end_offset up to date. It is not recorded. */
     int64_t end_offset; /* The log end offset. */
     int64_t sampled_ms; /* When end_offset was sampled, or 0. */
-    int64_t size_bytes;
+    int64_t size_bytes; /* Of the local log, without remote segments (tiering.h). */
     /* The replica's time lag and copy rate, or NULL. Read it with
      * model_replica_progress_of(). */
     struct model_replica_progress *progress;
@@ -278,7 +280,8 @@ struct model_partition {
     int64_t found_offset;
     struct model_replica *replicas;
     int replica_count;
-    int32_t record_bytes; /* Estimated stored bytes per new offset, or 0 if unknown. */
+    int32_t record_bytes;              /* Estimated stored bytes per new offset, or 0 if unknown. */
+    struct partition_tiering *tiering; /* May be NULL. Read it with tiering_of(). */
 };
 
 struct model_topic {
@@ -289,6 +292,7 @@ struct model_topic {
     bool denied;
     int64_t min_insync;    /* The topic's min.insync.replicas. */
     bool unclean_election; /* Its unclean.leader.election.enable; false if unknown. */
+    bool is_tiered;        /* Its remote.storage.enable; false if unknown. */
     bool throttled;        /* The topic has throttled replicas configured. */
     /* The leader and the follower list of those replicas; NULL if empty, and in recordings. */
     const char *throttled_replicas[2];
@@ -643,8 +647,8 @@ bool model_at_marker(const struct model_group *g, const struct model_offset *o);
 bool model_at_open_transaction(const struct model_offset *o);
 /* Returns a display name such as "ok" or "stalled", or NULL if the status is unknown. */
 const char *model_progress_name(enum model_progress progress);
-/* Returns Metadata's IsInternal flag, or false for an unknown topic. Any client may create a topic
- * whose name starts with two underscores, so the name does not tell. */
+/* Returns true for __remote_log_metadata and the topics that have Metadata's IsInternal flag. Any
+ * client may create a topic whose name starts with two underscores, so the name does not tell. */
 bool model_topic_is_internal(const struct model *m, const char *name);
 /* Returns true if `pattern` is the topic's name, or a shell pattern such as "orders.*" that matches
  * it. Only its exact name selects an internal topic. */

@@ -18,6 +18,7 @@
 #include "console/model/time_series.h"
 #include "console/model/throughput.h"
 #include "console/model/group_progress.h"
+#include "console/model/tiering.h"
 
 enum {
     RATE_WINDOW_MS = 10000,
@@ -258,8 +259,8 @@ static void update_record_size(const struct trends *h, const struct model *m,
     }
     int64_t bytes = leader->size_bytes;
     int64_t offsets = 0;
-    if (model_known(p->log_start_offset) && p->record_bytes == 0) {
-        offsets = p->high_watermark - p->log_start_offset;
+    if (model_known(tiering_local_start(p)) && p->record_bytes == 0) {
+        offsets = p->high_watermark - tiering_local_start(p);
     }
     if (history != NULL && h->last != NULL && b->dirs_read_ms > h->last->taken_ms) {
         if (history->size_bytes > 0 && bytes > history->size_bytes) {

@@ -169,11 +169,12 @@ struct action_row {
     /* Kafka elects only the first replica. To elect another, the partition gets this assignment
      * for the election, and to_replicas afterwards. Otherwise it is empty. */
     struct action_brokers interim;
-    bool cancel_first;    /* An ongoing reassignment must be cancelled first. */
-    bool rewrites;        /* `after` is sent even if it equals `before`. */
-    bool copies_to_dir;   /* The replica is copied from log directory from_text to to_text. */
-    int64_t size_bytes;   /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
-    int64_t copied_bytes; /* The bytes that its new replicas have copied so far. */
+    bool cancel_first;     /* An ongoing reassignment must be cancelled first. */
+    bool rewrites;         /* `after` is sent even if it equals `before`. */
+    bool copies_to_dir;    /* The replica is copied from log directory from_text to to_text. */
+    int64_t size_bytes;    /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
+    int64_t skipped_bytes; /* The part of that size which new replicas leave in remote storage. */
+    int64_t copied_bytes;  /* The bytes that its new replicas have copied so far. */
     enum action_row_state state;
 };
 

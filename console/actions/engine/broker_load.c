@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "console/model/meter.h"
+#include "console/model/tiering.h"
 
 /* Returns the broker's entry. An unknown broker gets the spare entry after the last one. */
 static struct broker_load *load_of(struct action_plan *plan, const struct model *m, int64_t id)
@@ -124,10 +125,24 @@ int64_t broker_load_partition_bytes(const struct model_partition *p)
     int64_t largest = MODEL_UNKNOWN;
     for (int i = 0; i < p->replica_count; i++) {
         int64_t size = p->replicas[i].size_bytes;
-        if (model_known(size) && p->replicas[i].broker == p->leader) {
+        if (model_known(size) && p->replicas[i].broker == p->leader && !tiering_applies(p)) {
             return size;
         }
         largest = model_known(size) && size > largest ? size : largest;
     }
     return largest;
+}
+
+void broker_load_size_row(struct action_row *row, const struct model *m,
+                          const struct model_partition *p)
+{
+    int64_t most_copied = MODEL_UNKNOWN;
+    row->size_bytes = broker_load_partition_bytes(p);
+    for (int i = 0; tiering_applies(p) && i < row->to_replicas.count; i++) {
+        if (action_row_adds(row, row->to_replicas.ids[i])) {
+            int64_t bytes = tiering_bytes_to_copy(m, p, row->to_replicas.ids[i]);
+            most_copied = bytes > most_copied ? bytes : most_copied;
+        }
+    }
+    row->skipped_bytes = most_copied >= 0 ? row->size_bytes - most_copied : 0;
 }

@@ -23,12 +23,13 @@ bool copy_progress_applies(const struct action *a)
 static void measure_row(struct action_row *row, const struct model *m)
 {
     const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+    int64_t size_bytes = row->size_bytes - row->skipped_bytes;
     int64_t copied = 0;
-    for (int i = 0; p != NULL && i < p->replica_count && row->size_bytes > 0; i++) {
+    for (int i = 0; p != NULL && i < p->replica_count && size_bytes > 0; i++) {
         const struct model_replica *r = &p->replicas[i];
         if (action_row_adds(row, r->broker)) {
-            bool whole = r->in_sync || r->size_bytes > row->size_bytes;
-            copied = model_sum(copied, whole ? row->size_bytes : r->size_bytes);
+            bool whole = r->in_sync || r->size_bytes > size_bytes;
+            copied = model_sum(copied, whole ? size_bytes : r->size_bytes);
         }
     }
     row->copied_bytes = copied > row->copied_bytes ? copied : row->copied_bytes;

@@ -312,7 +312,7 @@ int64_t action_row_copy_bytes(const struct action_row *row)
 {
     int64_t bytes = 0;
     for (int i = action_row_copies(row) + row->copies_to_dir; i > 0; i--) {
-        bytes = model_sum(bytes, row->size_bytes);
+        bytes = model_sum(bytes, row->size_bytes - row->skipped_bytes);
     }
     return bytes;
 }

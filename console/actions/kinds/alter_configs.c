@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"
@@ -203,6 +204,9 @@ static bool may_delete_records(const char *key, const char *from, const char *to
         from = from == NULL ? "" : from;
         to = to == NULL ? "compact,delete" : to;
         return adds_policy(from, to, "compact") || adds_policy(from, to, "delete");
+    }
+    if (strcmp(key, "remote.storage.enable") == 0) {
+        return !action_same_text(from, "false") && (to == NULL || strcasecmp(to, "true") != 0);
     }
     for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++) {
         if (strcmp(key, bounds[i]) == 0) {

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "console/actions/kinds/partition_replay.h"
+#include "console/model/tiering.h"
 
 /* Returns the new assignment, preferred leader first. An empty one cancels the reassignment. */
 static struct action_brokers target_of(const struct action_spec *spec)
@@ -95,9 +96,27 @@ static void add_target(struct action_plan *plan, struct action_brokers target,
     }
 }
 
+/* The size of an active partition changes between the preview and its confirmation. */
+static int64_t bytes_to_copy(struct action_plan *plan, const struct action_plan *previewed,
+                             struct action_brokers target, const struct model *m,
+                             const struct model_partition *p)
+{
+    int64_t bytes = MODEL_UNKNOWN;
+    for (int i = 0; i < target.count; i++) {
+        if (!has_replica(target, p, target.ids[i])) {
+            bytes = model_sum(bytes, tiering_bytes_to_copy(m, p, target.ids[i]));
+        }
+    }
+    if (previewed != NULL && previewed->data != NULL) {
+        bytes = *(const int64_t *)previewed->data;
+    }
+    plan->data = arena_dup(&plan->arena, &bytes, sizeof bytes);
+    return bytes;
+}
+
 /* Describes the added and removed replicas, and returns the number added. */
 static int describe_changes(struct action_plan *plan, struct action_brokers target,
-                            const struct model_partition *p)
+                            const struct model_partition *p, int64_t bytes)
 {
     char size[TEXT_MAX];
     int added = 0;
@@ -108,11 +127,9 @@ static int describe_changes(struct action_plan *plan, struct action_brokers targ
             text_add(adds, "%s%d", added++ == 0 ? "" : ",", (int)target.ids[i]);
         }
     }
-    const struct model_replica *leader = model_find_replica(p, p->leader);
-    int64_t bytes = leader == NULL ? MODEL_UNKNOWN : leader->size_bytes;
     text_add(adds, "%s", added == 0 ? "none; no data is copied" : "");
     if (added > 0 && model_known(bytes)) {
-        text_add(adds, " (%s to copy)", text_size(bytes * added, size));
+        text_add(adds, " (%s to copy)", text_size(bytes, size));
     } else if (added > 0) {
         text_add(adds, " (size to copy unknown)");
     }
@@ -205,7 +222,6 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
 {
     char safe[TEXT_MAX];
     struct action_brokers target = target_of(spec);
-    (void)previewed;
     text_add(plan->title, "%s of %s-%d",
              target.count == 0 ? "Cancel the reassignment" : "Reassign the replicas",
              text_sanitize(spec->topic, safe), (int)spec->partition);
@@ -218,7 +234,8 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     add_replicas(from, p);
     add_leader(from, p);
     add_target(plan, target, p);
-    int adds = target.count > 0 ? describe_changes(plan, target, p) : 0;
+    int64_t bytes = bytes_to_copy(plan, previewed, target, m, p);
+    int adds = target.count > 0 ? describe_changes(plan, target, p, bytes) : 0;
     validate(plan, target, m, p, adds);
     add_row(plan, target, p);
     plan->copies_data = adds > 0;

@@ -92,7 +92,6 @@ static void plan_row(struct action_plan *plan, const struct action_spec *spec,
     row->to_replicas = !moves       ? row->replicas
                        : spec->undo ? original->replicas
                                     : original->to_replicas;
-    row->size_bytes = broker_load_partition_bytes(p);
     row->cancel_first = model_is_reassigning(p);
     if (row->to_replicas.count == 0) {
         text_add(why, "a cancelled reassignment has no target; cancel it again if necessary");
@@ -149,6 +148,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
         action_leave_out(plan, original->topic, original->partition, "%s", why);
         return;
     }
+    broker_load_size_row(row, m, p);
     if (spec->undo && original->to_replicas.count > 0 && was_elected_since(original, row)) {
         action_leave_out(plan, original->topic, original->partition,
                          "its leader, because broker %d has been elected since", (int)row->before);

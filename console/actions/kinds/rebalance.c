@@ -2,7 +2,8 @@
 
 #include "console/actions/engine/broker_load.h"
 
-static void add_rows(struct action_plan *plan, const struct placement *placement)
+static void add_rows(struct action_plan *plan, const struct model *m,
+                     const struct placement *placement)
 {
     plan->rows = arena_array(&plan->arena, (size_t)placement->count + 1, sizeof *plan->rows);
     for (int i = 0; i < placement->count; i++) {
@@ -10,7 +11,7 @@ static void add_rows(struct action_plan *plan, const struct placement *placement
         struct action_row *row = action_add_partition(plan, change->partition);
         row->replicas = action_replicas_of(plan, change->partition);
         row->to_replicas = (struct action_brokers){change->replicas, change->replica_count};
-        row->size_bytes = broker_load_partition_bytes(change->partition);
+        broker_load_size_row(row, m, change->partition);
         row->skip_reason = change->skip_reason;
         if (row->skip_reason == NULL) {
             row->after = change->leader;
@@ -24,11 +25,15 @@ static void describe_changes(struct action_plan *plan)
     char size[TEXT_MAX];
     struct broker_totals copies = {0};
     struct broker_totals deletes = {0};
+    int64_t skipped_bytes = 0;
     const char *bound = "";
     for (int i = 0; i < plan->row_count; i++) {
         const struct action_row *row = &plan->rows[i];
         copies.replicas += action_row_copies(row);
         copies.bytes = model_sum(copies.bytes, action_row_copy_bytes(row));
+        for (int k = 0; k < action_row_copies(row); k++) {
+            skipped_bytes = model_sum(skipped_bytes, row->skipped_bytes);
+        }
         for (int k = row->to_replicas.count; k < row->replicas.count; k++) {
             deletes.replicas++;
             deletes.bytes = model_sum(deletes.bytes, row->size_bytes);
@@ -48,6 +53,10 @@ static void describe_changes(struct action_plan *plan)
         text_add(text, "%d replica%s, %s%s in total, %d partitions per batch", copies.replicas,
                  action_plural(copies.replicas), bound, text_size(copies.bytes, size),
                  ACTION_BATCH_COPIES);
+    }
+    if (skipped_bytes > 0) {
+        text_add(action_add_detail(plan, "skips"), "%s of local data that is in remote storage",
+                 text_size(skipped_bytes, size));
     }
 }
 
@@ -165,7 +174,7 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct plac
     plan->copies_data = goal.kind != PLACEMENT_LEADERS;
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     struct placement placement = placement_plan(m, goal, &plan->arena);
-    add_rows(plan, &placement);
+    add_rows(plan, m, &placement);
     describe_changes(plan);
     broker_load_project(plan, m);
     if (!refused && !fills_disk(plan, m)) {
@@ -190,7 +199,7 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
     text_add(out, " -> ");
     action_brokers_list(out, r->to_replicas);
     if (action_row_copies(r) > 0 || r->to_replicas.count != r->replicas.count) {
-        text_add(out, "; %s", text_size(r->size_bytes, size));
+        text_add(out, "; %s", text_size(r->size_bytes - r->skipped_bytes, size));
     }
     if (r->before != r->after) {
         text_add(out, "; leader %d -> %d", (int)r->before, (int)r->after);

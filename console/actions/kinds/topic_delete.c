@@ -26,7 +26,8 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
              action_plural(t->partition_count));
     action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
     text_add(plan->title, "Delete topic %s", text_sanitize(spec->topic, safe));
-    text_add(action_add_detail(plan, "with"), "%s and all records", before);
+    text_add(action_add_detail(plan, "with"), "%s and all records%s", before,
+             t->is_tiered ? ", including those in remote storage" : "");
     plan->possible = !t->internal;
     text_add(plan->notice, "%s",
              plan->possible ? "The topic's records will be deleted permanently."

@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "console/cluster/responses/statistics.h"
+#include "console/cluster/responses/tiering.h"
 #include "console/model/broker_status.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
@@ -160,6 +161,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     s->read_ms = now_ms;
     read_identity(draft, s, r->broker);
     find_blocked_dirs(draft, b, r->broker);
+    apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
     compare_samples(s, r->broker, &s->counters->oldest, &sample);
     measure_syncs(draft, b, r, now_ms);
 }

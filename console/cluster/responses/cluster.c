@@ -10,6 +10,7 @@
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/text_format.h"
+#include "console/model/tiering.h"
 
 bool is_authorization_error(int16_t error_code)
 {
@@ -129,6 +130,7 @@ static void keep_samples(struct model_partition *p, const struct model_partition
     p->bytes_in = old->bytes_in;
     p->bytes_out = old->bytes_out;
     p->reporter = old->reporter;
+    p->tiering = old->tiering;
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *previous = model_find_replica(old, p->replicas[i].broker);
         if (previous != NULL) {
@@ -223,11 +225,12 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     const struct model_topic *previous = model_find_topic(old, name);
     t->name = name;
     t->id = from->topic_id;
-    t->internal = from->is_internal;
+    t->internal = from->is_internal || strcmp(name, TIERING_METADATA_TOPIC) == 0;
     /* A different topic id means that the topic was recreated, so the old data does not apply. */
     previous = previous != NULL && uuid_equal(&previous->id, &t->id) ? previous : NULL;
     t->min_insync = previous == NULL ? MODEL_UNKNOWN : previous->min_insync;
     t->unclean_election = previous != NULL && previous->unclean_election;
+    t->is_tiered = previous != NULL && previous->is_tiered;
     t->overrides = previous == NULL ? NULL : previous->overrides;
     t->throttled = previous != NULL && previous->throttled;
     for (int i = 0; i < 2 && t->throttled; i++) {

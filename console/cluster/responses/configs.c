@@ -5,6 +5,7 @@
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/tiering.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
 
@@ -46,6 +47,8 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
                 t->min_insync = parse_number(c->value);
             } else if (wire_str_is(c->name, "unclean.leader.election.enable")) {
                 t->unclean_election = wire_str_is(c->value, "true");
+            } else if (wire_str_is(c->name, "remote.storage.enable")) {
+                apply_topic_tiering(t, wire_str_is(c->value, "true"));
             } else if (wire_str_is(c->name, "leader.replication.throttled.replicas") ||
                        is_follower) {
                 t->throttled_replicas[is_follower] =

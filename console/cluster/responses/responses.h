@@ -46,7 +46,7 @@ void apply_high_watermark_holders(struct model *draft);
 /* Applies a ListOffsets response for the timestamp `at_ms`. */
 void apply_offsets_for_time(struct model *draft, int64_t at_ms,
                             const struct list_offsets_response *r);
-/* Applies the topic configs that affect health: min.insync.replicas and replication throttles. */
+/* Applies the topic configs that every view needs, such as min.insync.replicas and throttles. */
 void apply_health_configs(struct model *draft, const struct describe_configs_response *r,
                           int64_t now_ms);
 /* Stores the configs that are set on each topic. The request must have asked for all configs. */

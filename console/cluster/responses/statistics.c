@@ -3,6 +3,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/statistics.h"
 #include "console/cluster/responses/responses.h"
+#include "console/cluster/responses/tiering.h"
 #include "console/model/damage.h"
 #include "console/model/group_type.h"
 
@@ -75,6 +76,7 @@ static bool read_partition(const struct page *page, struct model_partition *p,
     p->stable_offset = model_or_unknown(from->last_stable_offset);
     p->bytes_in = model_or_unknown(from->bytes_in);
     p->bytes_out = model_or_unknown(from->bytes_out);
+    apply_remote_log(page->draft, p, from->remote_log, page->uptime_ms, page->now_ms);
     p->sampled_ms = own->sampled_ms = page->now_ms;
     for (int i = 0; i < p->replica_count; i++) {
         p->replicas[i].reported = &p->replicas[i] == own;

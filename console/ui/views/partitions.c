@@ -3,6 +3,7 @@
 
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
+#include "console/model/tiering.h"
 #include "console/ui/views/replicas.h"
 
 static void topic_value(const struct row *row, struct cell *c)
@@ -85,19 +86,11 @@ static void lag_value(const struct row *row, struct cell *c)
 static void bytes_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
-    const struct model_replica *leader = model_find_replica(p, p->leader);
     int64_t lag = model_worst_lag(p);
-    int64_t records =
-        leader == NULL || !model_known(leader->end_offset) || !model_known(p->log_start_offset)
-            ? 0
-            : leader->end_offset - p->log_start_offset;
-    if (!model_known(lag) || lag == 0) {
-        cell_size(c, lag);
-    } else if (records <= 0 || !model_known(leader->size_bytes)) {
-        cell_size(c, MODEL_UNKNOWN);
-    } else {
+    bool is_estimate = model_known(lag) && lag != 0;
+    cell_size(c, is_estimate ? tiering_bytes_of_offsets(p, lag) : lag);
+    if (is_estimate && model_known(c->number)) {
         char size[TEXT_MAX];
-        cell_size(c, model_from_double((double)leader->size_bytes / (double)records * (double)lag));
         snprintf(size, sizeof size, "%s", c->text);
         snprintf(c->text, sizeof c->text, "~%.40s", size);
     }
@@ -134,6 +127,21 @@ static void size_value(const struct row *row, struct cell *c)
     const struct model_partition *p = row->item;
     const struct model_replica *leader = model_find_replica(p, p->leader);
     cell_size(c, leader == NULL ? MODEL_UNKNOWN : leader->size_bytes);
+}
+
+static void remote_size_value(const struct row *row, struct cell *c)
+{
+    cell_size(c, tiering_applies(row->item) ? tiering_of(row->item)->remote_bytes : MODEL_NONE);
+}
+
+static void copy_lag_value(const struct row *row, struct cell *c)
+{
+    cell_size(c, tiering_applies(row->item) ? tiering_of(row->item)->copy_lag_bytes : MODEL_NONE);
+}
+
+static void local_start_value(const struct row *row, struct cell *c)
+{
+    cell_number(c, tiering_local_start(row->item));
 }
 
 static void bytes_in_value(const struct row *row, struct cell *c)
@@ -181,6 +189,9 @@ static void state_value(const struct row *row, struct cell *c)
     } else if (model_is_reassigning(p)) {
         c->brief_bytes = strlen(c->text);
         text_add(c->text, ", moving");
+    } else if (fault == MODEL_HEALTHY && !silent && tiering_partition_is_failing(p)) {
+        cell_text(c, "tiering failing");
+        c->style = STYLE_WARNING;
     }
 }
 
@@ -204,6 +215,12 @@ static const struct column columns[] = {
     {"state", 16, 16, TEXT_LEFT, 3, state_value},
 };
 
+static const struct column tiering_columns[] = {
+    {"remote", 9, 0, TEXT_RIGHT, 6, remote_size_value},
+    {"copy lag", 8, 0, TEXT_RIGHT, 6, copy_lag_value},
+    {"local start", 11, 0, TEXT_RIGHT, 9, local_start_value},
+};
+
 static bool in_scope(const struct view *v, const struct model_partition *p)
 {
     const struct view_scope *s = &v->scope;
@@ -215,6 +232,7 @@ static bool in_scope(const struct view *v, const struct model_partition *p)
 
 static void load(struct view *v)
 {
+    bool has_tiered_rows = false;
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];
         bool hidden = t->internal && v->hide_internal;
@@ -223,8 +241,13 @@ static void load(struct view *v)
             const struct model_partition *p = &t->partitions[j];
             if (in_scope(v, p)) {
                 table_add(&v->table, (struct row){{t->name, p->partition}, p, v->model});
+                has_tiered_rows = has_tiered_rows || tiering_applies(p);
             }
         }
+    }
+    if (has_tiered_rows) {
+        view_insert_columns(v, "size", tiering_columns,
+                            sizeof tiering_columns / sizeof *tiering_columns);
     }
 }
 
@@ -232,7 +255,8 @@ static bool has_problem(const struct row *row)
 {
     return model_partition_fault(row->item) != MODEL_HEALTHY ||
            model_leader_is_unresponsive(row->owner, row->item) ||
-           model_blocked_offset(row->owner, row->item) != NULL;
+           model_blocked_offset(row->owner, row->item) != NULL ||
+           tiering_partition_is_failing(row->item);
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)

@@ -4,6 +4,7 @@
 
 #include "console/ui/views/view.h"
 #include "console/model/meter.h"
+#include "console/model/tiering.h"
 
 enum { METER_CELLS = 10 };
 
@@ -53,11 +54,23 @@ struct progress {
     int64_t lag_ms; /* Largest time lag of any new replica. */
 };
 
-static struct progress progress_of(const struct model_partition *p)
+/* Returns the bytes that a new replica copies in all. The leader of a tiered partition keeps
+ * copying and deleting segments, so its sizes say little once the replica has started. */
+static int64_t total_bytes_of(const struct model *m, const struct model_partition *p,
+                              const struct model_replica *r)
 {
+    int64_t left = tiering_applies(p) && r->size_bytes > 0
+                       ? tiering_bytes_of_offsets(p, model_lag_of(p, r).records)
+                       : MODEL_UNKNOWN;
+    return model_known(left) ? model_sum(r->size_bytes, left)
+                             : tiering_bytes_to_copy(m, p, r->broker);
+}
+
+static struct progress progress_of(const struct row *row)
+{
+    const struct model_partition *p = row->item;
     struct progress sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN,
                            MODEL_UNKNOWN};
-    const struct model_replica *leader = model_find_replica(p, p->leader);
     for (int i = 0; i < p->replica_count; i++) {
         const struct model_replica *r = &p->replicas[i];
         if (!r->adding) {
@@ -67,8 +80,9 @@ static struct progress progress_of(const struct model_partition *p)
         const struct model_replica_progress *pace = model_replica_progress_of(r);
         sum.rate = model_sum(sum.rate, pace->size_rate);
         sum.lag_ms = pace->lag_ms > sum.lag_ms ? pace->lag_ms : sum.lag_ms;
-        if (leader != NULL && model_known(leader->size_bytes)) {
-            sum.total_bytes = model_sum(sum.total_bytes, leader->size_bytes);
+        int64_t total_bytes = total_bytes_of(row->owner, p, r);
+        if (model_known(total_bytes)) {
+            sum.total_bytes = model_sum(sum.total_bytes, total_bytes);
             sum.copied_bytes = model_sum(sum.copied_bytes, r->size_bytes);
         }
     }
@@ -77,30 +91,30 @@ static struct progress progress_of(const struct model_partition *p)
 
 static void meter_value(const struct row *row, struct cell *c)
 {
-    struct progress p = progress_of(row->item);
+    struct progress p = progress_of(row);
     meter_with_percent(p.copied_bytes, p.total_bytes, METER_CELLS, c->text);
 }
 
 static void copied_value(const struct row *row, struct cell *c)
 {
-    cell_size(c, progress_of(row->item).copied_bytes);
+    cell_size(c, progress_of(row).copied_bytes);
 }
 
 static void total_value(const struct row *row, struct cell *c)
 {
-    cell_size(c, progress_of(row->item).total_bytes);
+    cell_size(c, progress_of(row).total_bytes);
 }
 
 static void rate_value(const struct row *row, struct cell *c)
 {
-    int64_t rate = progress_of(row->item).rate;
+    int64_t rate = progress_of(row).rate;
     cell_size(c, rate);
     text_add(c->text, "%s", model_known(rate) ? "/s" : "");
 }
 
 static void eta_value(const struct row *row, struct cell *c)
 {
-    struct progress p = progress_of(row->item);
+    struct progress p = progress_of(row);
     bool known = model_known(p.total_bytes) && model_known(p.copied_bytes) && model_known(p.rate);
     int64_t left = known ? p.total_bytes - p.copied_bytes : 0;
     if (known && left > 0 && p.rate > 0) {
@@ -112,12 +126,12 @@ static void eta_value(const struct row *row, struct cell *c)
 
 static void left_value(const struct row *row, struct cell *c)
 {
-    cell_number(c, progress_of(row->item).lag);
+    cell_number(c, progress_of(row).lag);
 }
 
 static void behind_value(const struct row *row, struct cell *c)
 {
-    cell_estimate(c, progress_of(row->item).lag_ms);
+    cell_estimate(c, progress_of(row).lag_ms);
 }
 
 static const struct column columns[] = {

@@ -2,6 +2,7 @@
 
 #include "common/base/mem.h"
 #include "console/model/freshness.h"
+#include "console/model/tiering.h"
 #include "console/ui/views/view.h"
 
 /* The groups that have committed offsets for a topic. This is the owner of the topic's row. */
@@ -84,6 +85,10 @@ static void state_value(const struct row *row, struct cell *c)
     } else if (worst == MODEL_HEALTHY && model_quorum_is_lost(of->m)) {
         cell_text(c, "no controller");
         c->style = STYLE_WARNING;
+    } else if (worst == MODEL_HEALTHY && tiering_totals_of(t).failing_count > 0) {
+        cell_text(c, "tiering failing");
+        c->style = STYLE_WARNING;
+        faulty = tiering_totals_of(t).failing_count;
     } else {
         cell_text(c, view_fault_name(worst));
         c->style = view_fault_style(worst);
@@ -115,6 +120,26 @@ static void size_value(const struct row *row, struct cell *c)
     if (any && !all) { /* Some replica sizes are unknown, so the sum is a lower bound. */
         view_mark_lower_bound(c);
     }
+}
+
+static void set_tiering_total(struct cell *c, int64_t bytes, bool is_complete)
+{
+    cell_size(c, bytes);
+    if (!is_complete) {
+        view_mark_lower_bound(c);
+    }
+}
+
+static void remote_size_value(const struct row *row, struct cell *c)
+{
+    struct tiering_totals totals = tiering_totals_of(row->item);
+    set_tiering_total(c, totals.remote_bytes, totals.is_complete);
+}
+
+static void copy_lag_value(const struct row *row, struct cell *c)
+{
+    struct tiering_totals totals = tiering_totals_of(row->item);
+    set_tiering_total(c, totals.copy_lag_bytes, totals.is_complete);
 }
 
 static void rate_value(const struct row *row, struct cell *c)
@@ -196,6 +221,11 @@ static const struct column columns[] = {
     {"overrides", 9, 24, TEXT_LEFT, 10, overrides_value},
 };
 
+static const struct column tiering_columns[] = {
+    {"remote", 9, 0, TEXT_RIGHT, 4, remote_size_value},
+    {"copy lag", 8, 0, TEXT_RIGHT, 5, copy_lag_value},
+};
+
 /* Adds the group to each topic that it reads. A group's offsets are sorted by topic. */
 static void add_group(const struct model *m, const struct model_group *g,
                       struct consumers *by_topic)
@@ -241,6 +271,10 @@ static void load(struct view *v)
 {
     struct consumers *by_topic = find_consumers(v->model);
     v->extra = by_topic;
+    if (tiering_is_used(v->model)) {
+        view_insert_columns(v, "size", tiering_columns,
+                            sizeof tiering_columns / sizeof *tiering_columns);
+    }
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];
         if ((!t->internal || !v->hide_internal) && model_reason_of_topic(v->scope.reason, t)) {
@@ -254,7 +288,7 @@ static bool has_problem(const struct row *row)
     const struct model_topic *t = row->item;
     int faulty = 0;
     return worst_fault(t, &faulty) != MODEL_HEALTHY || t->error != NULL ||
-           count_unresponsive_leaders(row) > 0;
+           count_unresponsive_leaders(row) > 0 || tiering_totals_of(t).failing_count > 0;
 }
 
 const struct view_ops view_topics = {

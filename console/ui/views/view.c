@@ -228,6 +228,7 @@ void view_free(struct view *v)
     table_free(&v->table);
     model_unref(v->model);
     free_row_data(v);
+    mem_free(v->columns);
     mem_free(v->keys);
     if (v->history != NULL) {
         change_history_free(v->history);
@@ -409,6 +410,28 @@ struct column view_column(const struct view_ops *ops, const char *title, int ran
         }
     }
     UNREACHABLE("the view has no column with this title");
+}
+
+void view_insert_columns(struct view *v, const char *after, const struct column *added, int count)
+{
+    struct table *t = &v->table;
+    int at = 0;
+    if (v->columns != NULL) {
+        return;
+    }
+    ASSERT(t->column_count + count <= TABLE_MAX_COLUMNS);
+    v->columns = mem_array(TABLE_MAX_COLUMNS, sizeof *v->columns);
+    for (int i = 0; i < t->column_count; i++) {
+        v->columns[at++] = t->columns[i];
+        if (strcmp(t->columns[i].title, after) == 0) {
+            memcpy(&v->columns[at], added, (size_t)count * sizeof *added);
+            t->sort_column += t->sort_column >= at ? count : 0;
+            at += count;
+        }
+    }
+    t->columns = v->columns;
+    t->column_count = at;
+    memset(t->content, 0, sizeof t->content);
 }
 
 const char *view_trend_arrow(enum model_trend trend)

@@ -96,6 +96,7 @@ struct view {
     const struct view_ops *ops;
     struct view_scope scope;
     struct table table;
+    struct column *columns; /* Owned. NULL unless view_insert_columns() has extended the table. */
     /* The cluster state that the view displays (reference-counted), or NULL. */
     const struct model *model;
     bool hide_internal;
@@ -298,6 +299,8 @@ void view_byte_rate_out(struct cell *c, struct model_throughput throughput);
 /* Returns a compact copy of a view's column with another rank, so that a panel shows a value
  * exactly as that view does. The column must exist. */
 struct column view_column(const struct view_ops *ops, const char *title, int rank);
+/* Inserts `count` columns after the one with the title `after`, unless it has done so before. */
+void view_insert_columns(struct view *v, const char *after, const struct column *added, int count);
 /* Returns an up or down arrow for a growing or shrinking value, or "" for a steady one. */
 const char *view_trend_arrow(enum model_trend trend);
 /* The problem of a group is a notice in the cluster's health, and has that colour everywhere. */

@@ -139,3 +139,8 @@ unit_test(test_console_rate_and_lag_trends
 unit_test(test_console_recording
   SOURCES test_console_recording.c cluster_snapshot_fixture.c
   USES console_recording console_app console_ui console_views console_term console_model base)
+
+unit_test(test_console_tiering
+  SOURCES test_console_tiering.c action_fixture.c command_fixture.c
+  USES console_app console_kinds console_ui console_views console_responses console_recording console_model wire base
+  LINKS ${FAKE_ADMIN_CLIENT})

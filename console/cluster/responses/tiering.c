@@ -1,0 +1,105 @@
+#include "console/cluster/responses/tiering.h"
+
+#include <sys/param.h>
+
+#include "common/wire/kafka_error.h"
+#include "console/model/broker_status.h"
+
+void apply_topic_tiering(struct model_topic *t, bool is_tiered)
+{
+    t->is_tiered = is_tiered;
+    for (int i = 0; !is_tiered && i < t->partition_count; i++) {
+        if (!model_partition_is_reported(&t->partitions[i])) {
+            t->partitions[i].tiering = NULL;
+        }
+    }
+}
+
+static void read_tiered_offset(struct partition_tiering *t, int64_t timestamp, int64_t offset)
+{
+    /* The rest came from a leader that no longer reports the partition. */
+    t->remote_bytes = t->local_only_bytes = t->copy_lag_bytes = MODEL_UNKNOWN;
+    t->failure = (struct tiering_failure){0};
+    if (timestamp == TIMESTAMP_EARLIEST_LOCAL) {
+        t->local_start_offset = model_or_unknown(offset);
+    } else if (timestamp == TIMESTAMP_LATEST_TIERED) {
+        t->remote_end_offset = offset < 0 ? MODEL_NONE : model_sum(offset, 1);
+    } else {
+        t->high_watermark = model_or_unknown(offset);
+    }
+}
+
+void apply_tiered_offsets(struct model *draft, int64_t timestamp,
+                          const struct list_offsets_response *r)
+{
+    struct arena scratch = {0};
+    for (int32_t i = 0; i < r->topics.count; i++) {
+        const struct list_offsets_response_topic *from = &r->topics.items[i];
+        const char *name = wire_str_dup(&scratch, from->name);
+        const struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
+        for (int32_t j = 0; t != NULL && t->is_tiered && j < from->partitions.count; j++) {
+            const struct list_offsets_response_partition *found = &from->partitions.items[j];
+            struct model_partition *p = model_partition_of(t, found->partition_index);
+            if (p != NULL && found->error_code == KAFKA_NONE && !model_partition_is_reported(p)) {
+                read_tiered_offset(tiering_set(draft, p), timestamp, found->offset);
+            }
+        }
+    }
+    arena_free(&scratch);
+}
+
+void apply_follower_setting(struct model *draft, int32_t broker,
+                            const struct describe_configs_response *r)
+{
+    struct model_broker *b = model_find_broker(draft, broker);
+    for (int32_t i = 0; b != NULL && r->results.count > 0 && i < r->results.items->configs.count;
+         i++) {
+        const struct describe_configs_response_config *c = &r->results.items->configs.items[i];
+        if (wire_str_is(c->name, SKIPS_TIERED_SEGMENTS_SETTING)) {
+            broker_status_set(draft, b)->skips_tiered_segments = wire_str_is(c->value, "true");
+        }
+    }
+}
+
+static struct tiering_failure failure_of(struct model *draft, int64_t since_ms,
+                                         struct wire_str message, int64_t uptime_ms, int64_t now_ms)
+{
+    if (since_ms < 0 || since_ms > uptime_ms) {
+        return (struct tiering_failure){0};
+    }
+    message.size = MIN(message.size, TEXT_MAX - 1);
+    return (struct tiering_failure){MAX(now_ms - (uptime_ms - since_ms), 1),
+                                    wire_str_dup(&draft->arena, message)};
+}
+
+void apply_remote_log(struct model *draft, struct model_partition *p,
+                      const struct describe_statistics_response_remote_log *from, int64_t uptime_ms,
+                      int64_t now_ms)
+{
+    if (from == NULL) {
+        p->tiering = NULL;
+        return;
+    }
+    *tiering_set(draft, p) = (struct partition_tiering){
+        .local_start_offset = model_or_unknown(from->local_log_start_offset),
+        .remote_end_offset = from->remote_end_offset >= 0 ? from->remote_end_offset
+                             : from->remote_bytes == 0    ? MODEL_NONE
+                                                          : MODEL_UNKNOWN,
+        .high_watermark = p->high_watermark,
+        .remote_bytes = model_or_unknown(from->remote_bytes),
+        .local_only_bytes = model_or_unknown(from->local_only_bytes),
+        .copy_lag_bytes = model_or_unknown(from->copy_lag_bytes),
+        .failure =
+            failure_of(draft, from->failing_since_ms, from->error_message, uptime_ms, now_ms)};
+}
+
+void apply_remote_storage(struct model *draft, struct model_broker *b,
+                          const struct describe_statistics_response_remote_storage *from,
+                          int64_t uptime_ms, int64_t now_ms)
+{
+    struct broker_status *s = broker_status_set(draft, b);
+    s->skips_tiered_segments = from != NULL && from->skips_tiered_segments;
+    s->remote_storage_failure = from == NULL ? (struct tiering_failure){0}
+                                             : failure_of(draft, from->failing_since_ms,
+                                                          from->error_message, uptime_ms, now_ms);
+}

@@ -1,0 +1,173 @@
+#include "console/model/tiering.h"
+
+#include <sys/param.h>
+
+#include "console/model/broker_status.h"
+#include "console/model/fields.h"
+
+/* A leader election or a restart of the object store causes shorter failures. */
+enum { MIN_FAILURE_MS = 5000 };
+
+const struct partition_tiering *tiering_of(const struct model_partition *p)
+{
+    return p->tiering != NULL ? p->tiering : fields_initial(&tiering_fields);
+}
+
+struct partition_tiering *tiering_set(struct model *draft, struct model_partition *p)
+{
+    if (p->tiering == NULL) {
+        p->tiering = fields_new(&draft->arena, &tiering_fields, 1);
+    }
+    return p->tiering;
+}
+
+bool tiering_applies(const struct model_partition *p)
+{
+    return p->tiering != NULL || p->topic->is_tiered;
+}
+
+bool tiering_is_used(const struct model *m)
+{
+    for (int i = 0; i < m->topic_count; i++) {
+        if (m->topics[i].partition_count > 0 && tiering_applies(m->topics[i].partitions)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int64_t tiering_local_start(const struct model_partition *p)
+{
+    return tiering_applies(p) ? tiering_of(p)->local_start_offset : p->log_start_offset;
+}
+
+/* Returns the share of the leader's size that `count` offsets have, if its log ends at `end`. */
+static int64_t estimate_bytes(const struct model_partition *p, int64_t count, int64_t end)
+{
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    int64_t start = tiering_local_start(p);
+    if (leader == NULL || !model_known(leader->size_bytes) || !model_known(count) || start < 0 ||
+        end <= start) {
+        return MODEL_UNKNOWN;
+    }
+    return model_from_double((double)leader->size_bytes / (double)(end - start) * (double)count);
+}
+
+int64_t tiering_bytes_of_offsets(const struct model_partition *p, int64_t count)
+{
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    return estimate_bytes(p, count, leader == NULL ? MODEL_UNKNOWN : leader->end_offset);
+}
+
+int64_t tiering_bytes_to_copy(const struct model *m, const struct model_partition *p,
+                              int32_t broker)
+{
+    const struct model_replica *leader = model_find_replica(p, p->leader);
+    const struct model_broker *to = model_find_broker(m, broker);
+    const struct partition_tiering *t = tiering_of(p);
+    int64_t local_bytes = leader == NULL ? MODEL_UNKNOWN : leader->size_bytes;
+    if (to == NULL || !broker_status_of(to)->skips_tiered_segments || t->remote_end_offset < 0) {
+        return local_bytes;
+    }
+    int64_t bytes = t->local_only_bytes;
+    if (!model_known(bytes) && t->high_watermark >= t->remote_end_offset) {
+        bytes = estimate_bytes(p, t->high_watermark - t->remote_end_offset, t->high_watermark);
+    }
+    return bytes >= 0 ? MIN(bytes, local_bytes) : local_bytes;
+}
+
+struct tiering_totals tiering_totals_of(const struct model_topic *t)
+{
+    if (t->partition_count == 0 || !tiering_applies(t->partitions)) {
+        return (struct tiering_totals){MODEL_NONE, MODEL_NONE, .is_complete = true};
+    }
+    struct tiering_totals sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, .is_complete = true};
+    for (int i = 0; i < t->partition_count; i++) {
+        const struct partition_tiering *part = tiering_of(&t->partitions[i]);
+        sum.remote_bytes = model_sum(sum.remote_bytes, part->remote_bytes);
+        sum.copy_lag_bytes = model_sum(sum.copy_lag_bytes, part->copy_lag_bytes);
+        sum.is_complete = sum.is_complete && model_known(part->remote_bytes);
+        sum.failing_count += tiering_partition_is_failing(&t->partitions[i]);
+    }
+    return sum;
+}
+
+static bool has_lasted(const struct tiering_failure *failure, int64_t read_ms)
+{
+    return failure->since_ms != 0 && read_ms - failure->since_ms >= MIN_FAILURE_MS;
+}
+
+bool tiering_partition_is_failing(const struct model_partition *p)
+{
+    return p->tiering != NULL && p->leader != MODEL_NO_BROKER &&
+           has_lasted(&p->tiering->failure, p->sampled_ms);
+}
+
+bool tiering_broker_is_failing(const struct model_broker *b)
+{
+    const struct broker_status *s = broker_status_of(b);
+    return b->alive && has_lasted(&s->remote_storage_failure, s->read_ms);
+}
+
+/* Sets *first to the first of the counted partitions, if there is one. */
+static int64_t find_failing_partitions(const struct model *m, const struct model_partition **first)
+{
+    int64_t count = 0;
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            const struct model_partition *p = &m->topics[i].partitions[j];
+            const struct model_broker *leader =
+                tiering_partition_is_failing(p) ? model_find_broker(m, p->leader) : NULL;
+            if (leader != NULL && !tiering_broker_is_failing(leader) && count++ == 0) {
+                *first = p;
+            }
+        }
+    }
+    return count;
+}
+
+int64_t tiering_count_failing_partitions(const struct model *m)
+{
+    const struct model_partition *first = NULL;
+    return find_failing_partitions(m, &first);
+}
+
+static void add_failure(struct model_cause *cause, const struct tiering_failure *failure)
+{
+    cause->since_ms = failure->since_ms;
+    text_add(cause->symptoms, "%s",
+             failure->message != NULL ? failure->message : "see the broker's log");
+}
+
+void tiering_describe_brokers(const struct model *m, struct model_cause *cause)
+{
+    const struct model_broker *first = NULL;
+    int count = 0;
+    for (int i = 0; i < m->broker_count; i++) {
+        if (tiering_broker_is_failing(&m->brokers[i]) && count++ == 0) {
+            first = &m->brokers[i];
+        }
+    }
+    if (first != NULL) {
+        text_add(cause->what, "broker %d", (int)first->id);
+        if (count > 1) {
+            text_add(cause->what, " and %d more", count - 1);
+        }
+        text_add(cause->what, " cannot use remote storage");
+        add_failure(cause, &broker_status_of(first)->remote_storage_failure);
+    }
+}
+
+void tiering_describe_partitions(const struct model *m, struct model_cause *cause)
+{
+    const struct model_partition *first = NULL;
+    int64_t count = find_failing_partitions(m, &first);
+    if (first != NULL) {
+        text_add(cause->what, "tiering of %s-%d", first->topic->name, (int)first->partition);
+        if (count > 1) {
+            text_add(cause->what, " and %s more", TEXT_COUNT(count - 1));
+        }
+        text_add(cause->what, " is failing");
+        add_failure(cause, &first->tiering->failure);
+    }
+}
