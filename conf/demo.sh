@@ -4,6 +4,7 @@
 #
 #   conf/demo.sh           run the demo
 #   conf/demo.sh --secure  run it with TLS, SCRAM users and ACLs
+#   conf/demo.sh --tiered  run it with tiered storage, on a directory in place of a bucket
 #
 # From a second terminal, where N is 1, 2 or 3:
 #   conf/demo.sh kill N    crash broker N (SIGKILL)
@@ -21,6 +22,7 @@ BROKERS='1 2 3'
 PROGRAM=build/release/broker/barnabasd
 WORK=
 PROTOCOL=PLAINTEXT
+TIERED=
 CONSOLE_OPTIONS=()
 print_line() { printf '%s\n' "$*"; }
 die() {
@@ -237,6 +239,18 @@ create_topics() {
     quietly console quota set client=storefront produce=1MB
 }
 
+tier_brokers() {
+    mkdir "$WORK/bucket" || exit 1
+    sed "s|@WORK@|$WORK|" conf/demo/tiered.ini >>"$WORK/broker.ini"
+}
+
+# A segment of page-views is closed after five seconds, and stays on the brokers for ten more.
+tier_topics() {
+    local -x XDG_STATE_HOME=$WORK
+    quietly console topic alter-config page-views remote.storage.enable=true segment.ms=5s local.retention.ms=10s
+    print_line "bucket   $WORK/bucket (rename it to see an outage of the object store)"
+}
+
 start_shop() {
     local n tries=0 configs=() reader=()
     ! is_secure || configs=("$WORK/writer.kcat" "$WORK/reader.kcat") reader=(-F "$WORK/reader.kcat")
@@ -269,9 +283,16 @@ ok = ok and len([o for o in groups[0]["offsets"] if o["committed"] is not None])
 sys.exit(0 if ok else 1)'
 }
 
+# Succeeds if some records of "page-views" are only in remote storage.
+is_tiered() {
+    console partition list page-views --format json | python3 -c '
+import json, sys
+sys.exit(0 if any(p["tiering"]["local_log_start_offset"] for p in json.load(sys.stdin)) else 1)'
+}
+
 await_steady() {
     local tries=0
-    until is_steady 2>/dev/null; do
+    until { is_steady && { [ -z "$TIERED" ] || is_tiered; }; } 2>/dev/null; do
         tries=$((tries + 1))
         if [ "$tries" -gt 120 ]; then
             tail -n 5 "$WORK/shop.log" "$WORK"/broker-*.log >&2
@@ -292,10 +313,12 @@ demo() {
     choose_ports
     cat conf/demo/broker.ini >"$WORK/broker.ini"
     ! is_secure || secure_brokers
+    [ -z "$TIERED" ] || tier_brokers
     print_line "$$ $PORT $PROTOCOL" >"$WORK/running"
     start_brokers
     create_topics
     ! is_secure || create_users
+    [ -z "$TIERED" ] || tier_topics
     start_shop
     if [ -t 0 ] && [ -t 1 ]; then
         # The console runs as a background job because bash defers traps while a foreground command runs.
@@ -308,6 +331,7 @@ demo() {
     print_line; console partition list || exit 1
     print_line; console --sample 0 group list --details || exit 1
     ! is_secure || { print_line; console acl list; }
+    [ -z "$TIERED" ] || { print_line; console topic list; }
 }
 
 case ${1:-} in
@@ -317,9 +341,13 @@ kill | stop | start) control_broker "$@" ;;
     PROTOCOL=SASL_SSL
     demo
     ;;
+--tiered)
+    TIERED=yes
+    demo
+    ;;
 -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' conf/demo.sh ;;
 *)
-    print_line "conf/demo.sh: unknown command '$1'; expected --secure, kill, stop or start" >&2
+    print_line "conf/demo.sh: unknown command '$1'; expected --secure, --tiered, kill, stop or start" >&2
     exit 2
     ;;
 esac

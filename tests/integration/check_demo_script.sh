@@ -68,6 +68,9 @@ python3 -B tests/integration/check_demo_survives_broker_failure.py >"$WORK/out" 
 check_clean 'kill and start'
 python3 -B tests/integration/check_demo_survives_broker_failure.py --secure >"$WORK/out" 2>&1 || fail 'the secure demo failed'
 check_clean 'the secure demo'
+conf/demo.sh --tiered </dev/null >"$WORK/out" 2>&1 || fail "the tiered demo exited with code $?"
+grep -qE '^page-views +6 +3 +2( +[0-9.]+ [KM]iB){2} ' "$WORK/out" || fail 'expected a local and a remote size'
+check_clean 'the tiered demo'
 
 # If the default port is in use, the demo reports the owning process and chooses other ports.
 python3 - "$WORK/out" <<'PY' || fail 'a port conflict was not handled'
