@@ -161,6 +161,34 @@ groups:
           summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free space."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasdiskspacelow
 
+      - alert: BarnabasRemoteStorageFailing
+        expr: barnabas_remote_storage_failing_seconds > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the {{ $labels.component }} of tiered storage."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasremotestoragefailing
+
+      - alert: BarnabasTieringFailing
+        expr: |
+          barnabas_tiering_failing_partitions{topic!=""} > 0
+          unless on (job, instance) barnabas_remote_storage_failing_seconds > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot copy or delete the segments of {{ $value }} partition(s) of {{ $labels.topic }}."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabastieringfailing
+
+      - alert: BarnabasRemoteReadsFailing
+        expr: |
+          increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic=""}[10m]) > 0
+          unless on (job, instance) max_over_time(barnabas_remote_storage_failing_seconds[15m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read some remote segments."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasremotereadsfailing
+
       - alert: BarnabasSlowFsync
         expr: histogram_quantile(0.99, rate(barnabas_fsync_duration_seconds_bucket[5m])) > 0.5
         for: 10m

@@ -156,8 +156,56 @@ static void test_changes_between_slices(void **state)
     }
 }
 
+static void test_share_group_lag(void **state)
+{
+    (void)state;
+    static const char *const settings[] = {"metrics.listener=:9404",
+                                           "share.coordinator.state.topic.num.partitions=2", NULL};
+    struct fixture f = {.node = one_broker_new(1, settings)};
+    f.conn = raw_conn_new(f.node);
+    const struct uuid id = image_topic_by_name(f.node->broker->image, "t")->id;
+    struct wire_str key = share_coordinator_key(&f.arena, wire_str("g"), &id, 0);
+    raw_conn_call(f.conn, WIRE_FIND_COORDINATOR, 6,
+                  &(struct find_coordinator_request){.key_type = 2, .coordinator_keys = {&key, 1}},
+                  &f.arena);
+    one_broker_run(f.node, 2000);
+    for (int i = 0; i < 5; i++) {
+        raw_conn_call(f.conn, WIRE_PRODUCE, 9, new_produce_request(&f.arena, -1, 100), &f.arena);
+    }
+    const struct {
+        const char *group;
+        int64_t start_offset;
+    } groups[] = {{"a", 2}, {"b", 9}, {"c", -1}};
+    for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++) {
+        struct initialize_share_group_state_request_partition partition = {
+            .state_epoch = 1, .start_offset = groups[i].start_offset};
+        struct initialize_share_group_state_request_topic topic = {id, {&partition, 1}};
+        struct initialize_share_group_state_request r = {wire_str(groups[i].group), {&topic, 1}};
+        raw_conn_call(f.conn, WIRE_INITIALIZE_SHARE_GROUP_STATE, 0, &r, &f.arena);
+    }
+    struct samples samples = {0};
+    struct env_post done;
+    env_post_init(&done, on_done);
+    scrape_start(f.node->broker, &samples, &done);
+    one_broker_run(f.node, 1000);
+    assert_int_equal(count_series(&samples, "barnabas_share_group_lag{"), 2);
+    assert_int_equal(
+        count_series(&samples,
+                     "barnabas_share_group_lag{group=\"a\",topic=\"t\",partition=\"0\"} 3"),
+        1);
+    assert_int_equal(
+        count_series(&samples,
+                     "barnabas_share_group_lag{group=\"b\",topic=\"t\",partition=\"0\"} 0"),
+        1);
+    arena_free(&samples.arena);
+    arena_free(&f.arena);
+    raw_conn_free(f.conn);
+    one_broker_free(f.node);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_changes_between_slices)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_changes_between_slices),
+                                       cmocka_unit_test(test_share_group_lag)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,6 +40,9 @@ FAULTS = {
     'UnrepairableDamage': {'barnabas_damaged_range_bytes{state="no_copy"}': ('_', '900+0')},
     'DamageFound': {'barnabas_damage_found_total': ('1+0', '0+1')},
     'ScrubStalled': {'barnabas_scrub_running': ('1+0', '1+0'), 'barnabas_scrub_checked_bytes': ('0+5', '5+0')},
+    'RemoteStorageFailing': {'barnabas_remote_storage_failing_seconds{component="object_store"}': ('9+0', '0+60')},
+    'TieringFailing': {'barnabas_tiering_failing_partitions{topic="t"}': ('0+0', '1+0'), 'barnabas_remote_storage_failing_seconds': ('0+0', '0+0')},
+    'RemoteReadsFailing': {'kafka_server_brokertopicmetrics_remotefetcherrors_total': ('5+0', '5+1')},
     'DiskHung': {'barnabas_log_dir_hung': ('0+0', '1+0')},
     'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('20+0', '5+0'), 'barnabas_log_dir_size_bytes': ('100+0', '100+0')},
     **{alert: {'barnabas_%s_seconds_bucket{le="%s"}' % (metric, le): ('0+100', '0+90' if le == '0.1' else '0+100')
@@ -105,7 +108,9 @@ class Prometheus(unittest.TestCase):
 
     def start_cluster(self, endpoints):
         authority = Authority()
-        cluster = Cluster(3, 'offsets.topic.num.partitions=1', *authority.settings(authority.issue()))
+        tiering = ['remote.log.storage.system.enable=true', 'rsm.config.storage.root=' + self.folder, 'remote.log.manager.task.interval.ms=500',
+                   'rlmm.config.remote.log.metadata.topic.num.partitions=1']
+        cluster = Cluster(3, 'offsets.topic.num.partitions=1', *tiering, *authority.settings(authority.issue()))
         self.addCleanup(cluster.close)
         for broker, endpoint, port in zip(cluster.brokers, endpoints, free_ports(3)):
             broker.tls_address = '127.0.0.1:%d' % port
@@ -132,8 +137,8 @@ class Prometheus(unittest.TestCase):
             else:
                 self.assertIn('%s{%s}' % (name, ','.join(sorted(labels))), observed)
             served.setdefault(name, set()).update(labels)
-        # See test_damage.py and interop/client_telemetry.py.
-        for name in 'barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total':
+        # See test_damage.py, interop/client_telemetry.py and broker/test_scrape.c.
+        for name in 'barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total', 'barnabas_share_group_lag':
             served[name] = DOCUMENTED[name]
         self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)
 
@@ -151,6 +156,8 @@ class Prometheus(unittest.TestCase):
         conn = self.enterContext(Conn(cluster.broker(1).address))
         for topic, replicas, min_isr in ('t', 3, '2'), ('strict', 3, '3'), ('single', 1, '1'):
             self.assertEqual(conn.create_topic(topic, 3, replicas, [('min.insync.replicas', min_isr)]), 0)
+        self.assertEqual(conn.create_topic('tiered', 1, 3, [('remote.storage.enable', 'true'), ('segment.bytes', '1048576')]), 0)
+        cluster.kcat('-P', '-t', 'tiered', data=(b'x' * 100000 + b'\n') * 25)
         wait_for('the commit', lambda: commit(conn, 'a "quoted"\\\ngroup', 't', {0: 0, 1: 0, 2: 0}))
         with Conn(cluster.broker(1).tls_address) as plaintext, self.assertRaises(OSError):
             plaintext.leaders()
@@ -162,6 +169,7 @@ class Prometheus(unittest.TestCase):
                       'round((barnabas_certificate_expiry_timestamp_seconds - time()) / 86400) == 365',
                       'kafka_server_brokertopicmetrics_replicationbytesin_total > 0',
                       'kafka_server_brokertopicmetrics_replicationbytesout_total > 0',
+                      'kafka_server_brokertopicmetrics_remotecopybytes_total{topic="tiered"} > 0',
                       'sum(kafka_consumergroup_lag) == sum(kafka_topic_partition_current_offset{topic="t"})'):
             wait_for(query, lambda: self.query(query))
         self.check_names()

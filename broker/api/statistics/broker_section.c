@@ -117,6 +117,34 @@ static void fill_log_dir(struct request *request, const struct log_dir *dir,
     out->damage_events = damage.found + damage.repaired + damage.skipped;
 }
 
+int64_t statistics_failing_since_ms(const struct api_context *api, struct tier_failure failure)
+{
+    int64_t uptime_ms = failure.since_ms - api->statistics.started_ms;
+    return failure.since_ms < 0 ? -1 : uptime_ms > 0 ? uptime_ms : 0;
+}
+
+struct wire_str statistics_failure_message(struct statistics_call *call,
+                                           struct tier_failure failure)
+{
+    return failure.since_ms >= 0 && failure.message != NULL && call->may_describe_cluster
+               ? wire_str(arena_strdup(&call->request->arena, failure.message))
+               : WIRE_STR_NULL;
+}
+
+static struct describe_statistics_response_remote_storage *
+describe_remote_storage(struct statistics_call *call)
+{
+    const struct api_context *api = call->request->api;
+    struct tier_status status = tier_status(api->tier);
+    struct tier_failure failure = status.store.since_ms >= 0 ? status.store : status.metadata;
+    struct describe_statistics_response_remote_storage out = {
+        .failing_since_ms = statistics_failing_since_ms(api, failure),
+        .error_message = statistics_failure_message(call, failure),
+        .skips_tiered_segments =
+            settings_bool(api->settings->values, "follower.fetch.last.tiered.offset.enable")};
+    return arena_dup(&call->request->arena, &out, sizeof out);
+}
+
 void statistics_begin_broker(struct statistics_call *call)
 {
     struct request *request = call->request;
@@ -143,5 +171,6 @@ void statistics_begin_broker(struct statistics_call *call)
     for (int i = 0; i < api->dir_count; i++) {
         fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);
     }
+    out->remote_storage = api->tier != NULL ? describe_remote_storage(call) : NULL;
     call->response->broker = out;
 }

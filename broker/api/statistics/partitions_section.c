@@ -50,6 +50,23 @@ static void fill_followers(struct request *request, const struct replica *replic
     }
 }
 
+static struct describe_statistics_response_remote_log *
+describe_remote_log(struct statistics_call *call, const struct replica *replica)
+{
+    struct request *request = call->request;
+    struct tiered_partition_status status = tiered_partition_status(replica_tiered(replica));
+    bool has_sizes = status.is_known && call->may_describe_cluster;
+    struct describe_statistics_response_remote_log out = {
+        .local_log_start_offset = log_local_start(replica_log(replica)),
+        .remote_end_offset = status.is_known ? status.remote_end_offset : -1,
+        .remote_bytes = has_sizes ? status.remote_bytes : -1,
+        .local_only_bytes = has_sizes ? status.local_only_bytes : -1,
+        .copy_lag_bytes = has_sizes ? status.copy_lag_bytes : -1,
+        .failing_since_ms = statistics_failing_since_ms(request->api, status.failure),
+        .error_message = statistics_failure_message(call, status.failure)};
+    return arena_dup(&request->arena, &out, sizeof out);
+}
+
 static void fill_log(struct statistics_call *call, const struct replica *replica,
                      struct describe_statistics_response_partition *out)
 {
@@ -64,6 +81,9 @@ static void fill_log(struct statistics_call *call, const struct replica *replica
         out->last_stable_offset = log_last_stable_offset(log, out->high_watermark);
     }
     fill_followers(call->request, replica, out);
+    if (statistics.is_leader && replica_tiered(replica) != NULL) {
+        out->remote_log = describe_remote_log(call, replica);
+    }
     if (!call->may_describe_cluster) {
         return; /* The rest is what DescribeLogDirs reveals. */
     }

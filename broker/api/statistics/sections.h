@@ -5,6 +5,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/coordinator/group/group_statistics.h"
+#include "broker/tier/tier.h"
 #include "common/wire/statistics.h"
 
 /* The content of the opaque cursor. */
@@ -36,5 +37,11 @@ bool statistics_step_partitions(struct statistics_call *call);
 void statistics_begin_groups(struct statistics_call *call);
 bool statistics_step_groups(struct statistics_call *call);
 void statistics_begin_clients(struct statistics_call *call);
+
+/* These convert a failure of tiered storage. The message may name buckets and hosts, so it is null
+ * unless the caller may describe the cluster. */
+int64_t statistics_failing_since_ms(const struct api_context *api, struct tier_failure failure);
+struct wire_str statistics_failure_message(struct statistics_call *call,
+                                           struct tier_failure failure);
 
 #endif

@@ -153,3 +153,23 @@ struct share_coordinator_metrics share_coordinator_metrics(const struct share_co
     }
     return metrics;
 }
+
+bool share_coordinator_scan(struct share_coordinator *service, int32_t *next_shard,
+                            struct wire_str *group_id, const struct share_state **state)
+{
+    int16_t error;
+    struct coordinator_shard *base =
+        coordinator_shard_at(&service->runtime, *next_shard - 1, &error);
+    const struct stored_state *found =
+        base != NULL ? shard_scan_next(&share_shard_of(base)->metrics_scan) : NULL;
+    if (found != NULL) {
+        *group_id = stored_state_group_id(found);
+        *state = &found->value;
+        return true;
+    }
+    base = coordinator_shard_at(&service->runtime, (*next_shard)++, &error);
+    if (base != NULL) {
+        shard_scan_begin(base, &share_shard_of(base)->metrics_scan);
+    }
+    return *next_shard <= service->runtime.partition_count;
+}

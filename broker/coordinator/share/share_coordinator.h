@@ -14,6 +14,7 @@
 #include "broker/metadata/image.h"
 
 struct share_coordinator;
+struct share_state;
 
 /* The names of these settings begin with "share.coordinator.". */
 struct share_coordinator_config {
@@ -56,5 +57,10 @@ struct share_coordinator_metrics {
 };
 
 struct share_coordinator_metrics share_coordinator_metrics(const struct share_coordinator *service);
+/* Takes one step of a scan over the loaded states, and returns false at its end. *next_shard starts
+ * at 0. A step that visits a state sets *group_id and *state, which are valid until the callback
+ * returns. Only one scan can be in progress; it may be abandoned at any time. */
+bool share_coordinator_scan(struct share_coordinator *service, int32_t *next_shard,
+                            struct wire_str *group_id, const struct share_state **state);
 
 #endif

@@ -43,6 +43,7 @@ struct share_shard {
     struct coordinator_shard base;
     struct share_coordinator *service;
     struct stored_state *states;
+    struct shard_scan metrics_scan;
     /* The remaining fields belong to sweep.c. */
     struct coordinator_timer cold_timer;
     struct coordinator_timer prune_timer;

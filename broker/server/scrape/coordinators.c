@@ -18,6 +18,14 @@ struct consumed_topic {
     bool has_unknown_lag;
 };
 
+struct share_progress {
+    struct share_progress *next;
+    const struct labels *labels;
+    const struct watermark *end;
+    int64_t start_offset;
+    int32_t complete_count;
+};
+
 bool scrape_transactions(struct scrape *scrape)
 {
     struct txn_scan *scan = &scrape->transactions;
@@ -31,8 +39,53 @@ bool scrape_transactions(struct scrape *scrape)
     return false;
 }
 
+static void add_share_progress(struct scrape *scrape, struct wire_str group_id,
+                               const struct share_state *state)
+{
+    struct samples *out = scrape->samples;
+    const struct image_topic *topic = image_topic_by_id(scrape->broker->image, &state->topic_id);
+    bool is_known = state->start_offset >= 0 && state->delivery_complete_count >= 0;
+    const struct watermark *end = is_known && topic != NULL && state->partition >= 0
+                                      ? watermarks_request(scrape, topic, state->partition)
+                                      : NULL;
+    if (end == NULL) {
+        return;
+    }
+    const struct labels *group =
+        samples_label(out, NULL, "group", wire_str_dup(&out->arena, group_id));
+    struct share_progress progress = {scrape->share_progress,
+                                      samples_label(out, group, "topic", topic->name), end,
+                                      state->start_offset, state->delivery_complete_count};
+    scrape->share_progress = arena_dup(&out->arena, &progress, sizeof progress);
+}
+
+bool scrape_share_lag(struct scrape *scrape)
+{
+    const struct share_progress *progress = scrape->share_progress;
+    if (progress == NULL) {
+        return false;
+    }
+    if (progress->end->offset >= 0) {
+        int64_t span = progress->end->offset - progress->start_offset;
+        samples_add_partition(
+            scrape->samples, METRIC_SHARE_GROUP_LAG, progress->labels, progress->end->partition,
+            span > progress->complete_count ? span - progress->complete_count : 0);
+    }
+    scrape->share_progress = progress->next;
+    return true;
+}
+
 bool scrape_share_state(struct scrape *scrape)
 {
+    struct wire_str group_id;
+    const struct share_state *state = NULL;
+    if (share_coordinator_scan(scrape->broker->share_coordinator, &scrape->next_share_shard,
+                               &group_id, &state)) {
+        if (state != NULL) {
+            add_share_progress(scrape, group_id, state);
+        }
+        return true;
+    }
     struct share_coordinator_metrics metrics =
         share_coordinator_metrics(scrape->broker->share_coordinator);
     samples_add(scrape->samples, METRIC_SHARE_STATES, NULL, metrics.partition_count);

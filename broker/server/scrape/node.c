@@ -46,6 +46,7 @@ void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, cons
     for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++) {
         samples_add(scrape->samples, metrics[i], labels, values[i]);
     }
+    scrape_add_remote_traffic(scrape, labels, values);
 }
 
 static void add_link(void *ctx, const struct replication_link *link)

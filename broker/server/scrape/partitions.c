@@ -40,6 +40,9 @@ static void add_leader(struct scrape *scrape, const struct image_partition *part
     if (partition->replicas.count > 1) {
         add_sample(scrape, METRIC_FOLLOWER_LAG, statistics->follower_lag);
     }
+    if (replica_tiered(replica) != NULL) {
+        scrape_count_tiered_leader(scrape, replica_tiered(replica));
+    }
 }
 
 static void add_follower(struct scrape *scrape, const struct image_partition *partition,
@@ -138,12 +141,14 @@ bool scrape_partitions(struct scrape *scrape)
         at->next_partition++;
         return true;
     }
+    scrape_end_tiered_topic(scrape);
     if (begin_next_topic(scrape)) {
         return true;
     }
     if (broker->settings->roles & BROKER_ROLE_BROKER) {
         scrape_add_totals(scrape, METRIC_REPLICAS, METRIC_REASSIGNING);
         scrape_add_damage_totals(scrape);
+        scrape_add_tiering_totals(scrape);
         samples_add(scrape->samples, METRIC_MAX_FETCHER_LAG,
                     samples_label(scrape->samples, NULL, "clientId", "Replica"),
                     scrape->totals[METRIC_MAX_FETCHER_LAG]);

@@ -27,11 +27,15 @@ struct watermarks {
     int64_t deadline_ms;
 };
 
+enum { TIERING_GAUGES = METRIC_REMOTE_FAILING_PARTITIONS - METRIC_REMOTE_SIZE + 1 };
+
 struct partition_position {
     struct bytes topic_name;
     struct uuid topic_id;
     const struct labels *labels;
     int32_t next_partition;
+    bool leads_tiered_partition;
+    int64_t tiering_gauges[TIERING_GAUGES]; /* The topic's sums, from METRIC_REMOTE_SIZE on. */
 };
 
 struct group_position {
@@ -56,6 +60,8 @@ struct scrape {
     struct partition_position partitions;
     struct group_position groups;
     struct txn_scan transactions;
+    int32_t next_share_shard;
+    struct share_progress *share_progress; /* The share partitions whose lag is yet to be added. */
     struct watermarks watermarks;
 };
 
@@ -68,6 +74,7 @@ bool scrape_share_state(struct scrape *scrape);
 bool scrape_groups(struct scrape *scrape);
 bool scrape_watermarks(struct scrape *scrape);
 bool scrape_group_lag(struct scrape *scrape);
+bool scrape_share_lag(struct scrape *scrape);
 bool scrape_telemetry_totals(struct scrape *scrape);
 bool scrape_telemetry(struct scrape *scrape);
 
@@ -75,6 +82,14 @@ bool scrape_telemetry(struct scrape *scrape);
 void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric last);
 /* Adds the TOPIC_COUNTERS values of a topic or of the whole broker. */
 void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, const int64_t *values);
+
+/* Does the same for the counters of tiered storage. It omits a topic that has not used it. */
+void scrape_add_remote_traffic(struct scrape *scrape, const struct labels *labels,
+                               const int64_t *values);
+/* Adds a led partition to the gauges of the current topic, which the next function reports. */
+void scrape_count_tiered_leader(struct scrape *scrape, const struct tiered_partition *partition);
+void scrape_end_tiered_topic(struct scrape *scrape);
+void scrape_add_tiering_totals(struct scrape *scrape);
 
 /* Counts the damaged ranges of the current partition, and names them up to a limit. */
 void scrape_add_damaged_ranges(struct scrape *scrape, const struct log *log);

@@ -1,0 +1,82 @@
+/* The metrics of tiered storage. As in Kafka, a broker's gauges cover the partitions that it leads,
+ * so their sum over all brokers counts each remote segment once. */
+#include "broker/server/scrape/scrape_internal.h"
+#include "broker/tier/tier.h"
+
+static const enum metric counter_metrics[TOPIC_COUNTERS] = {
+    [COUNTER_REMOTE_COPY_BYTES] = METRIC_REMOTE_COPY_BYTES,
+    [COUNTER_REMOTE_COPY_REQUESTS] = METRIC_REMOTE_COPY_REQUESTS,
+    [COUNTER_REMOTE_COPY_ERRORS] = METRIC_REMOTE_COPY_ERRORS,
+    [COUNTER_REMOTE_DELETE_REQUESTS] = METRIC_REMOTE_DELETE_REQUESTS,
+    [COUNTER_REMOTE_DELETE_ERRORS] = METRIC_REMOTE_DELETE_ERRORS,
+    [COUNTER_REMOTE_FETCH_BYTES] = METRIC_REMOTE_FETCH_BYTES,
+    [COUNTER_REMOTE_FETCH_REQUESTS] = METRIC_REMOTE_FETCH_REQUESTS,
+    [COUNTER_REMOTE_FETCH_ERRORS] = METRIC_REMOTE_FETCH_ERRORS,
+    [COUNTER_REMOTE_BUILD_STATE_REQUESTS] = METRIC_REMOTE_BUILD_STATE_REQUESTS,
+    [COUNTER_REMOTE_BUILD_STATE_ERRORS] = METRIC_REMOTE_BUILD_STATE_ERRORS,
+};
+
+void scrape_add_remote_traffic(struct scrape *scrape, const struct labels *labels,
+                               const int64_t *values)
+{
+    bool is_used = labels == NULL && scrape->broker->tier != NULL;
+    for (int i = COUNTER_REMOTE_COPY_BYTES; i < TOPIC_COUNTERS; i++) {
+        is_used = is_used || values[i] != 0;
+    }
+    for (int i = COUNTER_REMOTE_COPY_BYTES; is_used && i < TOPIC_COUNTERS; i++) {
+        samples_add(scrape->samples, counter_metrics[i], labels, values[i]);
+    }
+}
+
+static void add_to_gauge(struct scrape *scrape, enum metric metric, int64_t value)
+{
+    scrape->partitions.tiering_gauges[metric - METRIC_REMOTE_SIZE] += value;
+    scrape->totals[metric] += value;
+}
+
+void scrape_count_tiered_leader(struct scrape *scrape, const struct tiered_partition *partition)
+{
+    struct tiered_partition_status status = tiered_partition_status(partition);
+    scrape->partitions.leads_tiered_partition = true;
+    add_to_gauge(scrape, METRIC_REMOTE_FAILING_PARTITIONS, status.failure.since_ms >= 0);
+    if (status.is_known) {
+        add_to_gauge(scrape, METRIC_REMOTE_SIZE, status.remote_bytes);
+        add_to_gauge(scrape, METRIC_REMOTE_SEGMENTS, status.remote_segments);
+        add_to_gauge(scrape, METRIC_REMOTE_COPY_LAG_BYTES, status.copy_lag_bytes);
+        add_to_gauge(scrape, METRIC_REMOTE_COPY_LAG_SEGMENTS, status.copy_lag_segments);
+        add_to_gauge(scrape, METRIC_REMOTE_DELETE_LAG_BYTES, status.delete_lag_bytes);
+        add_to_gauge(scrape, METRIC_REMOTE_DELETE_LAG_SEGMENTS, status.delete_lag_segments);
+        scrape->samples->work += status.copy_lag_segments;
+    }
+}
+
+void scrape_end_tiered_topic(struct scrape *scrape)
+{
+    struct partition_position *at = &scrape->partitions;
+    for (int i = 0; at->leads_tiered_partition && i < TIERING_GAUGES; i++) {
+        samples_add(scrape->samples, (enum metric)(METRIC_REMOTE_SIZE + i), at->labels,
+                    at->tiering_gauges[i]);
+        at->tiering_gauges[i] = 0;
+    }
+    at->leads_tiered_partition = false;
+}
+
+static void add_failure(struct scrape *scrape, const char *component, struct tier_failure failure)
+{
+    int64_t age_ms = failure.since_ms >= 0 ? env_now_ms(scrape->broker->env) - failure.since_ms : 0;
+    samples_add_real(scrape->samples, METRIC_REMOTE_FAILING,
+                     samples_label(scrape->samples, NULL, "component", component),
+                     (double)age_ms / 1000);
+}
+
+void scrape_add_tiering_totals(struct scrape *scrape)
+{
+    const struct tier *tier = scrape->broker->tier;
+    if (tier == NULL) {
+        return;
+    }
+    struct tier_status status = tier_status(tier);
+    scrape_add_totals(scrape, METRIC_REMOTE_SIZE, METRIC_REMOTE_FAILING_PARTITIONS);
+    add_failure(scrape, "object_store", status.store);
+    add_failure(scrape, "metadata", status.metadata);
+}
