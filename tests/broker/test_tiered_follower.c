@@ -160,6 +160,44 @@ static void follower_avoids_a_damaged_segment(void **state)
     three_brokers_free(c.t);
 }
 
+/* An unclean election discards the offsets from the middle of the last remote segment on. */
+static void followers_recover_from_an_unclean_election(void **state)
+{
+    (void)state;
+    struct cluster c = start(10, true);
+    int32_t old_leader = c.leader;
+    struct image_ids ids = brokers_partition(c.t, c.leader, TOPIC)->replicas;
+    c.follower = ids.ids[1]; /* The election prefers it to the third replica. */
+    int32_t third = ids.ids[2];
+    brokers_produce(c.t, TOPIC, TIERED - 3);
+    tiered_await_local_start(c.t, c.follower, TOPIC, TIERED - TIERED_SEGMENT_RECORDS);
+    brokers_stop(c.t, c.follower);
+    brokers_produce(c.t, TOPIC, RECORDS - (TIERED - 3));
+    tiered_await_local_start(c.t, old_leader, TOPIC, TIERED);
+    tiered_await_local_start(c.t, third, TOPIC, TIERED);
+    brokers_run(c.t, 500);
+    tiered_set_outage(c.t, true); /* The follower cannot catch up. */
+    brokers_start(c.t, c.follower);
+    brokers_stop(c.t, third);
+    sim_disk_remove(brokers_get(c.t, third)->node, path_of(&c, third, TIERED, ".log"));
+    brokers_start(c.t, third);
+    brokers_run(c.t, 3000);
+    brokers_stop(c.t, old_leader);
+    brokers_await_leader(c.t, third, TOPIC, false);
+    assert_int_equal(brokers_elect_unclean(c.t, third, TOPIC), 0);
+    brokers_run(c.t, 3000);
+    c.leader = brokers_leader(c.t, TOPIC);
+    assert_int_equal(c.leader, c.follower);
+    tiered_set_outage(c.t, false);
+    brokers_start(c.t, old_leader);
+    c.follower = third;
+    expect_follower_at(&c, TIERED - TIERED_SEGMENT_RECORDS);
+    c.follower = old_leader; /* It had to truncate below its local log start offset. */
+    expect_follower_at(&c, TIERED - TIERED_SEGMENT_RECORDS);
+    assert_int_equal(brokers_read(c.t, c.leader, TOPIC, 0), TIERED - 3);
+    three_brokers_free(c.t);
+}
+
 static void lost_leader_epochs_are_recovered(void **state)
 {
     (void)state;
@@ -236,6 +274,7 @@ int main(void)
         cmocka_unit_test(follower_of_idle_partition_joins_the_isr),
         cmocka_unit_test(follower_waits_for_the_store_and_for_its_disk),
         cmocka_unit_test(follower_avoids_a_damaged_segment),
+        cmocka_unit_test(followers_recover_from_an_unclean_election),
         cmocka_unit_test(lost_leader_epochs_are_recovered),
         cmocka_unit_test(damaged_batch_is_repaired_from_remote_storage),
         cmocka_unit_test(moved_log_keeps_its_remote_records),
