@@ -10,6 +10,7 @@
  * have forgotten the segment.
  *
  * Source: KIP-405, KIP-956, KIP-1241; Kafka's RLMCopyTask. */
+#include "broker/memory/account.h"
 #include "broker/tier/tier_internal.h"
 
 enum copy_step { COPY_WAITING, COPY_EXPORTING, COPY_STARTING, COPY_UPLOADING, COPY_FINISHING };
@@ -284,6 +285,19 @@ static bool find_due_segment(const struct tiered_partition *partition,
            has_reached_lag(state.settings, segment, env_wall_ms(partition->tier->env));
 }
 
+/* Every broker keeps every remote segment in memory. Once that takes half of the room for state,
+ * partitions with many small segments stop, so that they cannot crowd out groups and producers. */
+static bool has_too_many_segments(const struct tiered_partition *partition)
+{
+    enum { FEW_SEGMENTS = 100, SMALL_SEGMENT_BYTES = 16 << 20 };
+    const struct memory_account *account = memory_unowned(partition->tier->env);
+    int64_t count = (int64_t)partition->remote->segment_count;
+    return count >= FEW_SEGMENTS &&
+           partition->remote->finished_bytes / count < SMALL_SEGMENT_BYTES &&
+           !memory_has_room(account, MEMORY_REMOTE_SEGMENTS,
+                            memory_account_bytes(account, MEMORY_REMOTE_SEGMENTS));
+}
+
 void copy_review(struct tiered_partition *partition)
 {
     struct tier *tier = partition->tier;
@@ -300,6 +314,14 @@ void copy_review(struct tiered_partition *partition)
     }
     if (partition->copy_backoff.due_ms > now_ms) {
         tiered_partition_wake_at(partition, partition->copy_backoff.due_ms);
+    } else if (has_too_many_segments(partition)) {
+        struct err_text text;
+        err_set(&text,
+                "cannot copy more segments: the partition has %zu small remote segments, and "
+                "their metadata is short of memory. Raise segment.bytes and segment.ms and lower "
+                "the retention, or raise client.memory.max.bytes",
+                partition->remote->segment_count);
+        tiered_partition_fail(partition, &partition->copy_backoff, &text);
     } else if (partition->copy == NULL) {
         partition->copy = mem_zalloc(sizeof *partition->copy);
         partition->copy->partition = partition;

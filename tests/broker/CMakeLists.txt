@@ -65,7 +65,7 @@ unit_test(test_dead_letters SOURCES test_dead_letters.c ${share_consumer} USES s
 unit_test(test_remote_reads SOURCES test_remote_reads.c tiered_fixture.c ${share_consumer} ../unit/log/txn_batches.c USES server simenv)
 unit_test(test_alter_replica_log_dirs SOURCES test_alter_replica_log_dirs.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_tiered_follower SOURCES test_tiered_follower.c tiered_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
-unit_test(test_tiered_storage SOURCES test_tiered_storage.c tiered_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_tiered_storage SOURCES test_tiered_storage.c tiered_fixture.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_unsupported_apis SOURCES test_unsupported_apis.c single_broker_fixture.c USES server simenv)
 set(generated_requests generated_requests.c populated_broker_fixture.c single_broker_fixture.c)
 unit_test(test_every_response SOURCES test_every_response.c ${generated_requests} USES server simenv)

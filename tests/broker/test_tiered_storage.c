@@ -3,6 +3,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
 #include "tests/broker/tiered_fixture.h"
+#include "tests/broker/transaction_fixture.h"
 
 enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT };
 
@@ -200,6 +201,51 @@ static void partitions_share_the_copy_quota_in_turns(void **state)
     brokers_run(t, 12000);
     assert_in_range(object_count(t), 2 * OBJECTS, 4 * OBJECTS);
     assert_non_null(tiered_find_object(t, "u-", ".rsm-manifest"));
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.log.manager.copy.max.bytes.per.second",
+                       "1000000");
+    brokers_run(t, 2000);
+    assert_int_equal(object_count(t), 11 * OBJECTS);
+    three_brokers_free(t);
+}
+
+static void many_small_segments_do_not_exhaust_memory(void **state)
+{
+    (void)state;
+    static const char *const budget[] = {"client.memory.max.bytes=1000000000", NULL};
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, budget);
+    tiered_create_topic(t, "u");
+    struct memory_charge others = {0};
+    memory_charge_set(&others, memory_unowned(tier_of(t, 1)->env), MEMORY_REMOTE_SEGMENTS,
+                      1000000000);
+    produce_segments(t, "t", 102);
+    tiered_await_local_start(t, 1, "t", 100 * SEGMENT);
+    produce_segments(t, "u", 1);
+    tiered_await_local_start(t, 1, "u", SEGMENT);
+    assert_int_equal(status_of(t, 1).remote_segments, 100);
+    assert_non_null(strstr(status_of(t, 1).failure.message, "100 small remote segments"));
+    memory_charge_release(&others);
+    tiered_await_local_start(t, 1, "t", 102 * SEGMENT);
+    three_brokers_free(t);
+}
+
+/* Kafka: only segments below the last stable offset are copied. */
+static void an_open_transaction_stops_copying(void **state)
+{
+    (void)state;
+    struct txn_fixture f = {.cluster = cluster_with_topic(ONE_BROKER, NULL), .timeout_ms = 60000};
+    struct three_brokers *t = f.cluster;
+    produce_segments(t, "t", 1);
+    brokers_create_topic(t, "__transaction_state");
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    produce_segments(t, "t", 2);
+    brokers_run(t, 3000);
+    assert_int_equal(object_count(t), OBJECTS);
+    assert_int_equal(log_local_start(log_of(t, 1)), SEGMENT);
+    assert_int_equal(end_txn(&f, 3, 0, ABORT), KAFKA_NONE);
+    tiered_await_objects(t, 3 * OBJECTS);
+    arena_free(&f.arena);
     three_brokers_free(t);
 }
 
@@ -412,6 +458,8 @@ int main(void)
         cmocka_unit_test(the_next_leader_deletes_an_interrupted_copy),
         cmocka_unit_test(copying_waits_for_either_lag),
         cmocka_unit_test(partitions_share_the_copy_quota_in_turns),
+        cmocka_unit_test(many_small_segments_do_not_exhaust_memory),
+        cmocka_unit_test(an_open_transaction_stops_copying),
         cmocka_unit_test(retention_deletes_whole_remote_segments),
         cmocka_unit_test(a_new_leader_starts_after_what_its_predecessor_deleted),
         cmocka_unit_test(a_deleted_metadata_topic_is_filled_again),

@@ -195,8 +195,8 @@ struct uuid brokers_create_topic(struct three_brokers *t, const char *name)
     return id;
 }
 
-void brokers_set_topic_config(struct three_brokers *t, const char *topic, const char *name,
-                              const char *value)
+void brokers_set_config(struct three_brokers *t, enum image_resource type,
+                        const char *resource_name, const char *name, const char *value)
 {
     struct arena arena = {0};
     struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
@@ -205,8 +205,8 @@ void brokers_set_topic_config(struct three_brokers *t, const char *topic, const 
     r->resources.count = 1;
     r->resources.items = arena_array(&arena, 1, sizeof *r->resources.items);
     __typeof__(&r->resources.items[0]) resource = &r->resources.items[0];
-    resource->resource_type = 2;
-    resource->resource_name = wire_str(topic);
+    resource->resource_type = (int8_t)type;
+    resource->resource_name = wire_str(resource_name);
     resource->configs.count = 1;
     resource->configs.items = arena_array(&arena, 1, sizeof *resource->configs.items);
     resource->configs.items[0].name = wire_str(name);
@@ -216,6 +216,12 @@ void brokers_set_topic_config(struct three_brokers *t, const char *topic, const 
     assert_int_equal(out->responses.items[0].error_code, 0);
     raw_conn_free(c);
     arena_free(&arena);
+}
+
+void brokers_set_topic_config(struct three_brokers *t, const char *topic, const char *name,
+                              const char *value)
+{
+    brokers_set_config(t, IMAGE_RESOURCE_TOPIC, topic, name, value);
 }
 
 void brokers_set_min_isr(struct three_brokers *t, const char *topic, const char *value)

@@ -33,6 +33,8 @@ void brokers_run(struct three_brokers *t, int64_t for_ms);
 
 /* Creates a topic with one partition that is replicated on every broker. Returns the topic id. */
 struct uuid brokers_create_topic(struct three_brokers *t, const char *name);
+void brokers_set_config(struct three_brokers *t, enum image_resource type,
+                        const char *resource_name, const char *name, const char *value);
 void brokers_set_topic_config(struct three_brokers *t, const char *topic, const char *name,
                               const char *value);
 void brokers_set_min_isr(struct three_brokers *t, const char *topic, const char *value);
