@@ -7,6 +7,8 @@
 #include "broker/config/loader_internal.h"
 
 #define ROOT             "rsm.config.storage.root"
+#define MANAGER          "remote.log.storage.manager.class.name"
+#define MANAGER_CLASS    "io.aiven.kafka.tieredstorage.RemoteStorageManager"
 #define BACKEND          "rsm.config.storage.backend.class"
 #define BUCKET           "rsm.config.storage.s3.bucket.name"
 #define REGION           "rsm.config.storage.s3.region"
@@ -276,6 +278,10 @@ void remote_storage_check_settings(const struct broker_settings *bs, struct conf
     const struct checker checker = {bs, report};
     struct remote_storage_config config = remote_storage_config_get(bs);
     const char *backend = get_text(bs, BACKEND);
+    const char *manager = get_text(bs, MANAGER);
+    require(&checker, manager == NULL || strcmp(manager, MANAGER_CLASS) == 0, MANAGER,
+            "the class is not built in, and Java plug-ins cannot be loaded. Barnabas reads only "
+            "the objects of " MANAGER_CLASS ": name that class, or remove the setting");
     if (config.store.kind == OBJECT_STORE_DIRECTORY) {
         require(&checker, config.store.root != NULL, ROOT,
                 "the file system backend needs a directory: name one that all brokers share");

@@ -102,10 +102,9 @@ const struct setting_def table_remote[] = {
            "threads are busy."),
     NUMBER("remote.log.reader.threads", INT, "10", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
            "The number of threads that read log segments from remote storage."),
-    CHOICE("remote.log.storage.manager.class.name", STRING, NULL,
-           "io.aiven.kafka.tieredstorage.RemoteStorageManager", IMPLEMENTED, 0,
-           "The Java class that copies log segments to and from remote storage. The class of "
-           "Aiven's plug-in selects the built-in code, which is also used if this is not set."),
+    TEXT("remote.log.storage.manager.class.name", STRING, NULL, IMPLEMENTED, 0,
+         "The Java class that copies log segments to and from remote storage. The class of "
+         "Aiven's plug-in selects the built-in code, which is also used if this is not set."),
     TEXT("remote.log.storage.manager.class.path", STRING, NULL, IGNORED, 0,
          "The Java class path from which the RemoteStorageManager plug-in is loaded."),
     TEXT("remote.log.storage.manager.impl.prefix", STRING, "rsm.config.",

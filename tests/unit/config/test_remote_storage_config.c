@@ -101,6 +101,7 @@ static void errors_name_the_setting_and_the_remedy(void **state)
         {ENABLED AMAZON STORAGE "aws.credentials.file=/missing\n", "/missing does not exist"},
         {ENABLED AMAZON STORAGE "s3.storage.class=GLACIER\n", "GLACIER_IR"},
         {ENABLED AMAZON STORAGE "s3.server.side.encryption.kms.key.id=k\n", "would not be used"},
+        {ENABLED AMAZON "remote.log.storage.manager.class.name=a.B\n", "not built in"},
         {ENABLED STORAGE "backend.class=io.aiven.GcsStorage\n", "not built in"},
         {ENABLED AMAZON "rsm.config.key.prefix=/one/\n", "without a leading '/'"},
         {ENABLED AMAZON "rsm.config.encryption.enabled=true\n", "needs a key pair"},
