@@ -235,6 +235,14 @@ static void choose_segments(struct segment_deletion *deletion)
     }
 }
 
+/* A topic id never returns, so no newer image can contradict a deletion that the broker has seen.
+ */
+static bool saw_topic_deleted(const struct tiered_partition *partition)
+{
+    return partition->saw_removal &&
+           image_topic_by_id(partition->tier->config.image, &partition->key.topic_id) == NULL;
+}
+
 static void start_deletion(struct segment_deletion *deletion)
 {
     struct tiered_partition *partition = deletion->partition;
@@ -248,7 +256,7 @@ static void start_deletion(struct segment_deletion *deletion)
     }
     if (deletion->count == 0) {
         end_deletion(deletion);
-    } else if (deletion->is_for_orphan) {
+    } else if (deletion->is_for_orphan && !saw_topic_deleted(partition)) {
         deletion->image_wait.done = on_image_synced;
         image_sync_wait(tier, &deletion->image_wait);
     } else {

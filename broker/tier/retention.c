@@ -15,6 +15,7 @@
  * - The last leader of an orphan may be down. The leader of its metadata partition also acts.
  *
  * Source: KIP-405, KIP-950; Kafka's RLMExpirationTask. */
+#include "broker/metadata/internal_topics.h"
 #include "broker/tier/tier_internal.h"
 
 /* How long a fenced broker is assumed to be paused, and able to continue an upload. */
@@ -188,17 +189,20 @@ bool retention_owns_orphan(const struct tiered_partition *partition)
         !retention_is_orphan(tier, remote)) {
         return false;
     }
-    if (partition->saw_removal || !tier->config.was_quorum_recovered(tier->config.ctx)) {
+    /* Controllers that were formatted again have lost the metadata topic together with this one. */
+    if (partition->saw_removal ||
+        (remote_log_is_complete(remote) && !tier->config.was_quorum_recovered(tier->config.ctx))) {
         return true;
     }
     if (logger_limit_is_first(&tier->recovery_warning, env_now_ms(tier->env),
                               RECOVERY_WARNING_INTERVAL_MS)) {
         char id[UUID_TEXT_BYTES];
-        tier_log_line(partition, LOGGER_WARN,
-                      "topic id %s has %zu remote segments, but no tiered topic has that id. They "
-                      "are kept, because the metadata quorum was once recovered and may have lost "
-                      "the topic. If it was deleted, delete its objects by hand",
-                      uuid_format(&remote->topic_id, id), remote->segment_count);
+        tier_log_line(
+            partition, LOGGER_WARN,
+            "topic id %s has %zu remote segments, but no tiered topic has that id. They "
+            "are kept, because the metadata quorum was once recovered or " REMOTE_LOG_METADATA_TOPIC
+            " has lost records. If the topic was deleted, delete its objects by hand",
+            uuid_format(&remote->topic_id, id), remote->segment_count);
     }
     return false;
 }

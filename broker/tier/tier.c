@@ -267,7 +267,8 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
         return;
     }
     int64_t offset = image_offset(tier->config.image);
-    tier->was_image_replaced = offset - tier->image_offset > IMAGE_STEP_MAX;
+    tier->was_image_replaced =
+        offset - tier->image_offset > IMAGE_STEP_MAX || offset < tier->image_offset;
     tier->image_offset = offset;
     if (delta->topic_count > 0 || delta->broker_count > 0) {
         remote_metadata_image_changed(tier->metadata);

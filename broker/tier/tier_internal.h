@@ -139,7 +139,7 @@ struct tier {
     struct image_sync image_sync;
     struct store_check check;
     int64_t image_offset;
-    bool was_image_replaced;     /* The last change of the image skipped far ahead. */
+    bool was_image_replaced;     /* The last change of the image went back, or far ahead. */
     int64_t metadata_problem_ms; /* When the metadata topic's problem was first seen, or -1. */
     struct logger_limit failure_warning;
     struct logger_limit recovery_warning;

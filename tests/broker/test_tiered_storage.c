@@ -234,7 +234,7 @@ static void an_open_transaction_stops_copying(void **state)
     (void)state;
     struct txn_fixture f = {.cluster = cluster_with_topic(ONE_BROKER, NULL), .timeout_ms = 60000};
     struct three_brokers *t = f.cluster;
-    produce_segments(t, "t", 1);
+    brokers_produce(t, "t", SEGMENT);
     brokers_create_topic(t, "__transaction_state");
     assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
     assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
@@ -244,7 +244,7 @@ static void an_open_transaction_stops_copying(void **state)
     assert_int_equal(object_count(t), OBJECTS);
     assert_int_equal(log_local_start(log_of(t, 1)), SEGMENT);
     assert_int_equal(end_txn(&f, 3, 0, ABORT), KAFKA_NONE);
-    tiered_await_objects(t, 3 * OBJECTS);
+    tiered_await_local_start(t, 1, "t", 3 * SEGMENT);
     arena_free(&f.arena);
     three_brokers_free(t);
 }
