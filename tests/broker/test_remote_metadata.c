@@ -574,7 +574,8 @@ static void a_missing_acl_is_reported_with_its_remedy(void **state)
                                "required username=broker password=secret user_broker=secret;";
     start(THREE_BROKERS,
           (const char *const[]){
-              SETTING "topic.num.partitions=1", SETTING "consume.wait.ms=6000",
+              "rlmm.config.remote.log.metadata.topic.num.partitions=1",
+              "rlmm.config.remote.log.metadata.consume.wait.ms=6000",
               "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
               "allow.everyone.if.no.acl.found=true", "super.users=User:ANONYMOUS",
               "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
