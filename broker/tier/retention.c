@@ -273,8 +273,10 @@ bool retention_is_obsolete(const struct tiered_partition *partition,
         return (segment->end_offset < start && !may_be_wanted) ||
                (has_expired(partition, segment) && useful_end(partition, segment) < 0);
     }
-    /* The local log counts only if no other copy is going to be made. */
-    bool counts_local = log_configuration(partition->log)->remote_copy_disabled;
+    /* The local log counts if no other copy is going to be made, or if this broker is the uploader:
+     * its own copy cannot finish any more, and its failed attempts must not pile up. */
+    bool counts_local = log_configuration(partition->log)->remote_copy_disabled ||
+                        segment->broker_id == partition->tier->config.settings->node_id;
     return remote_segment_is_redundant(partition->remote, segment, tier_lineage(partition), start,
                                        counts_local ? log_local_start(partition->log) : INT64_MAX);
 }

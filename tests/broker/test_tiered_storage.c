@@ -108,6 +108,20 @@ static void an_outage_keeps_local_segments_and_is_reported(void **state)
     three_brokers_free(t);
 }
 
+static void failed_copies_do_not_pile_up(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                         .key_part = ".rsm-manifest",
+                                                         .error = ERR_ACCESS});
+    produce_segments(t, "t", 1);
+    brokers_run(t, 4 * TIER_TRANSIT_MS);
+    assert_in_range(segment_count(t, 1), 1, 8);
+    assert_int_equal(log_local_start(log_of(t, 1)), 0);
+    three_brokers_free(t);
+}
+
 static void a_broker_starts_with_a_failing_store_and_reports_it(void **state)
 {
     (void)state;
@@ -453,6 +467,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(copies_closed_segments_and_every_replica_deletes_its_own),
         cmocka_unit_test(an_outage_keeps_local_segments_and_is_reported),
+        cmocka_unit_test(failed_copies_do_not_pile_up),
         cmocka_unit_test(a_broker_starts_with_a_failing_store_and_reports_it),
         cmocka_unit_test(a_hung_store_is_reported_and_does_not_delay_shutdown),
         cmocka_unit_test(the_next_leader_deletes_an_interrupted_copy),
