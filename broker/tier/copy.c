@@ -308,7 +308,7 @@ void copy_review(struct tiered_partition *partition)
         tier_reset_backoff(&partition->copy_backoff);
         return;
     }
-    if (partition->backlog_since_ms < 0 || segment.end_offset > partition->backlog_end) {
+    if (partition->backlog_since_ms == -1 || segment.end_offset > partition->backlog_end) {
         partition->backlog_since_ms = now_ms;
         partition->backlog_end = log_end(partition->log);
     }

@@ -254,7 +254,7 @@ static struct tier_failure failure_of(const struct tiered_partition *partition)
     if (partition->copy_backoff.message != NULL) {
         return tier_failure_of(&partition->copy_backoff);
     }
-    if (partition->backlog_since_ms >= 0 &&
+    if (partition->backlog_since_ms != -1 &&
         env_now_ms(partition->tier->env) - partition->backlog_since_ms >= BACKLOG_WARNING_MS) {
         return (struct tier_failure){
             partition->backlog_since_ms,

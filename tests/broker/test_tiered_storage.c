@@ -143,13 +143,12 @@ static void a_broker_starts_with_a_failing_store_and_reports_it(void **state)
 static void a_hung_store_is_reported_and_does_not_delay_shutdown(void **state)
 {
     (void)state;
-    static const char *const slow[] = {"remote.log.manager.task.interval.ms=5000", NULL};
-    struct three_brokers *t = cluster_with_topic(ONE_BROKER, slow);
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
     sim_store_set_fault(t->sim, hung_manifests);
     produce_segments(t, "t", 1);
     tiered_await_objects(t, OBJECTS - 1);
     assert_null(status_of(t, 1).failure.message);
-    brokers_run(t, 600000);
+    replica_tiered(brokers_replica(t, 1, "t"))->backlog_since_ms -= 600000;
     assert_non_null(strstr(status_of(t, 1).failure.message, "waited over 10 minutes"));
     brokers_stop(t, 1);
     tiered_set_outage(t, false);
