@@ -31,14 +31,18 @@ static void insert_base(struct load *load, size_t i, int64_t base)
 
 /* Retention raises the log start offset checkpoint before it deletes a segment, and the first
  * leader epoch soon after. Kafka raises only the latter reliably. If both are lower than the first
- * segment, something else has removed the earlier ones, and the other replicas must not follow. */
+ * segment, something else has removed the earlier ones, and the other replicas must not follow.
+ *
+ * Local retention raises neither, so only the manifest shows where a tiered log's segments began.
+ */
 enum err load_replace_missing_start(struct load *load, struct env_fs *fs)
 {
     if (load->base_count == 0 || load->epochs.count == 0 || load->is_metadata_log ||
-        load->may_lack_start) {
+        (load->may_lack_start && (!load->clean || load->manifest_count == 0))) {
         return ERR_NONE;
     }
-    int64_t start = load->epochs.entries[0].start_offset;
+    int64_t start =
+        load->may_lack_start ? load->manifest[0].base_offset : load->epochs.entries[0].start_offset;
     start = start > load->start_offset ? start : load->start_offset;
     if (start >= load->bases[0] || load->bases[0] - start > INT32_MAX ||
         load->bases[0] > load_checkpointed_end(load)) {

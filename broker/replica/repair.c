@@ -138,7 +138,7 @@ static void start_after_missing_segments(struct replica *replica, const struct l
 {
     replica_log_line(replica, LOGGER_WARN,
                      "%s-%d: the segment files with the offsets %lld to %lld are missing, and no "
-                     "replica has them; the log now starts at offset %lld",
+                     "replica has them; the local log now starts at offset %lld",
                      replica->topic, replica->key.partition, (long long)range->first_offset,
                      (long long)range->next_offset - 1, (long long)range->next_offset);
     log_advance_local_start(replica->log, range->next_offset);

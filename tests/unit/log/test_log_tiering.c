@@ -440,6 +440,20 @@ static void test_lost_epochs_can_be_supplied(void **state)
     fixture_free(fx);
 }
 
+static void test_lost_first_segment_is_noticed(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled(14);
+    retain(fx, base_of(2));
+    assert_true(fixture_close(fx));
+    sim_disk_remove(fx->node, file_of(base_of(2), ".log"));
+    assert_true(fixture_open(fx));
+    assert_true(log_start(fx->log) == 0 && log_local_start(fx->log) == base_of(2));
+    assert_int_equal(log_damage_count(fx->log), 1);
+    assert_int_equal(log_damage_at(fx->log, 0)->next_offset, base_of(3));
+    fixture_free(fx);
+}
+
 struct scenario {
     struct log_fixture *(*prepare)(void);
     void (*start)(struct log_fixture *fx);
@@ -637,6 +651,7 @@ int main(void)
         cmocka_unit_test(test_truncation_around_the_local_start),
         cmocka_unit_test(test_append_and_truncate_during_restart),
         cmocka_unit_test(test_lost_epochs_can_be_supplied),
+        cmocka_unit_test(test_lost_first_segment_is_noticed),
         cmocka_unit_test(test_crash_during_local_retention),
         cmocka_unit_test(test_crash_during_restart_from_remote),
         cmocka_unit_test(test_crash_during_full_truncation),
