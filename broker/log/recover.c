@@ -463,6 +463,15 @@ static enum err drop_below_start(struct load *load, struct env_fs *fs)
     return e;
 }
 
+/* A crash can undo an advance of the log start offset after the leader epochs below it have been
+ * removed. A tiered log needs the epochs of all its records, so it takes them from the batches. */
+static bool lacks_first_epochs(const struct load *load)
+{
+    return load->tiered && load->base_count > 0 && load->epochs.count > 0 &&
+           load->epochs.entries[0].start_offset > load->bases[0] &&
+           load->epochs.entries[0].start_offset > load->start_offset;
+}
+
 enum err load_segments(struct load *load, struct env_fs *fs)
 {
     /* Apache Kafka does not remove the clean shutdown marker from a directory that holds only the
@@ -472,6 +481,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     }
     enum err e = load_epochs(load, fs);
     e = e == ERR_NONE && load->keeps_damage ? load_replace_missing_start(load, fs) : e;
+    load->verify = load->verify || lacks_first_epochs(load);
     size_t check_from = first_to_check(load);
     struct bytes as_read = {0};
     epochs_format(&load->epochs, &as_read);

@@ -540,6 +540,33 @@ static void test_crash_during_local_retention(void **state)
         &(struct scenario){open_without_snapshots, delete_three_segments, check_deletion});
 }
 
+static struct log_fixture *open_checkpointed(void)
+{
+    struct log_fixture *fx = open_filled(next_seed++);
+    reopen(fx);
+    return fx;
+}
+
+static void advance_start(struct log_fixture *fx)
+{
+    log_advance_start(fx->log, base_of(2) + 1);
+}
+
+static void check_advance(struct log_fixture *fx, bool completed)
+{
+    assert_true(!completed || log_start(fx->log) == base_of(2) + 1);
+    for (int64_t offset = log_start(fx->log); offset < END; offset++) {
+        assert_int_equal(log_epoch_at(fx->log, offset), offset / SEGMENT_OFFSETS + 1);
+    }
+    assert_exports_all_producers(fx, 3);
+}
+
+static void test_crash_while_the_log_start_advances(void **state)
+{
+    (void)state;
+    crash_everywhere(&(struct scenario){open_checkpointed, advance_start, check_advance});
+}
+
 static struct log_remote_state saved_state;
 
 /* The follower has only segments 1 and 2. The state is that after segment 3. */
@@ -653,6 +680,7 @@ int main(void)
         cmocka_unit_test(test_lost_epochs_can_be_supplied),
         cmocka_unit_test(test_lost_first_segment_is_noticed),
         cmocka_unit_test(test_crash_during_local_retention),
+        cmocka_unit_test(test_crash_while_the_log_start_advances),
         cmocka_unit_test(test_crash_during_restart_from_remote),
         cmocka_unit_test(test_crash_during_full_truncation),
     };
