@@ -14,6 +14,8 @@ program(sim
     workloads/group_member.c workloads/coordinator_lister.c workloads/log_dir_move.c checkers/full_follower.c
     checkers/hung_disk.c
     checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
+    workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c
+    checkers/remote_segments.c checkers/tiered_retention.c faults/object_store.c
     faults/metadata_damage.c faults/epoch_jumps.c checkers/quorum_memory.c checkers/statistics.c
   USES metadata_inspect server config client simenv wire env base)
 

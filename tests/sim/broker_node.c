@@ -2,10 +2,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/workloads/share_group.h"
+#include "tests/sim/workloads/tiering.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
 /* Maximum downtime in a cluster, long enough for the other servers to fail over. */
@@ -194,6 +196,38 @@ static void set_share_groups(struct server *server)
     set_number(server, "share.coordinator.write.timeout.ms", 500 + random_below(run, 4500));
 }
 
+static void set_tiering(struct server *server)
+{
+    struct simulation *run = server->simulation;
+    set(server, "remote.log.storage.system.enable", "true");
+    /* The simulated store ignores these two settings. */
+    set(server, "rsm.config.storage.backend.class",
+        "io.aiven.kafka.tieredstorage.storage.filesystem.FileSystemStorage");
+    set(server, "rsm.config.storage.root", "/bucket");
+    set_number(server, "rlmm.config.remote.log.metadata.topic.num.partitions",
+               REMOTE_METADATA_PARTITIONS);
+    set_number(server, "rlmm.config.remote.log.metadata.topic.replication.factor", run->replicas);
+    set_number(server, "rlmm.config.remote.log.metadata.topic.min.isr", run->config.min_insync);
+    set_number(server, "rlmm.config.remote.log.metadata.consume.wait.ms",
+               1000 + random_below(run, 9000));
+    set_number(server, "remote.log.manager.task.interval.ms", 100 + random_below(run, 900));
+    set_number(server, "remote.log.manager.task.retry.backoff.ms", 50 + random_below(run, 450));
+    set_number(server, "remote.log.manager.task.retry.backoff.max.ms", 1000);
+    set_number(server, "remote.log.manager.copier.thread.pool.size", 1 + random_below(run, 4));
+    if (random_chance(run, 15)) {
+        set_number(server, "remote.log.manager.copy.max.bytes.per.second",
+                   50000 + random_below(run, 200000));
+    }
+    set_number(server, "remote.log.reader.threads", 1 + random_below(run, 4));
+    set_number(server, "remote.log.reader.cache.bytes", 262144 << random_below(run, 8));
+    set_number(server, "remote.log.index.file.cache.total.size.bytes",
+               8192 << random_below(run, 8));
+    set(server, "follower.fetch.last.tiered.offset.enable",
+        random_chance(run, 50) ? "true" : "false");
+    set_number(server, "log.retention.check.interval.ms", 200 + random_below(run, 2000));
+    set_number(server, "log.segment.delete.delay.ms", random_below(run, 2000));
+}
+
 static void set_leader_rebalance(struct server *server)
 {
     struct simulation *run = server->simulation;
@@ -267,6 +301,9 @@ void server_configure(struct server *server, const char *voters)
     if (run->shares != NULL) {
         set_share_groups(server);
     }
+    if (run->tiering != NULL) {
+        set_tiering(server);
+    }
     set_leader_rebalance(server);
     set_number(server, "offsets.topic.num.partitions", OFFSETS_PARTITIONS);
     set_number(server, "group.initial.rebalance.delay.ms", random_below(run, 500));
@@ -329,6 +366,18 @@ static void schedule_restart(struct server *server)
     sim_at(run->sim, sim_now_us(run->sim) + random_below(run, max_ms * 1000), restart, server);
 }
 
+static void free_broker(struct server *server)
+{
+    const struct counters *counters = sim_node_env(server->node)->counters;
+    if (counters != NULL) {
+        server->simulation->stats->tiering.rebuilt_followers +=
+            (uint64_t)(counters->totals[COUNTER_REMOTE_BUILD_STATE_REQUESTS] -
+                       counters->totals[COUNTER_REMOTE_BUILD_STATE_ERRORS]);
+    }
+    broker_free(server->broker);
+    server->broker = NULL;
+}
+
 /* Cleans up after a process exit and schedules the restart. Must run outside event-loop
  * callbacks. */
 static void handle_exit(struct server *server)
@@ -336,8 +385,7 @@ static void handle_exit(struct server *server)
     struct simulation *run = server->simulation;
     checker_on_server_exit(run->checker, server);
     voters_on_server_exit(run, server);
-    broker_free(server->broker);
-    server->broker = NULL;
+    free_broker(server);
     server->ready = false;
     server->stopping = false;
     server->formatting = false;
@@ -475,7 +523,7 @@ void server_free(struct server *server)
 {
     if (server->broker != NULL) {
         sim_node_crash(server->node, SIM_KILL);
-        broker_free(server->broker);
+        free_broker(server);
     }
     broker_settings_free(server->settings);
 }

@@ -1,4 +1,5 @@
 /* The simulator's command line: runs one simulation per seed and reports invariant violations. */
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +22,7 @@ struct arguments {
     bool twice;
     bool transactions;
     bool share_groups;
+    bool tiering;
     bool dir_moves;
     bool full_follower;
     bool link_faults;
@@ -80,6 +82,7 @@ static int usage(void)
           "  --acked N      with --blackouts, also require N acknowledged records\n"
           "  --transactions run transactions with every seed (default: every third)\n"
           "  --share-groups run a share group with every seed (default: 3 of every 13)\n"
+          "  --tiering      use tiered storage with every seed (default: 4 of every 17)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
@@ -115,6 +118,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--transactions", &a->transactions},
         {"--epoch-jumps", &a->epoch_jumps},
         {"--share-groups", &a->share_groups},
+        {"--tiering", &a->tiering},
         {"--restores", &a->restores},
         {"--stop", &a->stop},
         {"--phases", &a->phases},
@@ -154,6 +158,16 @@ static bool parse(int argc, char **argv, struct arguments *a)
     return a->servers <= 8 && a->servers != 7 && (!a->quorum || valid_quorum_size);
 }
 
+static void print_tiering(const struct tiering_stats *t)
+{
+    printf("; %" PRIu64 " runs with tiered storage: %" PRIu64 " segments copied, %" PRIu64
+           " deleted, %" PRIu64 " diverged, %" PRIu64 " unfinished copies deleted, %" PRIu64
+           " uploads aborted, %" PRIu64 " downloads, %" PRIu64 " followers rebuilt, %" PRIu64
+           " store faults with %" PRIu64 " errors",
+           t->runs, t->copied, t->deleted, t->diverged, t->abandoned, t->aborted_uploads,
+           t->downloads, t->rebuilt_followers, t->store_faults, t->store_errors);
+}
+
 static void print_summary(const struct run_stats *t, uint64_t failures)
 {
     printf("%llu seeds, %llu failed; %llu multi-node runs, %llu quorum elections, %llu partition "
@@ -182,6 +196,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; %llu log directory moves", (unsigned long long)t->dir_moves);
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
+    print_tiering(&t->tiering);
     printf("; %llu transactions, %llu acknowledged as committed, %llu fenced producers\n",
            (unsigned long long)t->txns, (unsigned long long)t->txn_commits,
            (unsigned long long)t->txn_fenced);
@@ -197,6 +212,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.sink = a->verbose ? print_line : NULL;
     options.transactions = a->transactions;
     options.share_groups = a->share_groups;
+    options.tiering = a->tiering;
     options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
     options.dir_moves = a->dir_moves;

@@ -9,6 +9,7 @@
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/workloads/share_group.h"
+#include "tests/sim/workloads/tiering.h"
 #include "tests/sim/workloads/transactions.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
@@ -20,6 +21,8 @@ enum {
     /* Three of every 13 seeds, so that the choice is independent of the others. */
     SHARE_GROUP_PERIOD_SEEDS = 13,
     SHARE_GROUP_SEEDS = 3,
+    TIERING_PERIOD_SEEDS = 17,
+    TIERING_SEEDS = 4,
     DIR_MOVES_EVERY_SEEDS = 5,
     EPOCH_JUMPS_EVERY_SEEDS = 11,
     RESTORES_EVERY_SEEDS = 7
@@ -254,7 +257,7 @@ static void make_actors(struct simulation *run)
     if (changes_isrs && random_chance(run, 40)) {
         add(run, min_isr_workload_new(run));
     }
-    if (changes_isrs && random_chance(run, 50)) {
+    if (changes_isrs && random_chance(run, run->tiering != NULL ? 75 : 50)) {
         add(run, unclean_election_new(run));
     }
     if (run->dir_moves) {
@@ -273,6 +276,11 @@ static void make_actors(struct simulation *run)
         for (int i = 0; i < SHARE_MEMBERS; i++) {
             add(run, share_member_new(run, i));
         }
+    }
+    if (run->tiering != NULL) {
+        add(run, tiering_admin_new(run));
+        add(run, tiering_producer_new(run));
+        add(run, tiering_consumer_new(run));
     }
 }
 
@@ -306,6 +314,12 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
         (options->share_groups || options->seed % SHARE_GROUP_PERIOD_SEEDS < SHARE_GROUP_SEEDS)) {
         run->shares = share_workload_new(run);
     }
+    bool has_ordinary_faults = !options->quorum && !options->blackouts && !options->full_follower &&
+                               !options->link_faults && !options->hung_disk;
+    if (has_ordinary_faults &&
+        (options->tiering || options->seed % TIERING_PERIOD_SEEDS < TIERING_SEEDS)) {
+        run->tiering = tiering_new(run);
+    }
     make_servers(run, options);
     run->checker = checker_new(run);
     make_actors(run);
@@ -322,6 +336,7 @@ static void simulation_fini(struct simulation *run)
     for (int i = 0; i < run->server_count; i++) {
         server_free(&run->servers[i]);
     }
+    tiering_free(run);
     sim_free(run->sim);
     checker_free(run->checker);
     voters_end(run);
@@ -347,6 +362,7 @@ static bool failed(const struct simulation *run)
 static bool check_invariants(void *ctx)
 {
     struct simulation *run = ctx;
+    tiering_step(run);
     checker_step(run->checker);
     voters_step(run);
     metadata_damage_step(run);
@@ -379,13 +395,13 @@ static bool recovery_complete(void *ctx)
     if (check_invariants(run)) {
         return true;
     }
-    const struct actor *actor = unfinished(run);
-    run->producers_done = run->producers_done || actor == NULL || !actor->ops->writes;
-    if (actor != NULL || sim_now_us(run->sim) < run->next_convergence_check_us) {
+    if (sim_now_us(run->sim) < run->next_convergence_check_us) {
         return false;
     }
     run->next_convergence_check_us = sim_now_us(run->sim) + CONVERGENCE_CHECK_US;
-    return checker_converged(run->checker, NULL, 0);
+    const struct actor *actor = unfinished(run);
+    run->producers_done = run->producers_done || actor == NULL || !actor->ops->writes;
+    return actor == NULL && checker_converged(run->checker, NULL, 0);
 }
 
 /* Runs until all workloads finish and the cluster converges. A timeout is a liveness violation. */
@@ -448,6 +464,7 @@ static void run_phases(struct simulation *run)
             sim_run_until(run->sim, is_share_group_working, run, SHARE_GROUP_START_MS, 0);
         }
         faults_begin(run);
+        faults_store_begin(run);
         if (run->restoring) {
             faults_restores_begin(run);
         }

@@ -139,6 +139,7 @@ struct actor *preferred_election_new(struct simulation *run);
 struct actor *reassignment_workload_new(struct simulation *run);
 struct actor *min_isr_workload_new(struct simulation *run);
 struct actor *dir_move_workload_new(struct simulation *run);
+#define UNCLEAN_TOPIC "unclean"
 struct actor *unclean_election_new(struct simulation *run);
 
 struct topic_plan {
@@ -207,6 +208,7 @@ struct simulation {
     struct client_history *history;
     struct txn_history *transactions; /* NULL if the run has no transaction workloads. */
     struct share_workload *shares;    /* NULL if the run has no share group. */
+    struct tiering *tiering;          /* NULL if the run has no tiered storage. */
     struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
@@ -275,6 +277,7 @@ struct simulation_options {
     uint64_t servers;                          /* Cluster size; 0 picks one at random. */
     bool transactions;                         /* Run transactions with every seed. */
     bool share_groups;                         /* Run a share group with every seed. */
+    bool tiering;                              /* Use tiered storage with every seed. */
     bool dir_moves;                            /* Move replicas with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
@@ -346,6 +349,8 @@ void faults_restart_storm(
     struct simulation *run); /* For a while, kills servers soon after they start. */
 void faults_rolling_restart(struct simulation *run); /* Restarts the servers one at a time. */
 
+/* Notes that a temporary fault lasts until this time. No disk is wiped before then. */
+void faults_extend_until(struct simulation *run, int64_t until_us);
 void faults_partition_network(struct simulation *run); /* Blocks some network paths for a while. */
 void faults_slow(struct simulation *run);              /* Slows one network path for a while. */
 void faults_reset_connections(
@@ -355,8 +360,8 @@ void faults_target_leaders(struct simulation *run);
 /* Call when a server becomes the leader of a log in a new epoch. While leader faults are active,
  * this may schedule a crash or network isolation of that server. */
 void faults_on_new_leader(struct simulation *run, struct server *server, int tracked);
-/* Call when sending a request that makes a transaction coordinator write a record. This may crash,
- * isolate or pause that broker while it handles the request. */
+/* Call when a broker is about to write a record, as a transaction coordinator or for a remote
+ * segment. This may crash, isolate or pause that broker meanwhile. */
 void faults_on_coordinator_write(struct simulation *run, int32_t broker_id);
 void faults_blackout(struct simulation *run); /* Cuts power to every server. */
 /* Enables a dynamic voter set (KIP-853) in half of the controller-only runs. */

@@ -61,6 +61,19 @@ enum phase {
         PHASES
 };
 
+struct tiering_stats {
+    uint64_t runs;
+    uint64_t copied;    /* Segments whose copy finished. */
+    uint64_t deleted;   /* Those of them that were deleted again. */
+    uint64_t abandoned; /* Unfinished copies that were deleted. */
+    uint64_t diverged;  /* Remote segments with records that an unclean election discarded. */
+    uint64_t aborted_uploads;
+    uint64_t downloads;
+    uint64_t rebuilt_followers;
+    uint64_t store_faults;
+    uint64_t store_errors;
+};
+
 struct run_stats {
     uint64_t seeds;
     uint64_t clusters; /* Runs with more than one server. */
@@ -80,6 +93,7 @@ struct run_stats {
     uint64_t txn_fenced; /* Producer instances that were fenced. */
     uint64_t share_deliveries;
     uint64_t share_acks; /* Confirmed acknowledgements of single records. */
+    struct tiering_stats tiering;
     uint64_t events;
     uint64_t starts;
     uint64_t acked;

@@ -94,25 +94,21 @@ struct compacted_range {
 
 /* Replicas are compacted independently, so only the header fields that the cleaner preserves are
  * compared. The workloads detect missing records. */
-static void verify_compacted_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+void tracked_log_verify_segment(struct tracked_log *tracked, const struct server *server,
+                                const uint8_t *data, size_t size, int64_t from, int64_t below)
 {
-    const struct compacted_range *range = ctx;
-    struct tracked_log *tracked = range->tracked;
-    const char *suffix = strrchr(path, '.');
     struct batch batch;
-    if (suffix == NULL || strcmp(suffix, ".log") != 0) {
-        return;
-    }
     for (size_t at = 0; at < size && batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
          at += batch.size) {
         int64_t next = batch_next_offset(&batch);
-        if (next <= range->from || next > range->below) {
+        if (next <= from || next > below) {
             continue;
         }
         bool is_placeholder = batch.records_count == 0 && batch.producer_id < 0;
         int64_t fields[] = {batch.partition_leader_epoch, batch.producer_id, batch.producer_epoch,
                             batch.base_sequence, batch.attributes & BATCH_CONTROL};
-        uint32_t hash = crc32c(fields, sizeof fields);
+        uint32_t hash =
+            tracked->tiered ? crc32c(data + at, batch.size) : crc32c(fields, sizeof fields);
         while ((int64_t)tracked->count < next) {
             *MEM_PUSH(tracked->batches, tracked->count, tracked->capacity) =
                 (struct committed_batch){0};
@@ -124,10 +120,20 @@ static void verify_compacted_file(void *ctx, const char *path, const uint8_t *da
         }
         hash = is_placeholder ? 0 : hash;
         if (reference->next_offset == 0 || reference->hash == 0) {
-            *reference = (struct committed_batch){batch.base_offset, next, hash, range->server->id,
+            *reference = (struct committed_batch){batch.base_offset, next, hash, server->id,
                                                   batch.partition_leader_epoch};
         }
-        compare_batch(tracked, reference, range->server, &batch, hash);
+        compare_batch(tracked, reference, server, &batch, hash);
+    }
+}
+
+static void verify_compacted_file(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    const struct compacted_range *range = ctx;
+    const char *suffix = strrchr(path, '.');
+    if (suffix != NULL && strcmp(suffix, ".log") == 0) {
+        tracked_log_verify_segment(range->tracked, range->server, data, size, range->from,
+                                   range->below);
     }
 }
 
@@ -157,6 +163,9 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
                                                   hash, server->id, batch.partition_leader_epoch};
             if (tracked->history != NULL) {
                 image_history_add(tracked->history, status, data, batch.size);
+            }
+            if (tracked->on_commit != NULL) {
+                tracked->on_commit(server->simulation, data, &batch);
             }
         }
         compare_batch(tracked, &tracked->batches[cursor->batch_index], server, &batch, hash);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/log/damage.h"
+#include "broker/metadata/internal_topics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
@@ -54,6 +55,23 @@ static void track_log(struct checker *checker, const char *topic, int32_t partit
     tracked->compacted = compacted;
 }
 
+static void track_tiered_logs(struct checker *checker)
+{
+    for (int32_t i = 0; i < EXPIRING_PARTITIONS; i++) {
+        track_log(checker, EXPIRING_TOPIC, i, false);
+    }
+    for (int i = 1; i < checker->log_count; i++) {
+        struct tracked_log *tracked = &checker->logs[i];
+        tracked->tiered = !tracked->compacted && tracked->topic[0] != '_';
+        tracked->pruned |= tracked->tiered;
+    }
+    for (int32_t i = 0; i < REMOTE_METADATA_PARTITIONS; i++) {
+        track_log(checker, REMOTE_LOG_METADATA_TOPIC, i, false);
+        checker->logs[checker->log_count - 1].on_commit = remote_history_on_metadata;
+    }
+    checker->logs[0].on_commit = retention_history_on_metadata;
+}
+
 struct checker *checker_new(struct simulation *run)
 {
     struct checker *checker = mem_zalloc(sizeof *checker);
@@ -77,6 +95,9 @@ struct checker *checker_new(struct simulation *run)
     for (int32_t i = 0; run->shares != NULL && i < SHARE_STATE_PARTITIONS; i++) {
         track_log(checker, SHARE_STATE_TOPIC, i, false);
         checker->logs[checker->log_count - 1].pruned = true;
+    }
+    if (run->tiering != NULL) {
+        track_tiered_logs(checker);
     }
     return checker;
 }
@@ -224,7 +245,8 @@ static void check_replica(void *ctx, struct replica *replica)
     }
     isr_record_durable_end(&checker->isr, visit->server, at, log_durable_end(replica_log(replica)));
     cursor->epoch = epoch;
-    cursor->high = high;
+    /* An empty follower moves its start back if DeleteRecords has put that inside a batch. */
+    cursor->high = high > log_start(replica_log(replica)) ? high : 0;
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     if (tracked->compacted) {
@@ -241,7 +263,9 @@ static void check_replica(void *ctx, struct replica *replica)
         /* As in Kafka, a follower cannot find out where it diverged below its leader's start. */
         int64_t start = log_start(replica_log(replica));
         tracked->start = start > tracked->start ? start : tracked->start;
-        cursor->next = tracked->start > cursor->next ? tracked->start : cursor->next;
+        start = log_local_start(replica_log(replica));
+        start = tracked->start > start ? tracked->start : start;
+        cursor->next = start > cursor->next ? start : cursor->next;
     }
     if (cursor->next < high) {
         tracked_log_verify(tracked, cursor, visit->server,
@@ -411,6 +435,10 @@ void checker_step(struct checker *checker)
         }
         isr_check_durability(&checker->isr, run, image_history_latest(checker->logs[0].history),
                              checker->logs, checker->log_count);
+        if (run->tiering != NULL) {
+            retention_history_check(run);
+            remote_history_check(run);
+        }
     }
 }
 
@@ -533,7 +561,7 @@ bool checker_is_compacted(const struct checker *checker, int tracked)
 
 bool checker_is_pruned(const struct checker *checker, int tracked)
 {
-    return checker->logs[tracked].pruned;
+    return checker->logs[tracked].pruned && !checker->logs[tracked].tiered;
 }
 
 int32_t checker_committed_leader_epoch(const struct checker *checker, const char *topic,
@@ -541,6 +569,24 @@ int32_t checker_committed_leader_epoch(const struct checker *checker, const char
 {
     const struct image *committed = image_history_latest(checker->logs[0].history);
     return image_topic_by_name(committed, topic)->partitions[partition]->leader_epoch;
+}
+
+const struct image *checker_committed_image(const struct checker *checker)
+{
+    return image_history_latest(checker->logs[0].history);
+}
+
+int64_t checker_verified_offset(const struct checker *checker, int tracked)
+{
+    const struct tracked_log *log = &checker->logs[tracked];
+    return log->count > 0 ? log->batches[log->count - 1].next_offset : 0;
+}
+
+void checker_compare_batches(struct checker *checker, int tracked, const struct server *server,
+                             const uint8_t *data, size_t size)
+{
+    struct tracked_log *log = &checker->logs[tracked];
+    tracked_log_verify_segment(log, server, data, size, log->start, INT64_MAX);
 }
 
 int checker_log_count(const struct checker *checker)

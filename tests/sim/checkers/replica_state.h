@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct image;
 struct simulation;
 struct server;
 struct checker;
@@ -55,8 +56,15 @@ int64_t checker_committed(const struct checker *checker);
 int checker_log_count(const struct checker *checker);
 /* Returns true if the cleaner rewrites the log in this run. */
 bool checker_is_compacted(const struct checker *checker, int tracked);
-/* Returns true if the broker deletes the beginning of the log. */
+/* Returns true if the broker deletes the beginning of a log that is not tiered. */
 bool checker_is_pruned(const struct checker *checker, int tracked);
+/* Returns the latest committed metadata. */
+const struct image *checker_committed_image(const struct checker *checker);
+/* Returns the offset after the last batch seen of a log that is not compacted, pruned or tiered. */
+int64_t checker_verified_offset(const struct checker *checker, int tracked);
+/* Compares a segment that the server has uploaded with the committed batches of a tiered log. */
+void checker_compare_batches(struct checker *checker, int tracked, const struct server *server,
+                             const uint8_t *data, size_t size);
 /* Returns the latest committed leader epoch of a partition, which must exist. */
 int32_t checker_committed_leader_epoch(const struct checker *checker, const char *topic,
                                        int32_t partition);

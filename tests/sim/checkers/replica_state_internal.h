@@ -6,10 +6,11 @@
 #include "tests/sim/simulation.h"
 #include "tests/sim/checkers/replica_state.h"
 #include "tests/sim/workloads/share_group.h"
+#include "tests/sim/workloads/tiering.h"
 
 enum {
     TRACKED_LOGS_MAX = 1 + PARTS_MAX + OFFSETS_PARTITIONS + TXN_PARTS + TXN_STATE_PARTITIONS +
-                       SHARE_STATE_PARTITIONS
+                       SHARE_STATE_PARTITIONS + EXPIRING_PARTITIONS + REMOTE_METADATA_PARTITIONS
 };
 
 /* One committed batch. */
@@ -29,6 +30,11 @@ struct tracked_log {
     int32_t partition;
     bool compacted; /* The cleaner rewrites the log, and `batches` is indexed by base offset. */
     bool pruned;    /* The log start offset advances. `batches` is indexed in the same way. */
+    bool tiered;    /* The log is `pruned`, but its batches are still compared byte for byte. */
+    /* Receives each batch when it is first seen, unless the log is compacted or pruned. May be
+     * NULL.
+     */
+    void (*on_commit)(struct simulation *run, const uint8_t *data, const struct batch *batch);
     struct committed_batch *batches;
     size_t count;
     size_t capacity;
@@ -62,6 +68,9 @@ struct cursor {
  * replicas at all offsets lower than `below`. */
 void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
                         const struct server *server, const char *dir, int64_t below);
+/* Does the same for the batches in [from, below) of one segment of a compacted or pruned log. */
+void tracked_log_verify_segment(struct tracked_log *tracked, const struct server *server,
+                                const uint8_t *data, size_t size, int64_t from, int64_t below);
 /* Skips verification of a metadata log replica ahead to its new log start offset, `start`. A
  * metadata snapshot has replaced the skipped batches. */
 void tracked_log_skip_to(struct tracked_log *tracked, struct cursor *cursor,

@@ -73,7 +73,7 @@ static void consider_replica(void *ctx, struct replica *replica)
     if (tracked > 0 && !checker_is_pruned(choice->run->checker, tracked) && log != NULL &&
         !log_failed(log) &&
         (!choice->leading || replica_leader_id(replica) == choice->server->id) &&
-        replicated_end(choice, replica) > log_start(log) &&
+        replicated_end(choice, replica) > log_local_start(log) &&
         random_below(choice->run, ++choice->seen) == 0) {
         choice->replica = replica;
     }
@@ -203,7 +203,7 @@ static void flip_some_batches(struct simulation *run)
          replica != NULL && left > 0 && run->flip_count < FLIPS_MAX; left--) {
         char path[256];
         struct batch_choice batch = {.run = run,
-                                     .start_offset = log_start(replica_log(replica)),
+                                     .start_offset = log_local_start(replica_log(replica)),
                                      .end_offset = replicated_end(&choice, replica)};
         batch.flip.server = choice.server;
         /* Above the checkpoint, recovery takes more than one flipped bit for a torn write. */
@@ -267,6 +267,14 @@ static bool has_invalid_batch(const struct flipped_bytes *flip)
 /* The repair of another range can move the damaged bytes, or other bytes to their position. */
 static bool remains(const struct flipped_bytes *flip)
 {
+    /* A power failure may undo the renaming of a segment that local retention has deleted. */
+    char renamed[sizeof flip->path + sizeof ".deleted"];
+    snprintf(renamed, sizeof renamed, "%s.deleted", flip->path);
+    if (flip->server->simulation->tiering != NULL &&
+        !checker_is_compacted(flip->server->simulation->checker, flip->tracked) &&
+        sim_disk_exists(flip->server->node, renamed)) {
+        return true;
+    }
     for (int i = 0; i < flip->stored_count; i++) {
         if (sim_disk_stored_byte(flip->server->node, flip->path, flip->at - i) != flip->stored[i]) {
             return has_invalid_batch(flip);

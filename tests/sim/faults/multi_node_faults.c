@@ -26,7 +26,7 @@ static int64_t random_duration_us(struct simulation *run)
     return 1000 * (1 + random_below(run, max_ms));
 }
 
-static void extend_faults_until(struct simulation *run, int64_t until_us)
+void faults_extend_until(struct simulation *run, int64_t until_us)
 {
     run->faults_until_us = until_us > run->faults_until_us ? until_us : run->faults_until_us;
 }
@@ -99,7 +99,7 @@ void faults_partition_network(struct simulation *run)
             break;
         }
     }
-    extend_faults_until(run, until_us);
+    faults_extend_until(run, until_us);
     sim_at(run->sim, until_us, restore_expired_paths, run);
 }
 
@@ -120,7 +120,7 @@ void faults_slow(struct simulation *run)
         random_chance(run, 50) ? 0 : SLOW_MIN_BYTES_PER_MS + random_below(run, 1000);
     sim_path_set(run->servers[from].node, run->servers[to].node, path);
     run->broken[from][to].slow_us = until_us;
-    extend_faults_until(run, until_us);
+    faults_extend_until(run, until_us);
     sim_at(run->sim, until_us, restore_expired_paths, run);
 }
 
@@ -169,7 +169,7 @@ static void fail_leader(void *ctx)
         block(run, (int)(server - run->servers), i, until_us);
         block(run, i, (int)(server - run->servers), until_us);
     }
-    extend_faults_until(run, until_us);
+    faults_extend_until(run, until_us);
     sim_at(run->sim, until_us, restore_expired_paths, run);
 }
 
@@ -213,7 +213,7 @@ static void pause_until_fenced(void *ctx)
     int64_t for_us = 1000 * (run->config.session_ms + random_below(run, PARTITION_MAX_MS));
     count_fault(run, FAULT_STALL);
     sim_node_stall(server->node, for_us);
-    extend_faults_until(run, sim_now_us(run->sim) + for_us);
+    faults_extend_until(run, sim_now_us(run->sim) + for_us);
 }
 
 void faults_on_coordinator_write(struct simulation *run, int32_t broker_id)
@@ -234,7 +234,7 @@ void faults_on_coordinator_write(struct simulation *run, int32_t broker_id)
         sim_at(run->sim, now_us + delay_us,
                random_chance(run, 50) ? fail_leader : pause_until_fenced, server);
     }
-    extend_faults_until(run, now_us + delay_us + 1000);
+    faults_extend_until(run, now_us + delay_us + 1000);
 }
 
 bool faults_is_protected(struct simulation *run, const struct server *server)

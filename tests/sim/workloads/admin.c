@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "tests/sim/simulation.h"
+#include "tests/sim/workloads/tiering.h"
 
 enum { TIMEOUT_MS = 3000, TEMPORARY_MAX = 24, THINK_MS = 600 };
 
@@ -116,6 +116,7 @@ static void create(struct admin *a, struct managed_topic *managed)
     body->topics.items[0].replication_factor = managed->replicas;
     if (managed->plan != NULL) {
         set_configs(call, &body->topics.items[0], managed->plan);
+        tiering_add_configs(a->actor.simulation, &call->arena, &body->topics.items[0]);
     }
     call->extra = managed;
     a->in_flight = true;

@@ -10,7 +10,7 @@
 
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
-#include "tests/sim/simulation.h"
+#include "tests/sim/faults/object_store.h"
 
 /* RACK_SINCE is the first Fetch version that carries the consumer's rack (KIP-392). */
 enum { NO_REPLICA = -1, RACK_SINCE = 11 };
@@ -179,7 +179,8 @@ static void process_part(struct consumer *consumer, int part,
         /* OFFSET_OUT_OF_RANGE from a follower is not a violation, because the follower may lag
          * behind the replica that the consumer read from before. */
         bool behind = from_follower && result->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
-        if (!kafka_error_retriable(result->error_code) && !behind) {
+        if (!kafka_error_retriable(result->error_code) && !behind &&
+            !faults_store_explains(run, result->error_code)) {
             report_violation(&run->status, "Fetch for %s at offset %lld failed with %s",
                              history_part_name(run->history, part),
                              (long long)consumer->position[part],
@@ -374,7 +375,9 @@ static void check_offset(struct consumer *consumer,
                          (long long)found->timestamp, (long long)seen->offset,
                          (long long)seen->time_ms);
     }
-    if (consumer->lookup_timestamp == LARGEST_TIME && found->timestamp < seen->time_ms) {
+    /* As in Kafka, the search for the largest timestamp covers only the local segments. */
+    if (consumer->lookup_timestamp == LARGEST_TIME && run->tiering == NULL &&
+        found->timestamp < seen->time_ms) {
         report_violation(
             status_of(consumer),
             "ListOffsets for %s returned max timestamp %lld, but timestamp %lld was consumed", name,
@@ -402,7 +405,8 @@ static void on_offset(struct call *call, const struct client_result *result)
         return;
     }
     sim_client_refresh_metadata(consumer->actor.client);
-    if (!kafka_error_retriable(found->error_code)) {
+    if (!kafka_error_retriable(found->error_code) &&
+        !faults_store_explains(run, found->error_code)) {
         report_violation(&run->status, "ListOffsets for %s failed with %s",
                          history_part_name(run->history, consumer->lookup_part),
                          kafka_error_name(found->error_code));

@@ -6,9 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/metadata/internal_topics.h"
 #include "common/base/mem.h"
 #include "tests/sim/simulation.h"
-#include "tests/sim/workloads/transactions.h"
+#include "tests/sim/workloads/tiering.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 2500, CANCEL_PERCENT = 15, OFFSETS_PERCENT = 15 };
 
@@ -90,6 +91,12 @@ static void reassign(struct reassignment_workload *m)
     if (random_chance(run, OFFSETS_PERCENT)) {
         topic->name = wire_str("__consumer_offsets");
         part->partition_index = (int32_t)random_below(run, OFFSETS_PARTITIONS);
+    } else if (run->tiering != NULL && random_chance(run, 10)) {
+        topic->name = wire_str(REMOTE_LOG_METADATA_TOPIC);
+        part->partition_index = (int32_t)random_below(run, REMOTE_METADATA_PARTITIONS);
+    } else if (run->tiering != NULL && random_chance(run, 25)) {
+        topic->name = wire_str(EXPIRING_TOPIC);
+        part->partition_index = (int32_t)random_below(run, EXPIRING_PARTITIONS);
     } else if (run->transactions != NULL && random_chance(run, 25)) {
         topic->name = wire_str(TXN_STATE_TOPIC);
         part->partition_index = (int32_t)random_below(run, TXN_STATE_PARTITIONS);

@@ -7,6 +7,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "tests/sim/faults/object_store.h"
 #include "tests/sim/workloads/share_group.h"
 
 enum { THINK_MS = 200, HEARTBEAT_MS = 500, CLOSE_EPOCH = -1, BATCH_MAX_BYTES = 1 << 20 };
@@ -71,7 +72,8 @@ static int find_part(const struct share_member *member, const struct uuid *topic
 static bool succeeded(struct share_member *member, const char *api, int16_t error)
 {
     if (error != KAFKA_NONE && !kafka_error_retriable(error) &&
-        error != KAFKA_INVALID_RECORD_STATE && error != KAFKA_FENCED_STATE_EPOCH) {
+        error != KAFKA_INVALID_RECORD_STATE && error != KAFKA_FENCED_STATE_EPOCH &&
+        !faults_store_explains(member->actor.simulation, error)) {
         report_violation(&member->actor.simulation->status, "share group: %s of %s failed with %s",
                          api, member->actor.name, kafka_error_name(error));
     }

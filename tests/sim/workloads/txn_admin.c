@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/sim/workloads/transactions.h"
+#include "tests/sim/workloads/tiering.h"
 
 enum { THINK_MS = 100, RESOURCE_TOPIC = 2, KEY_TYPE_TRANSACTION = 1, SAFE_DOWNGRADE = 2 };
 
@@ -50,6 +50,9 @@ static void create_topic(struct txn_admin *admin, struct call *call, const char 
             topic->num_partitions++;
             topic->configs.items[1].value = wire_str(txn_parts[i].compacted ? "compact" : "delete");
         }
+    }
+    if (strcmp(name, TXN_TABLE_TOPIC) != 0) {
+        tiering_add_configs(admin->actor.simulation, &call->arena, topic);
     }
 }
 

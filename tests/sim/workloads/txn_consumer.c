@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/sim/workloads/transactions.h"
+#include "tests/sim/workloads/tiering.h"
 
 enum { THINK_MS = 150, REREAD_THINK_MS = 50, READ_COMMITTED = 1, BATCH_MAX_BYTES = 1 << 20 };
 
@@ -50,7 +50,7 @@ static bool succeeded(struct txn_consumer *c, const char *api, int16_t error)
 {
     if (error != KAFKA_NONE && error != KAFKA_UNSTABLE_OFFSET_COMMIT) {
         sim_client_refresh_metadata(c->actor.client);
-        if (!kafka_error_retriable(error)) {
+        if (!kafka_error_retriable(error) && !faults_store_explains(c->actor.simulation, error)) {
             report_violation(&c->actor.simulation->status, "%s: %s failed with %s", c->actor.name,
                              api, kafka_error_name(error));
         }

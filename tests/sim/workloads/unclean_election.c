@@ -10,11 +10,11 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
-#include "tests/sim/simulation.h"
+#include "tests/sim/workloads/tiering.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 200, UNCLEAN = 1, PARTITIONS_MAX = ROUTE_PARTITIONS_MAX };
 
-static const char topic_name[] = "unclean";
+static const char topic_name[] = UNCLEAN_TOPIC;
 
 struct unclean_workload {
     struct actor actor;
@@ -69,10 +69,17 @@ static void create(struct unclean_workload *workload)
     topic->name = wire_str(topic_name);
     topic->num_partitions = workload->partitions;
     topic->replication_factor = (int16_t)run->replicas;
-    topic->configs.items = arena_array(&call->arena, 1, sizeof *topic->configs.items);
-    topic->configs.count = 1;
+    ALLOC_ITEMS(&call->arena, topic->configs, run->tiering != NULL ? 3 : 1);
     topic->configs.items[0].name = wire_str("unclean.leader.election.enable");
     topic->configs.items[0].value = wire_str(random_chance(run, 50) ? "true" : "false");
+    if (run->tiering != NULL) {
+        /* A leader without followers then commits and copies records that they lack. */
+        topic->configs.items[1].name = wire_str("min.insync.replicas");
+        topic->configs.items[1].value = wire_str("1");
+        topic->configs.items[2].name = wire_str("segment.ms");
+        topic->configs.items[2].value = wire_str("300");
+        tiering_add_configs(run, &call->arena, topic);
+    }
     send(workload, call);
 }
 
@@ -302,6 +309,28 @@ static bool replicas_match(struct simulation *run, const struct image_topic *top
     return found;
 }
 
+/* Tiered replicas have different parts of the log, but its last offset and epoch identify it. */
+static bool log_ends_match(struct simulation *run, int32_t partition)
+{
+    const struct log *first = NULL;
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct replica *replica =
+            server_find_replica(&run->servers[i], topic_name, partition);
+        const struct log *log = replica != NULL ? replica_log(replica) : NULL;
+        first = first != NULL ? first : log;
+        if (log == NULL) {
+            continue;
+        }
+        int64_t last = log_end(log) - 1;
+        bool have_last = last >= log_start(log) && last >= log_start(first);
+        if (log_end(log) != log_end(first) ||
+            (have_last && log_epoch_at(log, last) != log_epoch_at(first, last))) {
+            return false;
+        }
+    }
+    return first != NULL;
+}
+
 static bool finished(struct actor *actor)
 {
     struct unclean_workload *workload = CONTAINER_OF(actor, struct unclean_workload, actor);
@@ -315,7 +344,7 @@ static bool finished(struct actor *actor)
     const struct image_topic *topic =
         image_topic_by_name(run->servers[0].broker->image, topic_name);
     for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
-        if (!replicas_match(run, topic, i)) {
+        if (run->tiering != NULL ? !log_ends_match(run, i) : !replicas_match(run, topic, i)) {
             return false;
         }
     }

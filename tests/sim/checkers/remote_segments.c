@@ -1,0 +1,467 @@
+#include "tests/sim/checkers/remote_segments.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/log/tiering.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/server/server_internal.h"
+#include "broker/tier/metadata/remote_metadata.h"
+#include "common/base/mem.h"
+#include "tests/sim/workloads/tiering.h"
+
+enum { RECORD_ADD = 0, RECORD_UPDATE = 1, RECORD_HEADER_BYTES = 3, BATCH_MAX_BYTES = 1 << 22 };
+enum { UNANNOUNCED = -1, OBJECTS = 3, ALL_OBJECTS = (1 << OBJECTS) - 1 };
+
+static const char *const suffixes[OBJECTS] = {".log", ".indexes", ".rsm-manifest"};
+static const char *const state_names[] = {"COPY_SEGMENT_STARTED", "COPY_SEGMENT_FINISHED",
+                                          "DELETE_SEGMENT_STARTED", "DELETE_SEGMENT_FINISHED"};
+
+struct known_segment {
+    struct uuid id;
+    int state; /* An enum remote_segment_state, or UNANNOUNCED. */
+    bool was_finished;
+    bool was_diverged; /* A replica has had other records at some of its offsets. */
+    unsigned objects;  /* Those in the store, as a bit mask of indexes into `suffixes`. */
+    struct remote_log_segment_metadata_record record;
+};
+
+struct remote_history {
+    struct arena arena; /* Holds the records. */
+    struct known_segment *segments;
+    size_t count;
+    size_t capacity;
+};
+
+struct remote_history *remote_history_new(void)
+{
+    return mem_zalloc(sizeof(struct remote_history));
+}
+
+void remote_history_free(struct remote_history *history, struct run_stats *stats)
+{
+    for (size_t i = 0; i < history->count; i++) {
+        const struct known_segment *segment = &history->segments[i];
+        bool is_deleted = segment->state == REMOTE_DELETE_FINISHED;
+        stats->tiering.copied += segment->was_finished;
+        stats->tiering.deleted += is_deleted && segment->was_finished;
+        stats->tiering.abandoned += is_deleted && !segment->was_finished;
+        stats->tiering.diverged += segment->was_diverged;
+    }
+    arena_free(&history->arena);
+    mem_free(history->segments);
+    mem_free(history);
+}
+
+static struct known_segment *find_or_add(struct remote_history *history, const struct uuid *id)
+{
+    for (size_t i = history->count; i-- > 0;) {
+        if (uuid_equal(&history->segments[i].id, id)) {
+            return &history->segments[i];
+        }
+    }
+    struct known_segment *segment = MEM_PUSH(history->segments, history->count, history->capacity);
+    *segment = (struct known_segment){.id = *id, .state = UNANNOUNCED};
+    return segment;
+}
+
+struct segment_text {
+    char text[160];
+};
+
+static struct segment_text segment_text(const struct known_segment *segment)
+{
+    const struct remote_log_segment_metadata_record *record = &segment->record;
+    struct wire_str topic = record->remote_log_segment_id.topic_id_partition.name;
+    struct segment_text out;
+    char id[UUID_TEXT_BYTES];
+    snprintf(out.text, sizeof out.text, "remote segment %s of %.*s-%d (offsets %lld to %lld, %s)",
+             uuid_format(&segment->id, id), topic.size, topic.data,
+             record->remote_log_segment_id.topic_id_partition.partition,
+             (long long)record->start_offset, (long long)record->end_offset,
+             state_names[segment->state]);
+    return out;
+}
+
+/* Applies the valid transitions of Kafka's RemoteLogSegmentState, and drops the others. */
+static void change_state(struct simulation *run, struct known_segment *segment, int state)
+{
+    bool is_unknown = segment->state == UNANNOUNCED || segment->state == REMOTE_DELETE_FINISHED;
+    bool is_valid = is_unknown ? state == REMOTE_COPY_STARTED
+                               : state == segment->state + 1 ||
+                                     (state == REMOTE_DELETE_STARTED && segment->state < state);
+    if (is_valid) {
+        segment->state = state;
+        segment->was_finished |= state == REMOTE_COPY_FINISHED;
+        sim_note(run->sim, "committed: %s", segment_text(segment).text);
+    }
+}
+
+static enum err replay_record(struct simulation *run, struct wire_bytes value)
+{
+    struct remote_history *history = run->tiering->remote;
+    if (value.size < RECORD_HEADER_BYTES || value.data[1] > RECORD_UPDATE) {
+        return ERR_UNSUPPORTED;
+    }
+    const uint8_t *copy = arena_dup(&history->arena, value.data, (size_t)value.size);
+    struct wire_in in =
+        wire_in_of(copy + RECORD_HEADER_BYTES, (size_t)value.size - RECORD_HEADER_BYTES);
+    struct remote_log_segment_metadata_record add;
+    struct remote_log_segment_metadata_update_record update;
+    bool adds = value.data[1] == RECORD_ADD;
+    enum err error =
+        adds ? wire_decode(&wire_remote_log_segment_metadata_record, 0, &in, &add, &history->arena)
+             : wire_decode(&wire_remote_log_segment_metadata_update_record, 0, &in, &update,
+                           &history->arena);
+    if (error != ERR_NONE) {
+        return error;
+    }
+    struct known_segment *segment = find_or_add(history, adds ? &add.remote_log_segment_id.id
+                                                              : &update.remote_log_segment_id.id);
+    if (adds) {
+        segment->record = add;
+    }
+    change_state(run, segment,
+                 adds ? add.remote_log_segment_state : update.remote_log_segment_state);
+    return ERR_NONE;
+}
+
+void remote_history_on_metadata(struct simulation *run, const uint8_t *data,
+                                const struct batch *batch)
+{
+    struct record_iterator iterator;
+    struct record record;
+    enum err error = record_iterator_init(&iterator, data, batch->size, BATCH_MAX_BYTES, NULL);
+    if (error == ERR_NONE) {
+        while (error == ERR_NONE && record_iterator_next(&iterator, &record)) {
+            error = replay_record(run, record.value);
+        }
+        record_iterator_free(&iterator);
+    }
+    if (error != ERR_NONE) {
+        report_violation(&run->status, "the batch at offset %lld of %s cannot be decoded: %s",
+                         (long long)batch->base_offset, REMOTE_LOG_METADATA_TOPIC, err_name(error));
+    }
+}
+
+/* A key is TOPIC-TOPICID/PARTITION/OFFSET-SEGMENTID.SUFFIX. Returns its segment and sets *object to
+ * its bit, or returns NULL for another key. */
+static struct known_segment *segment_of_key(struct remote_history *history, const char *key,
+                                            unsigned *object)
+{
+    const char *suffix = strrchr(key, '.');
+    char text[UUID_TEXT_BYTES] = "";
+    struct uuid id;
+    for (int i = 0; i < OBJECTS && suffix != NULL && suffix - key >= UUID_TEXT_BYTES; i++) {
+        memcpy(text, suffix - (UUID_TEXT_BYTES - 1), UUID_TEXT_BYTES - 1);
+        if (strcmp(suffix, suffixes[i]) == 0 && uuid_parse(text, &id)) {
+            *object = 1U << i;
+            return find_or_add(history, &id);
+        }
+    }
+    return NULL;
+}
+
+static void check_upload(struct simulation *run, const struct server *server, const char *key)
+{
+    const char *slash = strchr(key, '/');
+    char topic[64];
+    snprintf(topic, sizeof topic, "%.*s", (int)(slash - key) - UUID_TEXT_BYTES, key);
+    int tracked = checker_find_log(run->checker, topic, slash[1] - '0');
+    const struct bytes *content = sim_store_peek(run->sim, key);
+    struct batch batch = {0};
+    for (size_t at = 0; at < content->size; at += batch.size) {
+        if (batch_parse(content->data + at, content->size - at, &batch, NULL) != ERR_NONE ||
+            !batch_crc_ok(content->data + at, &batch)) {
+            report_violation(&run->status, "server %d uploaded %s with damage at byte %zu",
+                             server->id, key, at);
+            return;
+        }
+    }
+    if (tracked < 0) {
+        return;
+    }
+    const struct replica *replica = server_find_replica(server, topic, slash[1] - '0');
+    int64_t end_offset = batch_next_offset(&batch);
+    if (replica != NULL && end_offset > replica_high_watermark(replica) &&
+        end_offset > checker_high_watermark(run->checker, tracked)) {
+        report_violation(&run->status, "server %d uploaded %s, but offset %lld is not committed",
+                         server->id, key, (long long)end_offset - 1);
+    }
+    checker_compare_batches(run->checker, tracked, server, content->data, content->size);
+}
+
+void remote_history_on_object(struct simulation *run, const struct server *server,
+                              enum sim_store_op op, const char *key)
+{
+    unsigned object = 0;
+    struct known_segment *segment = segment_of_key(run->tiering->remote, key, &object);
+    if (segment != NULL) {
+        segment->objects =
+            op == SIM_STORE_PUT ? segment->objects | object : segment->objects & ~object;
+    }
+    if (op == SIM_STORE_PUT && object == 1U) {
+        check_upload(run, server, key);
+    }
+}
+
+/* Returns the replica that leads the partition in its latest committed epoch, or NULL. */
+static struct replica *find_leader(const struct simulation *run, const struct image_topic *topic,
+                                   int32_t partition)
+{
+    const struct image_partition *committed = topic->partitions[partition];
+    struct replica *replica =
+        committed->leader > 0
+            ? server_find_replica(&run->servers[committed->leader - 1], topic->name, partition)
+            : NULL;
+    bool leads = replica != NULL && uuid_equal(replica_topic_id(replica), &topic->id) &&
+                 replica_check(replica, committed->leader_epoch, true) == KAFKA_NONE &&
+                 replica_high_watermark_known(replica);
+    return leads ? replica : NULL;
+}
+
+/* Returns true if no broker can have read a record that the history lacks. */
+static bool is_up_to_date(const struct simulation *run)
+{
+    const struct image_topic *topic =
+        image_topic_by_name(checker_committed_image(run->checker), REMOTE_LOG_METADATA_TOPIC);
+    for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
+        const struct replica *leader = find_leader(run, topic, i);
+        int tracked = checker_find_log(run->checker, topic->name, i);
+        if (leader == NULL ||
+            replica_high_watermark(leader) > checker_verified_offset(run->checker, tracked)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_of_replica(const struct known_segment *segment, const struct replica *replica)
+{
+    const struct remote_log_segment_metadata_record *record = &segment->record;
+    return segment->was_finished &&
+           record->remote_log_segment_id.topic_id_partition.partition ==
+               replica_partition(replica) &&
+           uuid_equal(&record->remote_log_segment_id.topic_id_partition.id,
+                      replica_topic_id(replica));
+}
+
+/* Returns the offset after the segment's last record that the log has or had too, or 0. An offset
+ * and its leader epoch identify a record and all earlier ones. */
+static int64_t matching_end(const struct known_segment *segment, const struct log *log)
+{
+    const struct remote_log_segment_metadata_record *record = &segment->record;
+    int64_t end_offset = record->end_offset + 1;
+    for (int32_t i = record->segment_leader_epochs.count; i-- > 0;) {
+        int32_t epoch = record->segment_leader_epochs.items[i].leader_epoch;
+        int64_t start_offset = record->segment_leader_epochs.items[i].offset;
+        int32_t found_epoch = -1;
+        int64_t epoch_end = -1;
+        log_end_of_epoch(log, epoch, &found_epoch, &epoch_end);
+        end_offset = epoch_end < end_offset ? epoch_end : end_offset;
+        if (end_offset > start_offset && log_epoch_at(log, end_offset - 1) == epoch) {
+            return end_offset;
+        }
+        end_offset = start_offset;
+    }
+    return 0;
+}
+
+/* Returns the first offset from `offset` on that no finished segment holds for the replica. */
+static int64_t covered_end(struct remote_history *history, const struct replica *replica,
+                           int64_t offset, bool counts_deleted)
+{
+    const struct log *log = replica_log(replica);
+    for (int64_t before = -1; before != offset;) {
+        before = offset;
+        for (size_t i = 0; i < history->count; i++) {
+            struct known_segment *segment = &history->segments[i];
+            if (segment->record.start_offset <= offset && offset <= segment->record.end_offset &&
+                (counts_deleted || segment->state == REMOTE_COPY_FINISHED) &&
+                is_of_replica(segment, replica)) {
+                int64_t end = matching_end(segment, log);
+                segment->was_diverged |= end <= segment->record.end_offset && end < log_end(log) &&
+                                         offset < log_end(log);
+                offset = end > offset ? end : offset;
+            }
+        }
+    }
+    return offset;
+}
+
+struct visit {
+    struct simulation *run;
+    const struct server *server;
+    char *why; /* For remote_history_is_settled. */
+    size_t size;
+};
+
+static void check_coverage(void *ctx, struct replica *replica)
+{
+    const struct visit *visit = ctx;
+    struct simulation *run = visit->run;
+    const struct log *log = replica_log(replica);
+    if (log == NULL || log_failed(log) || log_local_start(log) == log_start(log)) {
+        return;
+    }
+    const char *topic = replica_topic(replica);
+    int32_t partition = replica_partition(replica);
+    int64_t offset = retention_history_first_offset(run, topic, partition);
+    offset = log_start(log) > offset ? log_start(log) : offset;
+    /* The other topics lose segments when they are deleted, or after an unclean election. */
+    bool is_tracked = checker_find_log(run->checker, topic, partition) >= 0;
+    const struct epochs *epochs = log_leader_epochs(log);
+    if (!is_tracked) {
+        /* A crash may undo an advance of the log start offset, but not that of the first epoch. */
+        int64_t first = epochs->count > 0 ? epochs->entries[0].start_offset : log_end(log);
+        offset = first > offset ? first : offset;
+    }
+    offset = covered_end(run->tiering->remote, replica, offset, !is_tracked);
+    if (offset < log_local_start(log)) {
+        report_violation(&run->status,
+                         "data loss: the local log of %s-%d on server %d starts at offset %lld, "
+                         "but no finished remote segment holds offset %lld in epoch %d",
+                         topic, partition, visit->server->id, (long long)log_local_start(log),
+                         (long long)offset, log_epoch_at(log, offset));
+    }
+}
+
+static void each_replica(struct visit *visit, void (*each)(void *ctx, struct replica *replica))
+{
+    for (int i = 0; i < visit->run->broker_count; i++) {
+        visit->server = &visit->run->servers[i];
+        if (visit->server->ready) {
+            replicas_each(visit->server->broker->replicas, each, visit);
+        }
+    }
+}
+
+void remote_history_check(struct simulation *run)
+{
+    const struct remote_history *history = run->tiering->remote;
+    if (!is_up_to_date(run)) {
+        return;
+    }
+    for (size_t i = 0; i < history->count; i++) {
+        const struct known_segment *segment = &history->segments[i];
+        char id[UUID_TEXT_BYTES];
+        if (segment->state == UNANNOUNCED && segment->objects != 0) {
+            report_violation(&run->status, "remote segment %s has an object, but no metadata",
+                             uuid_format(&segment->id, id));
+        }
+        if (segment->state == REMOTE_COPY_FINISHED && segment->objects != ALL_OBJECTS) {
+            report_violation(&run->status, "data loss: %s lacks its %s object",
+                             segment_text(segment).text,
+                             suffixes[__builtin_ctz(~segment->objects)]);
+        }
+    }
+    each_replica(&(struct visit){.run = run}, check_coverage);
+}
+
+static bool has_expired(const struct simulation *run, const struct known_segment *segment,
+                        const struct replica *leader)
+{
+    const struct log_config *config = log_configuration(replica_log(leader));
+    int64_t now_ms = env_wall_ms(run->actors[0]->env);
+    int64_t later_bytes = (log_end(replica_log(leader)) - segment->record.end_offset - 1) /
+                          EXPIRING_BATCH_RECORDS * EXPIRING_BATCH_BYTES;
+    return (config->retention_ms >= 0 &&
+            now_ms - segment->record.max_timestamp_ms > config->retention_ms) ||
+           (config->retention_bytes >= 0 && later_bytes > 2 * config->retention_bytes);
+}
+
+/* Returns why the segment should not exist any more, or NULL if it is needed. */
+static const char *reason_to_delete(const struct simulation *run,
+                                    const struct known_segment *segment)
+{
+    const struct remote_log_segment_metadata_record *record = &segment->record;
+    const struct image_topic *topic =
+        image_topic_by_id(checker_committed_image(run->checker),
+                          &record->remote_log_segment_id.topic_id_partition.id);
+    if (topic == NULL) {
+        return "belongs to a deleted topic";
+    }
+    const struct replica *leader =
+        find_leader(run, topic, record->remote_log_segment_id.topic_id_partition.partition);
+    if (leader == NULL) {
+        return "has no leader";
+    }
+    const struct log *log = replica_log(leader);
+    if (!log_configuration(log)->tiered) {
+        return "belongs to a topic that is not tiered";
+    }
+    /* As in Kafka, records that an unclean election discarded stay until retention passes them. */
+    if (record->end_offset < log_start(log)) {
+        return "is below the log start offset";
+    }
+    if (segment->state == REMOTE_COPY_FINISHED) {
+        return has_expired(run, segment, leader) ? "is outside retention" : NULL;
+    }
+    /* A delayed record could still finish the copy, so it stays until another one replaces it. */
+    bool is_replaced = covered_end(run->tiering->remote, leader, log_local_start(log), false) >=
+                       matching_end(segment, log);
+    return segment->state == REMOTE_COPY_STARTED && !is_replaced ? NULL : "has not been cleaned up";
+}
+
+static void find_leftover(void *ctx, const char *key, struct bytes *content)
+{
+    const struct visit *visit = ctx;
+    unsigned object = 0;
+    const struct known_segment *segment = segment_of_key(visit->run->tiering->remote, key, &object);
+    /* Each broker has a key for its check of the store, which its next start uses again. */
+    if (segment != NULL && segment->state != REMOTE_COPY_STARTED &&
+        (content == NULL || segment->state != REMOTE_COPY_FINISHED)) {
+        snprintf(visit->why, visit->size, "the %s %s is left over",
+                 content == NULL ? "unfinished upload" : "object", key);
+    }
+}
+
+/* A leader must copy its oldest segment in time, but a follower can only wait for that. */
+static void find_overdue_segment(void *ctx, struct replica *replica)
+{
+    const struct visit *visit = ctx;
+    const struct log *log = replica_log(replica);
+    const struct log_config *config = log != NULL ? log_configuration(log) : NULL;
+    struct log_segment_info first;
+    if (config == NULL || !config->tiered || config->remote_copy_disabled ||
+        !log_describe_segment(log, 0, &first) || first.bytes == 0) {
+        return;
+    }
+    int64_t age_ms = env_wall_ms(visit->server->broker->env) - first.largest_timestamp_ms;
+    bool is_due =
+        (config->local_retention_ms >= 0 && age_ms > config->local_retention_ms) ||
+        (config->local_retention_bytes > 0 && first.later_bytes > config->local_retention_bytes);
+    if (is_due && (replica_leader_id(replica) == visit->server->id ||
+                   covered_end(visit->run->tiering->remote, replica, log_local_start(log), false) >=
+                       first.end_offset)) {
+        snprintf(visit->why, visit->size,
+                 "segment %lld of %s-%d on server %d is outside local retention",
+                 (long long)first.base_offset, replica_topic(replica), replica_partition(replica),
+                 visit->server->id);
+    }
+}
+
+bool remote_history_is_settled(struct simulation *run, char *why, size_t size)
+{
+    const struct remote_history *history = run->tiering->remote;
+    struct visit visit = {.run = run, .why = why, .size = size};
+    why[0] = '\0';
+    if (!is_up_to_date(run)) {
+        snprintf(why, size, "%s has no leader, or is still growing", REMOTE_LOG_METADATA_TOPIC);
+        return false;
+    }
+    for (size_t i = 0; i < history->count; i++) {
+        const struct known_segment *segment = &history->segments[i];
+        bool exists = segment->state != UNANNOUNCED && segment->state != REMOTE_DELETE_FINISHED;
+        const char *reason = exists ? reason_to_delete(run, segment) : NULL;
+        if (reason != NULL) {
+            snprintf(why, size, "%s %s", segment_text(segment).text, reason);
+            return false;
+        }
+    }
+    each_replica(&visit, find_overdue_segment);
+    if (why[0] == '\0') {
+        sim_store_walk(run->sim, find_leftover, &visit);
+    }
+    return why[0] == '\0';
+}

@@ -1,0 +1,30 @@
+/* Replays the committed records of __remote_log_metadata, independently of the brokers, and
+ * compares the result with the object store and with every replica:
+ *   - A segment is announced before its first object is stored. It has all its objects from
+ *     COPY_SEGMENT_FINISHED until DELETE_SEGMENT_STARTED.
+ *   - Only committed batches are uploaded, byte for byte.
+ *   - Finished segments with a replica's leader epochs hold every record inside retention that the
+ *     replica has no local copy of.
+ *   - In the end, the store holds nothing else, and both kinds of retention have been applied. */
+#ifndef TESTS_SIM_CHECKERS_REMOTE_SEGMENTS_H
+#define TESTS_SIM_CHECKERS_REMOTE_SEGMENTS_H
+
+#include "common/wire/batch.h"
+#include "tests/sim/env/sim_object_store.h"
+#include "tests/sim/simulation.h"
+
+struct remote_history *remote_history_new(void);
+/* Adds the run's segments to its statistics, and frees the history. */
+void remote_history_free(struct remote_history *history, struct run_stats *stats);
+/* Call this for each committed batch of __remote_log_metadata, in the order of its partition. */
+void remote_history_on_metadata(struct simulation *run, const uint8_t *data,
+                                const struct batch *batch);
+/* Call this when the server has stored or deleted an object. */
+void remote_history_on_object(struct simulation *run, const struct server *server,
+                              enum sim_store_op op, const char *key);
+/* Call this right after the replicas have been checked, which replays the metadata. */
+void remote_history_check(struct simulation *run);
+/* Returns true if the brokers have nothing left to copy or delete, and otherwise sets `why`. */
+bool remote_history_is_settled(struct simulation *run, char *why, size_t size);
+
+#endif

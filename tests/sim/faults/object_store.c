@@ -1,0 +1,183 @@
+#include "tests/sim/faults/object_store.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/sim/workloads/tiering.h"
+
+enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
+enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };
+enum { ISOLATING_RUNS_PERCENT = 30, ISOLATION_MIN_US = 3000000, BROKER_PORT = 9092 };
+/* A slow request can fail after its fault has ended, and a paused broker reports that later. */
+enum { ERROR_REPORTED_WITHIN_US = 15000000 };
+
+struct object_choice {
+    struct simulation *run;
+    int seen;
+};
+
+static void consider_object(void *ctx, const char *key, struct bytes *content)
+{
+    struct object_choice *choice = ctx;
+    struct store_faults *faults = &choice->run->tiering->store;
+    const char *suffix = strrchr(key, '.');
+    struct batch batch;
+    if (content != NULL && suffix != NULL && strcmp(suffix, ".log") == 0 &&
+        random_below(choice->run, ++choice->seen) == 0 &&
+        batch_parse(content->data, content->size, &batch, NULL) == ERR_NONE) {
+        snprintf(faults->damaged_key, sizeof faults->damaged_key, "%s", key);
+        faults->damaged_at = (size_t)random_below(choice->run, batch.size);
+    }
+}
+
+/* Damages the chosen object, or restores it as an operator would from an older version. */
+static void toggle_damage(struct simulation *run)
+{
+    const struct store_faults *faults = &run->tiering->store;
+    struct bytes *content = sim_store_peek(run->sim, faults->damaged_key);
+    if (content != NULL) {
+        content->data[faults->damaged_at] ^= 1;
+        sim_note(run->sim, "flipped a bit in byte %zu of %s", faults->damaged_at,
+                 faults->damaged_key);
+    }
+}
+
+static struct sim_store_fault choose_fault(struct simulation *run)
+{
+    static const enum err errors[] = {ERR_UNREACHABLE, ERR_TIMEOUT, ERR_ACCESS, ERR_IO};
+    static const char *const key_parts[] = {NULL, NULL, NULL, ".log", ".indexes", ".rsm-manifest"};
+    struct sim_store_fault fault = {.op_mask = SIM_STORE_ANY_OP};
+    if (random_chance(run, 40)) {
+        fault.op_mask = 1U << random_below(run, SIM_STORE_OPS);
+    }
+    if (random_chance(run, 30)) {
+        fault.node = run->servers[random_below(run, run->broker_count)].node;
+    }
+    fault.key_part = key_parts[random_below(run, sizeof key_parts / sizeof *key_parts)];
+    fault.one_in = (uint32_t)random_below(run, 4);
+    fault.hangs = random_chance(run, 25);
+    fault.delay_max_us = random_chance(run, 30) ? random_below(run, DELAY_MAX_US) : 0;
+    if (random_chance(run, 70)) {
+        fault.error = errors[random_below(run, sizeof errors / sizeof *errors)];
+        fault.takes_effect = random_chance(run, 40);
+    }
+    return fault;
+}
+
+static void begin_fault(void *ctx);
+
+static void end_fault(void *ctx)
+{
+    struct simulation *run = ctx;
+    struct store_faults *faults = &run->tiering->store;
+    int64_t now_us = sim_now_us(run->sim);
+    if (faults->outlasts_producers && !run->producers_done) {
+        faults->until_us = now_us + POLL_US;
+        sim_at(run->sim, faults->until_us, end_fault, run);
+        return;
+    }
+    sim_store_set_fault(run->sim, (struct sim_store_fault){0});
+    toggle_damage(run);
+    faults->damaged_key[0] = '\0';
+    sim_at(run->sim, now_us + random_below(run, GAP_MAX_US), begin_fault, run);
+}
+
+static void begin_fault(void *ctx)
+{
+    struct simulation *run = ctx;
+    struct store_faults *faults = &run->tiering->store;
+    if (run->recovering) {
+        return;
+    }
+    /* In a cluster, a write may need a follower that needs the store. */
+    faults->outlasts_producers = run->broker_count == 1 && random_chance(run, 15);
+    if (faults->outlasts_producers) {
+        sim_store_set_fault(run->sim,
+                            (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .hangs = true});
+    } else if (random_chance(run, 15)) {
+        sim_store_walk(run->sim, consider_object, &(struct object_choice){.run = run});
+        toggle_damage(run);
+    } else {
+        sim_store_set_fault(run->sim, choose_fault(run));
+    }
+    run->stats->tiering.store_faults++;
+    faults->until_us = sim_now_us(run->sim) + random_below(run, FAULT_MAX_US);
+    sim_at(run->sim, faults->until_us, end_fault, run);
+}
+
+static void block_followers(const struct server *leader, int32_t port)
+{
+    const struct simulation *run = leader->simulation;
+    for (int i = 0; i < run->broker_count; i++) {
+        if (&run->servers[i] != leader) {
+            sim_block_port(run->servers[i].node, leader->node, port);
+        }
+    }
+}
+
+static void isolate_leader(void *ctx);
+
+static void replace_leader(void *ctx)
+{
+    struct server *leader = ctx;
+    struct simulation *run = leader->simulation;
+    int64_t now_us = sim_now_us(run->sim);
+    int64_t pause_us = 1000 * run->config.session_ms + random_below(run, FAULT_MAX_US);
+    block_followers(leader, 0);
+    if (!run->recovering && leader->broker != NULL && !faults_is_protected(run, NULL)) {
+        count_fault(run, FAULT_STALL);
+        sim_node_stall(leader->node, pause_us);
+        faults_extend_until(run, now_us + pause_us);
+        sim_at(run->sim, now_us + pause_us, isolate_leader, run);
+    }
+}
+
+/* Other faults seldom make an unclean election discard tiered records. Here the followers cannot
+ * reach a leader for so long that it commits and copies records alone, and then it is paused. */
+static void isolate_leader(void *ctx)
+{
+    struct simulation *run = ctx;
+    int64_t now_us = sim_now_us(run->sim);
+    const struct image_topic *topic =
+        image_topic_by_name(checker_committed_image(run->checker), UNCLEAN_TOPIC);
+    int32_t id = topic != NULL ? topic->partitions[0]->leader : -1;
+    if (run->recovering) {
+        return;
+    }
+    if (id < 0 || faults_is_protected(run, NULL)) {
+        sim_at(run->sim, now_us + POLL_US, isolate_leader, run);
+        return;
+    }
+    int64_t until_us = now_us + ISOLATION_MIN_US + random_below(run, ISOLATION_MIN_US);
+    sim_note(run->sim, "followers cannot reach server %d", id);
+    block_followers(&run->servers[id - 1], BROKER_PORT);
+    faults_extend_until(run, until_us);
+    sim_at(run->sim, until_us, replace_leader, &run->servers[id - 1]);
+}
+
+void faults_store_begin(struct simulation *run)
+{
+    if (run->tiering == NULL || run->fault_kinds == 0) {
+        return;
+    }
+    if (run->broker_count > 1 && random_chance(run, ISOLATING_RUNS_PERCENT)) {
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, GAP_MAX_US), isolate_leader, run);
+    }
+    if (random_chance(run, FAULTY_RUNS_PERCENT)) {
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, GAP_MAX_US), begin_fault, run);
+    }
+}
+
+void faults_store_on_change(struct simulation *run, const struct server *server)
+{
+    if (random_chance(run, UPLOADER_FAULT_PERCENT)) {
+        faults_on_coordinator_write(run, server->id);
+    }
+}
+
+bool faults_store_explains(const struct simulation *run, int16_t error)
+{
+    return run->tiering != NULL && error == KAFKA_UNKNOWN_SERVER_ERROR &&
+           run->tiering->store.until_us > 0 &&
+           sim_now_us(run->sim) < run->tiering->store.until_us + ERROR_REPORTED_WITHIN_US;
+}
