@@ -244,6 +244,7 @@ void log_advance_start(struct log *log, int64_t offset)
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);
     advance_local_start(log, offset);
+    log_report_change(log);
 }
 
 void log_advance_local_start(struct log *log, int64_t offset)
