@@ -247,7 +247,9 @@ static void produce(struct unclean_workload *workload)
 {
     struct simulation *run = workload->actor.simulation;
     const struct route *route = sim_client_route(workload->actor.client, topic_name);
-    int32_t partition = (int32_t)random_below(run, workload->partitions);
+    /* faults/object_store.c isolates the leader of partition 0. */
+    bool is_first = run->tiering != NULL && random_chance(run, 60);
+    int32_t partition = is_first ? 0 : (int32_t)random_below(run, workload->partitions);
     if (route == NULL || route->leaders[partition] < 0) {
         sim_client_refresh_metadata(workload->actor.client);
         return;
