@@ -178,6 +178,7 @@ secure_clients() {
 # Runs the tests that start their own clusters.
 cluster_tests() {
     local clients=()
+    try tiered-storage python3 -B $HERE/tiered_storage.py
     [ -z "$HAVE_JAVA" ] || try cluster-tools python3 -B $HERE/three_broker_compatibility.py tools
     [ -z "$HAVE_JAVA" ] || try reassignment python3 -B $HERE/reassignment.py
     [ -z "$HAVE_JAVA" ] || [ -z "$LONG" ] || try voter-changes python3 -B $HERE/voter_changes.py
