@@ -333,6 +333,18 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_REMOTE_FAILING] =
         {"barnabas_remote_storage_failing_seconds", "gauge", "component",
          "The time for which the object_store or the metadata topic has been failing, or 0.", NULL},
+    [METRIC_REMOTE_CACHE_BYTES] = {"barnabas_remote_cache_bytes", "gauge", "cache",
+                                   "The memory that holds remote batches and indexes.", NULL},
+    [METRIC_REMOTE_CACHE_HITS] = {"barnabas_remote_cache_hits_total", "counter", "",
+                                  "Remote reads whose batches had been downloaded ahead.", NULL},
+    [METRIC_REMOTE_CACHE_MISSES] = {"barnabas_remote_cache_misses_total", "counter", "",
+                                    "Remote reads that waited for a download.", NULL},
+    [METRIC_REMOTE_CACHE_WASTED] = {"barnabas_remote_cache_unread_bytes_total", "counter", "",
+                                    "Bytes that were downloaded and dropped unread. If they keep "
+                                    "growing, raise remote.log.reader.cache.bytes.",
+                                    NULL},
+    [METRIC_REMOTE_QUEUED_READS] = {"barnabas_remote_queued_reads", "gauge", "",
+                                    "Downloads that wait for memory, a thread or the quota.", NULL},
 
     [METRIC_ACTIVE_CONTROLLER] = {"kafka_controller_kafkacontroller_activecontrollercount", "gauge",
                                   "", "1 on the active controller, and 0 on the others.",

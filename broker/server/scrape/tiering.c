@@ -1,6 +1,7 @@
 /* The metrics of tiered storage. As in Kafka, a broker's gauges cover the partitions that it leads,
  * so their sum over all brokers counts each remote segment once. */
 #include "broker/server/scrape/scrape_internal.h"
+#include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
 
 static const enum metric counter_metrics[TOPIC_COUNTERS] = {
@@ -69,9 +70,21 @@ static void add_failure(struct scrape *scrape, const char *component, struct tie
                      (double)age_ms / 1000);
 }
 
+static void add_reader(struct samples *out, struct remote_reader_statistics reader)
+{
+    samples_add(out, METRIC_REMOTE_CACHE_BYTES, samples_label(out, NULL, "cache", "batches"),
+                reader.cache_bytes);
+    samples_add(out, METRIC_REMOTE_CACHE_BYTES, samples_label(out, NULL, "cache", "indexes"),
+                reader.index_cache_bytes);
+    samples_add(out, METRIC_REMOTE_CACHE_HITS, NULL, reader.hits);
+    samples_add(out, METRIC_REMOTE_CACHE_MISSES, NULL, reader.misses);
+    samples_add(out, METRIC_REMOTE_CACHE_WASTED, NULL, reader.wasted_bytes);
+    samples_add(out, METRIC_REMOTE_QUEUED_READS, NULL, reader.queued_reads);
+}
+
 void scrape_add_tiering_totals(struct scrape *scrape)
 {
-    const struct tier *tier = scrape->broker->tier;
+    struct tier *tier = scrape->broker->tier;
     if (tier == NULL) {
         return;
     }
@@ -79,4 +92,5 @@ void scrape_add_tiering_totals(struct scrape *scrape)
     scrape_add_totals(scrape, METRIC_REMOTE_SIZE, METRIC_REMOTE_FAILING_PARTITIONS);
     add_failure(scrape, "object_store", status.store);
     add_failure(scrape, "metadata", status.metadata);
+    add_reader(scrape->samples, remote_reader_statistics(tier_reads(tier)->reader));
 }
