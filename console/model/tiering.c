@@ -69,6 +69,10 @@ int64_t tiering_bytes_to_copy(const struct model *m, const struct model_partitio
     if (to == NULL || !broker_status_of(to)->skips_tiered_segments || t->remote_end_offset < 0) {
         return local_bytes;
     }
+    /* Kafka's AbstractFetcherThread skips only if its first fetch, of offset 0, fails. */
+    if (t->local_start_offset == 0 && !to->reports_statistics) {
+        return local_bytes;
+    }
     int64_t bytes = t->local_only_bytes;
     if (!model_known(bytes) && t->high_watermark >= t->remote_end_offset) {
         bytes = estimate_bytes(p, t->high_watermark - t->remote_end_offset, t->high_watermark);

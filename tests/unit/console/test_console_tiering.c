@@ -225,6 +225,10 @@ static void test_previews_count_the_bytes_that_are_copied(void **state)
     assert_true(previews(m, "broker drain 2", "900.0 KiB of local data"));
     report(m, -1, false);
     assert_true(previews(m, "broker drain 2", "1 replica, 120.0 KiB in total"));
+    orders(m)->tiering->local_start_offset = 0;
+    assert_true(previews(m, "broker drain 2", "1 replica, 1000.0 KiB in total"));
+    model_find_broker(m, 3)->reports_statistics = true;
+    assert_true(previews(m, "broker drain 2", "1 replica, 120.0 KiB in total"));
     model_unref(m);
 }
 
