@@ -423,6 +423,61 @@ static void test_batches_larger_than_the_cache(void **state)
     fixture_free(f);
 }
 
+/* Returns the offset of the first batch that a Fetch request returns. */
+static int64_t first_fetched(struct fixture *f, int64_t offset)
+{
+    struct wire_records records =
+        call_fetch(f, new_fetch_request(&f->arena, offset, 0, 1))->records;
+    struct batch batch;
+    assert_int_equal(batch_parse(records.data, (size_t)records.size, &batch, NULL), ERR_NONE);
+    return batch.base_offset;
+}
+
+/* A topic that was compacted earlier has gaps, also at the ends of its segments. */
+static void test_gaps(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(1, "1000", NULL);
+    uint8_t value[350] = {0};
+    for (int64_t offset = 0; offset < 50; offset += 10) {
+        struct batch_builder builder;
+        struct bytes bytes = bytes_for_buf(0);
+        int64_t next_offset = 0;
+        batch_builder_init(&builder);
+        builder.base_offset = offset;
+        builder.leader_epoch = 0;
+        batch_builder_add(&builder, 1, (struct wire_bytes){NULL, -1},
+                          (struct wire_bytes){value, sizeof value}, NULL, 0);
+        assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
+        struct buf *buf = buf_from_bytes(&bytes);
+        assert_int_equal(
+            log_append_as_follower(log_of(f, 0), buf, 0, buf->size, &next_offset, NULL), ERR_NONE);
+        buf_unref(buf);
+        batch_builder_free(&builder);
+    }
+    await_local_start(f, 0, 31);
+    for (int64_t offset = 0; offset <= 40; offset++) {
+        assert_int_equal(first_fetched(f, offset), (offset + 9) / 10 * 10);
+    }
+    fixture_free(f);
+}
+
+static void test_read_ahead_crosses_segments(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new(1, "201000", NULL);
+    append(f, 0, 8 * LARGE_SEGMENT_BATCHES + 1, LARGE_BATCH_BYTES);
+    await_local_start(f, 0, 8 * LARGE_SEGMENT_BATCHES);
+    struct consumer c = {f->conn, 0, 1, {0}};
+    while (c.offsets[0] < 8 * LARGE_SEGMENT_BATCHES) {
+        (void)poll_once(&c);
+        brokers_run(f->cluster, 500);
+    }
+    assert_int_equal(statistics(f).misses, 1);
+    assert_int_equal(statistics(f).cache_bytes, 0);
+    fixture_free(f);
+}
+
 static void test_share_group_and_dead_letters(void **state)
 {
     (void)state;
@@ -464,6 +519,8 @@ int main(void)
         cmocka_unit_test(test_paused_partitions_give_up_their_memory),
         cmocka_unit_test(test_fetch_quota),
         cmocka_unit_test(test_batches_larger_than_the_cache),
+        cmocka_unit_test(test_gaps),
+        cmocka_unit_test(test_read_ahead_crosses_segments),
         cmocka_unit_test(test_share_group_and_dead_letters)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

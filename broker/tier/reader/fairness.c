@@ -294,10 +294,6 @@ static const struct cache_user *start_download(struct remote_reader *reader, str
         segment_cache_load_indexes(stream);
         break;
     case NEEDS_ABORTED:
-        if (stream->segment->aborted.count == 0 &&
-            reader->aborted_bytes > reader->limits.index_cache_bytes) {
-            return client;
-        }
         segment_cache_load_aborted(stream);
         break;
     case NEEDS_BLOCK:

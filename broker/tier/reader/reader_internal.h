@@ -20,8 +20,6 @@
 #include "broker/tier/reader/remote_reader.h"
 #include "common/base/logger_limit.h"
 
-enum { BLOCK_MIN_BYTES = 64 << 10, BLOCK_MAX_BYTES = 4 << 20 };
-
 /* A node of the tree that divides the cache. The levels are the reader, principals, their clients
  * and the clients' streams. The active children of a node have equal shares. */
 struct cache_user {
@@ -144,10 +142,12 @@ struct stream {
     struct slice tail;         /* The part of the next batch that the last checked block has. */
     int32_t download_position;
     struct list blocks;
-    int32_t first_block_bytes;
+    uint32_t first_block_bytes;
     int64_t passed_bytes; /* The bytes read so far, with which the read-ahead grows. */
-    int64_t asked_ms;     /* The time of the client's last call. */
-    int64_t advanced_ms;  /* When a block last arrived or was read. */
+    /* If the client is still in an earlier segment, the part of its read-ahead that is there. */
+    int64_t earlier_bytes;
+    int64_t asked_ms;    /* The time of the client's last call. */
+    int64_t advanced_ms; /* When a block last arrived or was read. */
     bool is_active;
     bool has_missed;
     bool awaits_aborted;
@@ -228,6 +228,8 @@ struct remote_location segment_cache_location(const struct cached_segment *segme
                                               const struct remote_segment *metadata);
 /* Loads the manifest unless it is cached, and the indexes that the stream needs. */
 void segment_cache_load_indexes(const struct stream *stream);
+/* Beyond the size limit, each client may have the aborted transactions of only one segment. */
+bool segment_cache_may_load_aborted(const struct stream *stream);
 /* Loads the transaction index of segment->aborted_source. */
 void segment_cache_load_aborted(const struct stream *stream);
 /* Puts the key of an object of `metadata` before the text. Jobs may call this. */
@@ -249,15 +251,16 @@ void stream_locate(struct stream *stream);
 void stream_fail(struct stream *stream, enum err error, const char *message);
 /* Returns the checked block that serves `offset`, or NULL. */
 struct block *stream_find_block(const struct stream *stream, int64_t offset);
-/* Records that the client has read up to `offset`. */
-void stream_advance(struct stream *stream, int64_t offset);
-/* Returns the number of unread bytes that the stream may hold. */
+/* Records that the client has read the offsets [from_offset, next_offset), which may be none. */
+void stream_advance(struct stream *stream, int64_t from_offset, int64_t next_offset);
+/* Returns the memory that the stream may hold. */
 int64_t stream_read_ahead_bytes(const struct stream *stream);
 
 enum stream_need { NEEDS_NOTHING, NEEDS_INDEXES, NEEDS_ABORTED, NEEDS_BLOCK };
 
 enum stream_need stream_need(const struct stream *stream);
-int32_t stream_next_block_bytes(const struct stream *stream);
+/* Returns the memory that the stream's next block needs. */
+int64_t stream_next_block_bytes(const struct stream *stream);
 void stream_download_block(struct stream *stream);
 /* Frees a block that has not been read, and all later ones. The stream downloads them again. */
 void stream_drop_from(struct block *block);

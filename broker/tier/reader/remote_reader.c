@@ -7,6 +7,7 @@ enum {
     IDLE_MS = 10000,    /* An idle stream has no share of the cache, and downloads nothing. */
     EXPIRY_MS = 300000, /* The default of max.poll.interval.ms. */
     SEGMENTS_AHEAD = 4,
+    SEGMENTS_AHEAD_SHARE_BYTES = 4 << 20,
     SEGMENTS_PER_CALL = 4096,
     COPY_FRACTION = 8
 };
@@ -266,12 +267,14 @@ static void read_next_segments(const struct stream *stream,
                                const struct remote_requester *requester,
                                const struct remote_range *range, int64_t offset)
 {
-    int64_t room_bytes = stream_read_ahead_bytes(stream) - stream->user.held_bytes -
-                         (stream->segment->metadata->size_bytes - stream->download_position);
-    if (fairness_share_bytes(stream->segment->reader, &stream->user) < BLOCK_MAX_BYTES) {
+    int64_t ahead_bytes =
+        stream->user.held_bytes + stream->segment->metadata->size_bytes - stream->download_position;
+    int64_t limit_bytes = stream_read_ahead_bytes(stream);
+    if (fairness_share_bytes(stream->segment->reader, &stream->user) < SEGMENTS_AHEAD_SHARE_BYTES) {
         return; /* Other partitions need the memory sooner. */
     }
-    for (int i = 0; i < SEGMENTS_AHEAD && room_bytes > 0 && offset < range->end_offset; i++) {
+    for (int i = 0; i < SEGMENTS_AHEAD && ahead_bytes < limit_bytes && offset < range->end_offset;
+         i++) {
         int64_t valid_end = 0;
         const struct remote_segment *metadata =
             remote_log_find(range->log, range->lineage, offset, &valid_end);
@@ -280,13 +283,17 @@ static void read_next_segments(const struct stream *stream,
         }
         struct cached_segment *segment =
             segment_cache_get(stream->segment->reader, range, metadata);
-        struct stream *next = find_stream(segment, requester, false) == NULL
-                                  ? stream_new(segment, requester, range, offset, -1)
-                                  : NULL;
-        if (next != NULL) {
-            next->passed_bytes = stream->passed_bytes;
+        struct stream *next = find_stream(segment, requester, false);
+        if (next == NULL) {
+            next = stream_new(segment, requester, range, offset, -1);
         }
-        room_bytes -= metadata->size_bytes;
+        if (next != NULL) {
+            next->passed_bytes = larger_of(next->passed_bytes, stream->passed_bytes);
+            next->earlier_bytes = ahead_bytes;
+            fairness_set_active(next, true);
+            fairness_update(next);
+        }
+        ahead_bytes += metadata->size_bytes;
         offset = valid_end;
     }
 }
@@ -323,12 +330,12 @@ static enum err find_block(struct cached_segment *segment, const struct remote_r
     if (stream == NULL) {
         return *block != NULL ? ERR_NONE : ERR_BUSY;
     }
-    stream->first_block_bytes = (int32_t)smaller_of(read->max_bytes, BLOCK_MAX_BYTES);
+    stream->first_block_bytes = read->max_bytes;
     fairness_set_active(stream, true);
     if (*block != NULL) {
         return ERR_NONE;
     }
-    stream_advance(stream, read->offset);
+    stream_advance(stream, read->offset, read->offset);
     return stream->cursor.position == segment->metadata->size_bytes ? ERR_NOT_FOUND
                                                                     : wait_for(stream, text);
 }
@@ -364,7 +371,7 @@ static enum err read_segment(struct cached_segment *segment,
     segment->reader->statistics.hits += !has_missed;
     if (own != NULL) {
         own->has_missed = false;
-        stream_advance(own, read->next_offset);
+        stream_advance(own, read->offset, read->next_offset);
         read_next_segments(own, requester, range, valid_end);
         if (read->next_offset >= valid_end) {
             stream_free(own);

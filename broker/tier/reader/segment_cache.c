@@ -9,6 +9,7 @@
 enum {
     INDEX_SAMPLES = 2048,
     INDEX_MAX_BYTES = 32 << 20, /* Three times the default of segment.index.bytes. */
+    ABORTED_MIN_BYTES = 1 << 20,
     TXN_ENTRY_BYTES = 34
 };
 
@@ -103,15 +104,36 @@ void segment_cache_free(struct remote_reader *reader)
     }
 }
 
-static bool has_batches_to_serve(const struct cached_segment *segment)
+static bool has_batches_to_serve(const struct stream *stream)
+{
+    return stream->is_active && (stream->user.held_blocks > 0 || stream->awaits_aborted);
+}
+
+static bool needs_aborted(const struct cached_segment *segment)
 {
     LIST_FOREACH(node, &segment->streams) {
-        const struct stream *stream = CONTAINER_OF(node, struct stream, segment_node);
-        if (stream->is_active && (stream->user.held_blocks > 0 || stream->awaits_aborted)) {
+        if (has_batches_to_serve(CONTAINER_OF(node, struct stream, segment_node))) {
             return true;
         }
     }
     return false;
+}
+
+bool segment_cache_may_load_aborted(const struct stream *stream)
+{
+    const struct remote_reader *reader = stream->segment->reader;
+    if (stream->segment->aborted.count > 0 ||
+        reader->aborted_bytes <= larger_of(reader->limits.index_cache_bytes, ABORTED_MIN_BYTES)) {
+        return true;
+    }
+    LIST_FOREACH(node, &reader->active_streams) {
+        const struct stream *other = CONTAINER_OF(node, struct stream, node);
+        if (other->user.parent == stream->user.parent && other->segment->aborted.count > 0 &&
+            has_batches_to_serve(other)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void segment_cache_trim(struct remote_reader *reader)
@@ -130,7 +152,7 @@ void segment_cache_trim(struct remote_reader *reader)
         }
         index_free(&segment->index);
         segment->has_offset_index = segment->has_time_index = false;
-        if (!segment->is_loading && !has_batches_to_serve(segment)) {
+        if (!segment->is_loading && !needs_aborted(segment)) {
             drop_aborted(segment);
         }
         update_memory(segment);

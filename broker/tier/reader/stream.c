@@ -9,10 +9,13 @@
 #include "common/base/assert.h"
 
 enum {
+    BLOCK_MIN_BYTES = 64 << 10,
+    BLOCK_MAX_BYTES = 8 << 20, /* The largest size that the pool of buffers keeps. */
     /* A request to the store costs so much that a client with many partitions should rather have
      * fewer blocks than smaller ones. */
     BLOCK_PREFERRED_BYTES = 1 << 20,
-    PARALLEL_BLOCKS = 4,
+    READ_AHEAD_BLOCKS = 3,
+    BLOCKS_PER_SHARE = 4,
     /* A damaged length must not cause a huge download. No Produce request is this large by default.
      */
     BATCH_MAX_BYTES = 128 << 20,
@@ -115,7 +118,7 @@ void stream_evict_read_block(struct block *block)
     free_block(block);
 }
 
-/* The stream keeps the block that it read last, for a client that repeats a request. */
+/* The block stays until the client reads from a later one, in case it repeats a request. */
 static void mark_read(struct block *block)
 {
     struct stream *stream = block->stream;
@@ -149,16 +152,21 @@ struct block *stream_find_block(const struct stream *stream, int64_t offset)
     return NULL;
 }
 
-void stream_advance(struct stream *stream, int64_t offset)
+void stream_advance(struct stream *stream, int64_t from_offset, int64_t next_offset)
 {
-    if (offset > stream->offset) {
+    if (next_offset > stream->offset) {
         fairness_note_progress(stream);
     }
-    stream->offset = offset;
+    stream->offset = next_offset;
+    stream->earlier_bytes = 0;
     LIST_FOREACH(node, &stream->blocks) {
         struct block *block = CONTAINER_OF(node, struct block, node);
-        if (block->state == BLOCK_UNREAD && block->end_offset <= offset) {
+        if (block->state == BLOCK_UNREAD && block->end_offset <= next_offset) {
             mark_read(block);
+        }
+        if (block->state == BLOCK_READ && block->end_offset <= from_offset &&
+            from_offset < next_offset) {
+            stream_evict_read_block(block);
         }
     }
     fairness_update(stream);
@@ -333,23 +341,76 @@ static void release_download(void *task)
     buf_unref(((struct block_download *)task)->bytes);
 }
 
+int64_t stream_read_ahead_bytes(const struct stream *stream)
+{
+    int64_t wanted = smaller_of(2 * stream->passed_bytes, READ_AHEAD_BLOCKS * BLOCK_MAX_BYTES);
+    return smaller_of(wanted, fairness_share_bytes(stream->segment->reader, &stream->user));
+}
+
+static int64_t wanted_block_bytes(const struct stream *stream)
+{
+    const struct remote_reader *reader = stream->segment->reader;
+    int64_t bytes = larger_of(stream->first_block_bytes, stream->passed_bytes);
+    bytes = larger_of(smaller_of(bytes, BLOCK_PREFERRED_BYTES),
+                      stream_read_ahead_bytes(stream) / READ_AHEAD_BLOCKS);
+    bytes = smaller_of(bytes, fairness_share_bytes(reader, stream->user.parent) / BLOCKS_PER_SHARE);
+    return larger_of(smaller_of(bytes, reader->limits.bytes_per_second / 4), BLOCK_MIN_BYTES);
+}
+
+struct block_plan {
+    int32_t size;
+    int64_t memory_bytes; /* What exceeds `size` is headroom. */
+};
+
+static struct block_plan plan_block(const struct stream *stream)
+{
+    const struct scan_cursor *cursor = &stream->cursor;
+    int64_t batch_bytes = cursor->batch_bytes;
+    int64_t bytes = wanted_block_bytes(stream);
+    int64_t start = stream->download_position;
+    int64_t end = start + bytes;
+    int64_t memory_bytes = 0;
+    if (bytes >= BLOCK_MAX_BYTES / 2 && batch_bytes <= BLOCK_PREFERRED_BYTES) {
+        /* Large buffers have only two sizes, so that they are reused. The range ends at a multiple
+         * of 1 MiB, because some servers read and verify that much at a time. */
+        memory_bytes = bytes >= BLOCK_MAX_BYTES ? BLOCK_MAX_BYTES : BLOCK_MAX_BYTES / 2;
+        end = start - start % BLOCK_PREFERRED_BYTES + memory_bytes - BLOCK_PREFERRED_BYTES;
+    } else if (stream->user.held_blocks == 0 && batch_bytes > 0) {
+        /* The block must complete the next batch. If the following ones have the same size, it ends
+         * with a whole batch, and a tail that gets evicted costs little. */
+        end =
+            cursor->position + larger_of(bytes / batch_bytes, 1) * batch_bytes + BATCH_HEADER_BYTES;
+    }
+    int64_t unit = remote_manifest_alignment(stream->segment->manifest);
+    end = smaller_of((end + unit - 1) / unit * unit, stream->segment->metadata->size_bytes);
+    int64_t size = end - start;
+    if (size > memory_bytes || size < BLOCK_PREFERRED_BYTES) {
+        int64_t tail_bytes = start > cursor->position ? batch_bytes + batch_bytes / 8 : 0;
+        memory_bytes = size + smaller_of(tail_bytes, size / 2);
+    }
+    return (struct block_plan){(int32_t)size, memory_bytes};
+}
+
+int64_t stream_next_block_bytes(const struct stream *stream)
+{
+    return plan_block(stream).memory_bytes;
+}
+
 void stream_download_block(struct stream *stream)
 {
     static const struct env_task_ops ops = {run_download, on_downloaded, release_download};
     struct remote_reader *reader = stream->segment->reader;
+    struct block_plan plan = plan_block(stream);
     struct block *block = mem_zalloc(sizeof *block);
     struct block_download *job = download_new(sizeof *job, stream, &ops);
     job->block = block;
     job->position = stream->download_position;
-    job->size = stream_next_block_bytes(stream);
+    job->size = plan.size;
+    job->headroom_bytes = (size_t)(plan.memory_bytes - plan.size);
     ASSERT(job->size > 0);
-    if (job->position > stream->cursor.position) {
-        job->headroom_bytes = (size_t)smaller_of(
-            stream->cursor.batch_bytes + stream->cursor.batch_bytes / 8, job->size / 2);
-    }
     block->stream = stream;
     block->position = job->position;
-    block->memory_bytes = job->size + (int64_t)job->headroom_bytes;
+    block->memory_bytes = plan.memory_bytes;
     block->download = job;
     list_push(&stream->blocks, &block->node);
     list_push(&reader->held_blocks, &block->cache_node);
@@ -358,31 +419,13 @@ void stream_download_block(struct stream *stream)
     download_submit(&job->download, job->size);
 }
 
-int64_t stream_read_ahead_bytes(const struct stream *stream)
+/* The stream must have a block. */
+static bool may_read_ahead(const struct stream *stream)
 {
-    int64_t wanted = smaller_of(2 * stream->passed_bytes, (PARALLEL_BLOCKS + 1) * BLOCK_MAX_BYTES);
-    return smaller_of(wanted, fairness_share_bytes(stream->segment->reader, &stream->user));
-}
-
-int32_t stream_next_block_bytes(const struct stream *stream)
-{
-    const struct remote_reader *reader = stream->segment->reader;
-    const struct scan_cursor *cursor = &stream->cursor;
-    int64_t bytes = larger_of(stream_read_ahead_bytes(stream) / (PARALLEL_BLOCKS + 1),
-                              smaller_of(larger_of(stream->first_block_bytes, stream->passed_bytes),
-                                         BLOCK_PREFERRED_BYTES));
-    bytes = smaller_of(bytes, fairness_share_bytes(reader, stream->user.parent) / PARALLEL_BLOCKS);
-    bytes = larger_of(smaller_of(bytes, reader->limits.bytes_per_second / 4), BLOCK_MIN_BYTES);
-    int64_t end = stream->download_position + bytes;
-    if (stream->user.held_blocks == 0 && cursor->batch_bytes > 0) {
-        /* The block must complete the next batch. If the following ones have the same size, it ends
-         * with a whole batch, and a tail that gets evicted costs little. */
-        end = cursor->position + larger_of(bytes / cursor->batch_bytes, 1) * cursor->batch_bytes +
-              BATCH_HEADER_BYTES;
-    }
-    int64_t unit = remote_manifest_alignment(stream->segment->manifest);
-    end = smaller_of((end + unit - 1) / unit * unit, stream->segment->metadata->size_bytes);
-    return (int32_t)(end - stream->download_position);
+    const struct block *first = CONTAINER_OF(stream->blocks.next, struct block, node);
+    int64_t bytes = stream->earlier_bytes + stream->user.held_bytes +
+                    (first->state == BLOCK_READ ? first->memory_bytes : 0);
+    return bytes + stream_next_block_bytes(stream) <= stream_read_ahead_bytes(stream);
 }
 
 enum stream_need stream_need(const struct stream *stream)
@@ -395,11 +438,9 @@ enum stream_need stream_need(const struct stream *stream)
         return segment->is_loading ? NEEDS_NOTHING : NEEDS_INDEXES;
     }
     if (stream->awaits_aborted && segment->aborted_source != NULL && !segment->is_loading) {
-        return NEEDS_ABORTED;
+        return segment_cache_may_load_aborted(stream) ? NEEDS_ABORTED : NEEDS_NOTHING;
     }
-    bool has_room = stream->user.held_blocks == 0 ||
-                    stream->user.held_bytes + stream_next_block_bytes(stream) <=
-                        stream_read_ahead_bytes(stream);
+    bool has_room = stream->user.held_blocks == 0 || may_read_ahead(stream);
     return has_room && stream->download_position < segment->metadata->size_bytes ? NEEDS_BLOCK
                                                                                  : NEEDS_NOTHING;
 }
