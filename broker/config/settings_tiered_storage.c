@@ -8,7 +8,7 @@
     "security settings and principal of inter-broker traffic."
 
 const struct setting_def table_remote[] = {
-    TEXT("follower.fetch.last.tiered.offset.enable", BOOL, "false", IMPLEMENTED, CLUSTER,
+    TEXT("follower.fetch.last.tiered.offset.enable", BOOL, "true", IMPLEMENTED, CLUSTER,
          "Controls whether an empty follower starts replicating after the last offset in tiered "
          "storage, instead of at the start of the leader's local log."),
     NUMBER("log.local.retention.bytes", LONG, "-2", -2, INT64_MAX, "bytes", IMPLEMENTED, CLUSTER,

@@ -33,9 +33,9 @@ static const char *path_of(const struct cluster *c, int32_t id, int64_t offset, 
 
 static struct cluster start(uint64_t seed, bool skips_tiered)
 {
-    const char *const overrides[] = {"follower.fetch.last.tiered.offset.enable=true", NULL};
+    const char *const overrides[] = {"follower.fetch.last.tiered.offset.enable=false", NULL};
     struct cluster c = {
-        .t = tiered_brokers_new(seed, THREE_BROKERS, skips_tiered ? overrides : NULL)};
+        .t = tiered_brokers_new(seed, THREE_BROKERS, skips_tiered ? NULL : overrides)};
     (void)tiered_create_topic(c.t, TOPIC);
     c.leader = brokers_leader(c.t, TOPIC);
     c.follower = c.leader % THREE_BROKERS + 1;

@@ -34,6 +34,8 @@ public class SettingsTable {
         intend("default", "node.id", "process.roles", "listeners", "log.dir");
         // These defaults differ because Barnabas syncs each write to disk before acknowledging it.
         intend("default", "log.flush.interval.messages", "flush.messages");
+        // A new replica copies only what is not in remote storage.
+        intend("default", "follower.fetch.last.tiered.offset.enable");
         // Barnabas limits the memory and the time for receiving requests by default.
         intend("default", "queued.max.request.bytes");
         intend("extra", "socket.request.receive.timeout.ms");
