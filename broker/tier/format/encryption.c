@@ -89,6 +89,12 @@ static enum err start_rsa(const struct remote_call *call, const char *key_pair_i
 enum err encryption_generate_key(const struct remote_call *call, const char *key_pair_id,
                                  struct data_key *key, struct bytes *wrapped, struct err_text *text)
 {
+    if (strchr(key_pair_id, ':') != NULL) {
+        err_set(text,
+                "the key pair id '%s' contains ':', which ends an id in a manifest; rename it",
+                key_pair_id);
+        return ERR_ACCESS;
+    }
     if (RAND_priv_bytes(key->secret, sizeof key->secret) != 1 ||
         RAND_bytes(key->aad, sizeof key->aad) != 1) {
         return openssl_failed("generate a data key", text);

@@ -444,6 +444,9 @@ static void test_unusable_key_file(void **state)
 {
     struct fixture *f = *state;
     expect(f, check_keys, ERR_NONE, "");
+    f->config.key_pairs[0].id = "a:b";
+    expect(f, check_keys, ERR_ACCESS, "'a:b' contains ':'");
+    f->config.key_pairs[0].id = "test";
     sim_disk_put(f->node, KEY_FILE, "password", 8);
     expect(f, check_keys, ERR_ACCESS, KEY_FILE " is not an unencrypted RSA private key");
     sim_disk_remove(f->node, KEY_FILE);
