@@ -224,6 +224,10 @@ long_tests() {
     try client-telemetry "$CACHE/python/bin/python" -B $HERE/client_telemetry.py
     try migration-check python3 -B $HERE/migration_check.py
     try share-state-files "$CACHE/python/bin/python" -B -m tests.interop.differential.share_state_files
+    download_kafka_jars tiered_plugin
+    try tiered-swap "$CACHE/python/bin/python" -B $HERE/tiered_migration.py swap
+    try tiered-mixed-cluster "$CACHE/python/bin/python" -B $HERE/tiered_migration.py mixed
+    try tiered-differential "$CACHE/python/bin/python" -B -m tests.interop.differential --tiered --requests 2000
     console_transaction_tests console-kafka "$JARS"
     TIME_LIMIT=600 try console-realistic env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_realistic_cluster.py
     TIME_LIMIT=900 try console-what-if env APACHE_KAFKA_JARS="$JARS" ALL_VARIANTS=1 python3 -B tests/console/test_what_if.py

@@ -10,10 +10,11 @@ import sys
 import time
 
 from . import generators  # noqa: F401  (registers the generators)
-from .broker_fixtures import NodeError, start_nodes
+from .broker_fixtures import TIMEOUT_MS, NodeError, start_nodes
 from .protocol_codec import load_apis
 from .report import Report
 from .scenario import FAMILIES, SWEEP_SEED, Scenario
+from .tiered_fixture import Store
 
 PROGRESS_INTERVAL_S = 10
 
@@ -32,6 +33,7 @@ def parse_arguments():
     parser.add_argument('--seed', type=int, default=1, help='the first seed; default: %(default)s')
     parser.add_argument('--family', action='append', choices=FAMILIES, help='run only this family (repeatable)')
     parser.add_argument('--scenario', action='append', metavar='FAMILY:SEED', help='run only this scenario (repeatable)')
+    parser.add_argument('--tiered', action='store_true', help='enable tiered storage, and run the tiered families in place of the others')
     parser.add_argument('--coverage', action='store_true', help='print the outcomes per API and the intended differences seen')
     arguments = parser.parse_args()
     if arguments.seed <= SWEEP_SEED:
@@ -40,6 +42,8 @@ def parse_arguments():
         family, _, seed = name.partition(':')
         if family not in FAMILIES or not seed.isdigit():
             parser.error('scenario %s is not FAMILY:SEED; the families are %s' % (name, ', '.join(FAMILIES)))
+    if not arguments.tiered and any(name.startswith('tiered') for name in arguments.scenario or arguments.family or []):
+        parser.error('the tiered families need --tiered')
     return arguments
 
 
@@ -51,9 +55,10 @@ def advertised_versions(apis, response):
 
 
 def scenario_names(arguments, report):
+    families = arguments.family or [family for family in FAMILIES if family.startswith('tiered') == arguments.tiered]
     for seed in itertools.chain([SWEEP_SEED], itertools.count(arguments.seed)):
         before = report.requests
-        yield from ('%s:%d' % (family, seed) for family in arguments.family or FAMILIES)
+        yield from ('%s:%d' % (family, seed) for family in families)
         if report.requests >= arguments.requests or report.requests == before:
             return
 
@@ -76,8 +81,20 @@ def run_scenarios(arguments, nodes, report):
             reported = time.monotonic()
             print('%4d s  %6d requests  %d unexplained differences' % (reported - started, report.requests, len(report.unexplained)), flush=True)
     print('%d scenarios in %d s; %d ended early at a difference' % (len(completed), time.monotonic() - started, completed.count(False)))
-    uncovered = [] if arguments.scenario or arguments.family else report.uncovered(advertised)
+    uncovered = [] if arguments.scenario or arguments.family or arguments.tiered else report.uncovered(advertised)
     return ['Advertised but not covered: ' + ', '.join(uncovered)] if uncovered else []
+
+
+def start_tiered_nodes(apis, jars, barnabasd):
+    nodes = start_nodes(apis, jars, barnabasd, lambda process: process.settings.extend(Store(jars).settings))
+    # A broker may create the metadata topic only when it has a tiered partition.
+    for node in nodes:
+        node.call('CreateTopics', 7, Topics=[dict(Name='first', NumPartitions=1, ReplicationFactor=1, Configs=[
+            dict(Name='remote.storage.enable', Value='true')])])
+        node.wait('the remote log metadata topic', lambda: '__remote_log_metadata' in node.topics())
+        node.call('DeleteTopics', 5, TopicNames=['first'], TimeoutMs=TIMEOUT_MS)
+        node.await_metadata()
+    return nodes
 
 
 def main():
@@ -86,7 +103,7 @@ def main():
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     report = Report(arguments.verbose)
     print('Starting barnabasd and Apache Kafka', flush=True)
-    nodes = start_nodes(load_apis(arguments.jars), arguments.jars, arguments.barnabasd)
+    nodes = (start_tiered_nodes if arguments.tiered else start_nodes)(load_apis(arguments.jars), arguments.jars, arguments.barnabasd)
     failures = run_scenarios(arguments, nodes, report)
     if status := nodes[1].process.stop():
         failures.append('%s\nbarnabasd exited with %d' % (nodes[1].process.log()[-4000:], status))

@@ -11,7 +11,7 @@ import re
 import time
 import uuid
 
-from .batch_codec import decode_batches, encode_batch
+from .batch_codec import TRANSACTIONAL, decode_batches, encode_batch
 from .protocol_codec import ZERO_UUID
 
 UNKNOWN_UUID = uuid.UUID(int=0xbad << 64 | 0xbad)
@@ -75,9 +75,11 @@ class Aliases:
 
     def _normalize_field(self, api, struct, name, value):
         if name == 'AbortedTransactions' and value:
-            # Kafka may also list transactions that begin after the returned records.
-            last = max((batch['BaseOffset'] for batch in decode_batches(struct['Records'])), default=-1)
-            value = [txn for txn in value if txn['FirstOffset'] <= last]
+            # Kafka may also list transactions that begin after the returned records. A consumer ignores the list if no batch
+            # is transactional, and Barnabas then does not download it from remote storage.
+            batches = decode_batches(struct['Records'])
+            last = batches[-1]['BaseOffset'] if any(batch['Attributes'] & TRANSACTIONAL for batch in batches) else -1
+            value = sorted((txn for txn in value if txn['FirstOffset'] <= last), key=lambda txn: txn['FirstOffset'])
         if name == 'AbortedTransactions' and not struct['Records']:
             # When a Fetch returns no records, Kafka sends either a null or an empty AbortedTransactions. Treat
             # them as equal.

@@ -10,7 +10,7 @@ from .broker_fixtures import BARRIER, TIMEOUT_MS
 STEPS = 100
 # With this seed, a scenario sends every version of each of its APIs once, instead of a random selection.
 SWEEP_SEED = 0
-PERMANENT_TOPICS = (BARRIER, '__consumer_offsets', '__transaction_state', '__share_group_state')
+PERMANENT_TOPICS = (BARRIER, '__consumer_offsets', '__transaction_state', '__share_group_state', '__remote_log_metadata')
 
 
 class Changes(enum.Enum):
