@@ -71,7 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct remote_call call = {.objects.store = &input.store, .config = &CONFIG};
     struct remote_manifest *manifest;
     struct manifest_wrapped_key wrapped = {0};
-    if (manifest_parse(data, json_size, &manifest, &wrapped, NULL) == ERR_NONE) {
+    if (remote_manifest_parse(data, json_size, &manifest, &wrapped, NULL) == ERR_NONE) {
         read_segment(&call, manifest);
     }
     remote_manifest_free(manifest);
