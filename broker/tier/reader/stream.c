@@ -10,7 +10,8 @@
 
 enum {
     BLOCK_MIN_BYTES = 64 << 10,
-    BLOCK_MAX_BYTES = 8 << 20, /* The largest size that the pool of buffers keeps. */
+    /* One client's read-ahead fits into the pool of buffers, so it does not fragment the heap. */
+    BLOCK_LARGE_BYTES = 6 << 20,
     /* A request to the store costs so much that a client with many partitions should rather have
      * fewer blocks than smaller ones. */
     BLOCK_PREFERRED_BYTES = 1 << 20,
@@ -343,7 +344,7 @@ static void release_download(void *task)
 
 int64_t stream_read_ahead_bytes(const struct stream *stream)
 {
-    int64_t wanted = smaller_of(2 * stream->passed_bytes, READ_AHEAD_BLOCKS * BLOCK_MAX_BYTES);
+    int64_t wanted = smaller_of(2 * stream->passed_bytes, READ_AHEAD_BLOCKS * BLOCK_LARGE_BYTES);
     return smaller_of(wanted, fairness_share_bytes(stream->segment->reader, &stream->user));
 }
 
@@ -351,8 +352,11 @@ static int64_t wanted_block_bytes(const struct stream *stream)
 {
     const struct remote_reader *reader = stream->segment->reader;
     int64_t bytes = larger_of(stream->first_block_bytes, stream->passed_bytes);
-    bytes = larger_of(smaller_of(bytes, BLOCK_PREFERRED_BYTES),
-                      stream_read_ahead_bytes(stream) / READ_AHEAD_BLOCKS);
+    bytes = smaller_of(bytes, BLOCK_PREFERRED_BYTES);
+    if (stream_read_ahead_bytes(stream) >= BLOCK_LARGE_BYTES &&
+        fairness_share_bytes(reader, &stream->user) >= READ_AHEAD_BLOCKS * BLOCK_LARGE_BYTES) {
+        bytes = BLOCK_LARGE_BYTES;
+    }
     bytes = smaller_of(bytes, fairness_share_bytes(reader, stream->user.parent) / BLOCKS_PER_SHARE);
     return larger_of(smaller_of(bytes, reader->limits.bytes_per_second / 4), BLOCK_MIN_BYTES);
 }
@@ -370,10 +374,10 @@ static struct block_plan plan_block(const struct stream *stream)
     int64_t start = stream->download_position;
     int64_t end = start + bytes;
     int64_t memory_bytes = 0;
-    if (bytes >= BLOCK_MAX_BYTES / 2 && batch_bytes <= BLOCK_PREFERRED_BYTES) {
-        /* Large buffers have only two sizes, so that they are reused. The range ends at a multiple
+    if (bytes == BLOCK_LARGE_BYTES && batch_bytes <= BLOCK_PREFERRED_BYTES) {
+        /* Large buffers all have one size, so that they are reused. The range ends at a multiple
          * of 1 MiB, because some servers read and verify that much at a time. */
-        memory_bytes = bytes >= BLOCK_MAX_BYTES ? BLOCK_MAX_BYTES : BLOCK_MAX_BYTES / 2;
+        memory_bytes = bytes;
         end = start - start % BLOCK_PREFERRED_BYTES + memory_bytes - BLOCK_PREFERRED_BYTES;
     } else if (stream->user.held_blocks == 0 && batch_bytes > 0) {
         /* The block must complete the next batch. If the following ones have the same size, it ends
@@ -419,12 +423,13 @@ void stream_download_block(struct stream *stream)
     download_submit(&job->download, job->size);
 }
 
-/* The stream must have a block. */
 static bool may_read_ahead(const struct stream *stream)
 {
-    const struct block *first = CONTAINER_OF(stream->blocks.next, struct block, node);
-    int64_t bytes = stream->earlier_bytes + stream->user.held_bytes +
-                    (first->state == BLOCK_READ ? first->memory_bytes : 0);
+    int64_t bytes = stream->earlier_bytes + stream->user.held_bytes;
+    if (!list_empty(&stream->blocks)) {
+        const struct block *first = CONTAINER_OF(stream->blocks.next, struct block, node);
+        bytes += first->state == BLOCK_READ ? first->memory_bytes : 0;
+    }
     return bytes + stream_next_block_bytes(stream) <= stream_read_ahead_bytes(stream);
 }
 
@@ -440,7 +445,8 @@ enum stream_need stream_need(const struct stream *stream)
     if (stream->awaits_aborted && segment->aborted_source != NULL && !segment->is_loading) {
         return segment_cache_may_load_aborted(stream) ? NEEDS_ABORTED : NEEDS_NOTHING;
     }
-    bool has_room = stream->user.held_blocks == 0 || may_read_ahead(stream);
+    bool has_room = (stream->user.held_blocks == 0 && stream->earlier_bytes < BLOCK_LARGE_BYTES) ||
+                    may_read_ahead(stream);
     return has_room && stream->download_position < segment->metadata->size_bytes ? NEEDS_BLOCK
                                                                                  : NEEDS_NOTHING;
 }
