@@ -45,12 +45,14 @@ static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_byte
     return topic_bytes < limit ? topic_bytes : limit;
 }
 
-/* As in Kafka, remote.storage.enable has no effect on compacted and internal topics. */
-static void set_tiering(const char *name, const struct topic_settings *topic,
+/* As in Kafka, remote.storage.enable has no effect on compacted and internal topics. A topic that
+ * only inherits compaction stays tiered, or a change of the default would drop its remote records.
+ */
+static void set_tiering(const char *name, const struct topic_settings *topic, bool has_own_policy,
                         struct replica_settings *out)
 {
     struct log_config *log = &out->log;
-    log->tiered = topic->remote_storage_enable && !topic->cleanup_compact &&
+    log->tiered = topic->remote_storage_enable && !(topic->cleanup_compact && has_own_policy) &&
                   internal_topic_by_name(name) == NULL &&
                   strcmp(name, REMOTE_LOG_METADATA_TOPIC) != 0;
     log->remote_copy_disabled = topic->remote_log_copy_disable;
@@ -80,7 +82,7 @@ void module_config_topic(void *ctx, const char *topic, struct replica_settings *
     out->follower_throttled = override_of(&from, "follower.replication.throttled.replicas");
     out->log = log_config_default();
     set_compression(&topic_settings, &out->log);
-    set_tiering(topic, &topic_settings, out);
+    set_tiering(topic, &topic_settings, override_of(&from, "cleanup.policy") != NULL, out);
     out->log.segment_bytes = topic_settings.segment_bytes;
     out->log.segment_ms = topic_settings.segment_ms;
     out->log.segment_jitter_ms = topic_settings.segment_jitter_ms;
@@ -93,7 +95,7 @@ void module_config_topic(void *ctx, const char *topic, struct replica_settings *
     out->log.retention_bytes = topic_settings.retention_bytes;
     out->log.file_delete_delay_ms = topic_settings.file_delete_delay_ms;
     out->log.cleanup_delete = topic_settings.cleanup_delete;
-    out->log.compacted = topic_settings.cleanup_compact;
+    out->log.compacted = topic_settings.cleanup_compact && !out->log.tiered;
     out->log.log_append_time = topic_settings.log_append_time;
     out->log.timestamp_before_max_ms = topic_settings.message_timestamp_before_max_ms;
     out->log.timestamp_after_max_ms = topic_settings.message_timestamp_after_max_ms;
