@@ -330,13 +330,13 @@ static int64_t locally_expired_end(const struct log *log)
     return by_time > by_size ? by_time : by_size;
 }
 
-void log_apply_local_retention(struct log *log, int64_t remote_end)
+int64_t log_apply_local_retention(struct log *log, int64_t remote_end)
 {
     ASSERT(log->state == LOG_OPEN);
     const struct segment *active = log_active_segment(log);
     if (!has_local_retention(log) || log->failed || log_is_truncating(log) || log_is_paused(log) ||
         active == NULL) {
-        return;
+        return log->local_start;
     }
     int64_t limit = remote_end < log->high_watermark ? remote_end : log->high_watermark;
     int64_t expired_end = locally_expired_end(log);
@@ -360,6 +360,7 @@ void log_apply_local_retention(struct log *log, int64_t remote_end)
                    log->name, (long long)log->local_start, (long long)start);
         advance_local_start(log, start);
     }
+    return expired_end;
 }
 
 void log_apply_retention(struct log *log, int64_t high_watermark)

@@ -76,8 +76,9 @@ void log_export_free(struct log_export *segment);
  * remote_end  Remote segments of this log's leader epochs hold all offsets from the local log start
  *             offset up to this one (exclusive). No segment that ends above it is deleted.
  *
- * An expired active segment is rolled, so that it can be copied. */
-void log_apply_local_retention(struct log *log, int64_t remote_end);
+ * An expired active segment is rolled, so that it can be copied. Returns the offset below which the
+ * limits allow deletion, whatever `remote_end` is. */
+int64_t log_apply_local_retention(struct log *log, int64_t remote_end);
 /* Deletes the local segments below `offset`, which must be at a segment boundary, whether or not
  * they are remote. In a log that is not tiered, this equals log_advance_start. */
 void log_advance_local_start(struct log *log, int64_t offset);

@@ -1,8 +1,9 @@
 /* The life cycle of a tiered partition, and its review, which starts the work that is due.
  *
  * Happy path: a replica first catches up with the remote log metadata, and a leader does so again
- * in each epoch. Every replica then deletes the local segments that remote ones cover. The leader
- * also copies segments, advances the log start offset and deletes obsolete remote segments.
+ * in each epoch. Every replica then deletes the local segments whose remote copies it has verified.
+ * The leader also copies segments, advances the log start offset and deletes obsolete remote
+ * segments.
  *
  * Failure modes: a review derives everything from the log and the replayed metadata, so work that
  * a failure, a crash or a leader change has interrupted is simply found again. */
@@ -52,6 +53,7 @@ void tiered_partition_free(struct tiered_partition *partition)
     ASSERT(partition->log == NULL);
     copy_free(partition);
     deletion_free(partition);
+    verification_free(partition);
     HASH_DEL(tier->by_key, partition);
     list_remove(&partition->review_node);
     env_timer_cancel(tier->env, &partition->timer);
@@ -89,6 +91,7 @@ void tiered_partition_detach(struct tiered_partition *partition)
 {
     ASSERT(partition->log != NULL);
     copy_cancel(partition);
+    verification_cancel(partition);
     remote_request_cancel(&partition->sync);
     tier_reset_backoff(&partition->copy_backoff);
     partition->log = NULL;
@@ -224,9 +227,8 @@ static void review_replica(struct tiered_partition *partition)
         review_leader(partition);
     }
     /* The log also rolls its expired active segment, for which no metadata is needed. */
-    log_apply_local_retention(partition->log, partition->is_synced
-                                                  ? partition->summary.covered_end
-                                                  : log_local_start(partition->log));
+    int64_t expired_end = log_apply_local_retention(partition->log, verification_end(partition));
+    verification_review(partition, expired_end);
 }
 
 void tiered_partition_review(struct tiered_partition *partition)
@@ -244,7 +246,8 @@ void tiered_partition_review(struct tiered_partition *partition)
         }
     } else if (retention_owns_orphan(partition)) {
         deletion_review(partition);
-    } else if (partition->copy == NULL && partition->deletion == NULL) {
+    } else if (partition->copy == NULL && partition->deletion == NULL &&
+               partition->verification == NULL) {
         tiered_partition_free(partition);
     }
 }

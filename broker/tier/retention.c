@@ -6,7 +6,7 @@
  *
  * Failure modes:
  * - A predecessor has deleted segments above this leader's log start offset, which moves past them.
- *   If the metadata topic has ever lost records, a gap proves no deletion, and reads of it fail.
+ *   That needs a record of the deletion. A gap alone proves nothing, and reads of it fail.
  * - Segments of another lineage remain until they expire or the log start offset passes them, as in
  *   Kafka, because another unclean election may need them. A leader never judges later epochs.
  * - An unfinished copy may still be running on a replaced leader. It is deleted once that broker
@@ -78,26 +78,30 @@ void retention_summarize(struct tiered_partition *partition)
                                                   log_local_start(partition->log));
 }
 
-/* Returns the lowest offset that is local or in a remote segment.
+/* Returns the offset after the records that are known to have been deleted from remote storage.
  *
- * A later gap is an error that an operator must look into, unless disabling can explain it: a
- * replica that was down at the time lacks the records between its own local log and the leader's.
- */
-static int64_t first_stored_offset(const struct tiered_partition *partition)
+ * A gap between stored records is an error that an operator must look into, unless disabling can
+ * explain it: a replica that was down at the time lacks the records between its own local log and
+ * the leader's. */
+static int64_t end_of_deleted_records(const struct tiered_partition *partition)
 {
     bool skips_gaps = log_configuration(partition->log)->remote_delete_on_disable;
+    int64_t deleted_end = remote_log_deleted_end(partition->remote, tier_lineage(partition));
     int64_t local_start = log_local_start(partition->log);
-    int64_t first = local_start;
-    int64_t end = -1;
+    int64_t result = 0;
+    int64_t stored_end = -1;
     struct segment_walk walk = {.partition = partition, .end = -1};
-    while (walk_next(&walk) && walk.segment->start_offset < local_start) {
-        skips_gaps &= walk.segment->is_recorded;
-        if (end < 0 || (skips_gaps && walk.segment->start_offset > end)) {
-            first = walk.segment->start_offset;
+    for (bool is_remote = true; is_remote; stored_end = walk.end) {
+        is_remote = walk_next(&walk) && walk.segment->start_offset < local_start;
+        int64_t gap_end = is_remote ? walk.segment->start_offset : local_start;
+        if (stored_end < 0) {
+            result = gap_end < deleted_end ? gap_end : deleted_end;
+        } else if (skips_gaps && gap_end > stored_end && gap_end <= deleted_end) {
+            result = gap_end;
         }
-        end = walk.end;
+        skips_gaps &= !is_remote || walk.segment->is_recorded;
     }
-    return skips_gaps && end < local_start ? local_start : first;
+    return result;
 }
 
 static bool has_expired(const struct tiered_partition *partition,
@@ -131,12 +135,12 @@ static int64_t excess_bytes(const struct tiered_partition *partition)
 int64_t retention_start_offset(const struct tiered_partition *partition)
 {
     int64_t start = log_start(partition->log);
-    int64_t first_stored = first_stored_offset(partition);
-    if (first_stored > start && remote_log_is_complete(partition->remote)) {
+    int64_t deleted_end = end_of_deleted_records(partition);
+    if (deleted_end > start) {
         tier_log_line(partition, LOGGER_INFO,
-                      "no remote segment has offsets %lld to %lld, so the log starts after them",
-                      (long long)start, (long long)first_stored - 1);
-        start = first_stored;
+                      "offsets %lld to %lld have been deleted, so the log starts after them",
+                      (long long)start, (long long)deleted_end - 1);
+        start = deleted_end;
     }
     int64_t unexpired = start;
     int64_t high_watermark = partition->ops->state(partition->replica).high_watermark;
@@ -267,10 +271,7 @@ bool retention_is_obsolete(const struct tiered_partition *partition,
     }
     int64_t start = log_start(partition->log);
     if (segment->state == REMOTE_COPY_FINISHED) {
-        /* A leader that never saw a segment whose records were lost may have skipped it. */
-        bool may_be_wanted =
-            !segment->is_recorded && log_configuration(partition->log)->retention_bytes < 0;
-        return (segment->end_offset < start && !may_be_wanted) ||
+        return segment->end_offset < start ||
                (has_expired(partition, segment) && useful_end(partition, segment) < 0);
     }
     /* The local log counts if no other copy is going to be made, or if this broker is the uploader:

@@ -178,6 +178,7 @@ static void run_slice(struct env_post *post)
     }
     copy_dispatch(tier);
     deletion_dispatch(tier);
+    verification_dispatch(tier);
     if (tier->sweep_next != NULL || !list_empty(&tier->reviews)) {
         env_post(tier->env, post);
     }
@@ -214,6 +215,7 @@ static void apply_dynamic_settings(struct tier *tier)
     const struct settings *values = settings_of(tier);
     tier->copier.slots.limit = settings_int(values, "remote.log.manager.copier.thread.pool.size");
     tier->deletions.limit = settings_int(values, "remote.log.manager.expiration.thread.pool.size");
+    tier->verifications.limit = (tier->deletions.limit + 1) / 2; /* They share the threads. */
     env_set_threads(tier->env, ENV_WORKER_REMOTE_COPY, tier->copier.slots.limit);
     env_set_threads(tier->env, ENV_WORKER_REMOTE_DELETE, tier->deletions.limit);
     tier_reads_configure(tier);
@@ -247,6 +249,9 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     list_init(&tier->copier.slots.running);
     list_init(&tier->deletions.waiting);
     list_init(&tier->deletions.running);
+    list_init(&tier->verifications.waiting);
+    list_init(&tier->verifications.running);
+    list_init(&tier->failed_verifications);
     list_init(&tier->image_sync.waiting);
     list_init(&tier->image_sync.sent);
     tier->image_sync.producer_id = -1;
@@ -358,6 +363,9 @@ void tier_free(struct tier *tier)
 struct tier_status tier_status(const struct tier *tier)
 {
     struct tier_status status = {tier_failure_of(&tier->check.backoff), {.since_ms = -1}};
+    if (status.store.message == NULL) {
+        status.store = verification_failure(tier);
+    }
     const char *problem = remote_metadata_status(tier->metadata).problem;
     if (problem != NULL && tier->metadata_problem_ms >= 0) {
         status.metadata = (struct tier_failure){tier->metadata_problem_ms, problem};

@@ -78,6 +78,7 @@ struct tiered_partition {
     struct remote_summary summary;
     struct segment_copy *copy; /* NULL unless a copy is running or waiting for a slot. */
     struct segment_deletion *deletion;
+    struct verification *verification;
     struct backoff copy_backoff;
     struct backoff delete_backoff;
     /* Since backlog_since_ms (or -1), segments below backlog_end have been due for copying. */
@@ -136,6 +137,8 @@ struct tier {
     struct tier_reads reads;
     struct copier copier;
     struct job_slots deletions;
+    struct job_slots verifications;
+    struct list failed_verifications;
     struct image_sync image_sync;
     struct store_check check;
     int64_t image_offset;
@@ -226,6 +229,21 @@ void deletion_apply_image(struct tier *tier);
 void deletion_dispatch(struct tier *tier);
 /* Frees the partition's deletion, if any, which no job may be using. */
 void deletion_free(struct tiered_partition *partition);
+
+/* verification.c */
+/* Returns the offset below which the replica's local records are in remote segments that this
+ * broker has found in its object store. */
+int64_t verification_end(const struct tiered_partition *partition);
+/* Queues the check of the next remote segment, if local retention needs it to reach `expired_end`.
+ */
+void verification_review(struct tiered_partition *partition, int64_t expired_end);
+void verification_dispatch(struct tier *tier);
+/* Returns the longest-lasting failure of any partition. */
+struct tier_failure verification_failure(const struct tier *tier);
+/* Ends the partition's verification, unless a job is running. That job wakes the partition. */
+void verification_cancel(struct tiered_partition *partition);
+/* Frees the partition's verification, if any, which no job may be using. */
+void verification_free(struct tiered_partition *partition);
 
 /* epoch_recovery.c */
 /* Of the finished segments that contain `offset`, returns the one with the highest leader epoch

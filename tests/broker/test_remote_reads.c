@@ -222,6 +222,7 @@ static void test_responses_match_kafka(void **state)
     EXPECT(boundaries(f, 0), "0 12 11 12 ");
     EXPECT(boundaries(f, 1), "0 0 -1 -1 ");
     append(f, 1, 2, 150);
+    brokers_run(f->cluster, 200); /* The high watermark may wait for a slow write. */
     EXPECT(boundaries(f, 1), "0 0 -1 0 ");
     for (int64_t offset = 0; offset < 14; offset++) {
         assert_int_equal(list_offset(f, 0, offset > 0 ? 10 * offset - 9 : 0), offset);

@@ -319,8 +319,6 @@ static void a_new_leader_starts_after_what_its_predecessor_deleted(void **state)
     three_brokers_free(t);
 }
 
-/* Kafka: with remote.log.copy.disable the objects stay. Disabling deletes them, and moves the log
- * start offset to the local one. Tiering can be enabled again. */
 /* Restarts broker 1 without what it knew of the remote segments. */
 static void restart_without_snapshots(struct three_brokers *t)
 {
@@ -363,6 +361,175 @@ static void lost_metadata_does_not_advance_the_log_start(void **state)
     three_brokers_free(t);
 }
 
+static void a_recreated_metadata_topic_does_not_advance_the_log_start(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    produce_segments(t, "t", 3);
+    tiered_await_local_start(t, 1, "t", 3 * SEGMENT);
+    remote_metadata_stop(tier_of(t, 1)->metadata);
+    brokers_delete_topic(t, "__remote_log_metadata");
+    restart_without_snapshots(t);
+    brokers_produce(t, "t", SEGMENT);
+    tiered_await_local_start(t, 1, "t", 4 * SEGMENT);
+    assert_int_equal(log_start(log_of(t, 1)), 0);
+    assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_UNKNOWN_SERVER_ERROR);
+    three_brokers_free(t);
+}
+
+static void a_deletion_is_remembered_after_the_topic_has_lost_it(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    produce_segments(t, "t", 3);
+    tiered_await_local_start(t, 1, "t", 3 * SEGMENT);
+    /* The records are written as if by another leader, whose log start offset was higher. */
+    struct tiered_partition *partition = replica_tiered(brokers_replica(t, 1, "t"));
+    struct remote_request request = {.done = on_written};
+    partition->sync_after_ms = INT64_MAX;
+    partition->synced_epoch = -1;
+    for (int next = REMOTE_DELETE_STARTED; next <= REMOTE_DELETE_FINISHED; next++) {
+        remote_log_write(partition->remote, partition->remote->segments[0],
+                         (enum remote_segment_state)next, &request);
+        brokers_run(t, 500);
+    }
+    brokers_delete_topic(t, "__remote_log_metadata");
+    brokers_run(t, 3000);
+    assert_int_equal(log_start(log_of(t, 1)), 0);
+    brokers_stop(t, 1);
+    brokers_start(t, 1);
+    brokers_run(t, 3000);
+    assert_int_equal(log_start(log_of(t, 1)), SEGMENT);
+    three_brokers_free(t);
+}
+
+/* The follower's store lacks the objects, as if it had another bucket or an unshared directory. */
+static void a_replica_keeps_segments_that_it_cannot_read_remotely(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t follower = leader % 3 + 1;
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
+                                                         .node = brokers_get(t, follower)->node,
+                                                         .key_part = ".rsm-manifest",
+                                                         .error = ERR_NOT_FOUND});
+    produce_segments(t, "t", 2);
+    tiered_await_local_start(t, leader, "t", 2 * SEGMENT);
+    brokers_run(t, 3000);
+    assert_int_equal(log_local_start(log_of(t, follower)), 0);
+    assert_non_null(strstr(tier_status(tier_of(t, follower)).store.message, "the same store"));
+    tiered_set_outage(t, false);
+    tiered_await_local_start(t, follower, "t", 2 * SEGMENT);
+    assert_null(tier_status(tier_of(t, follower)).store.message);
+    assert_int_equal(object_count(t), 2 * OBJECTS);
+    three_brokers_free(t);
+}
+
+static void remove_manifest(struct three_brokers *t, const char *key_part)
+{
+    char *key = mem_strdup(tiered_find_object(t, key_part, ".rsm-manifest"));
+    sim_store_remove(t->sim, key);
+    mem_free(key);
+}
+
+static void a_lost_copy_of_a_local_segment_is_made_again(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
+    produce_segments(t, "t", 2);
+    tiered_await_objects(t, 2 * OBJECTS);
+    remove_manifest(t, "/00000000000000000000-");
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "1");
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+    assert_int_equal(brokers_read(t, 1, "t", 0), 2 * SEGMENT + 1);
+    three_brokers_free(t);
+}
+
+static void a_read_uses_another_copy_if_one_is_missing(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    produce_segments(t, "t", 1);
+    tiered_await_local_start(t, 1, "t", SEGMENT);
+    /* A leader with another store has made a second copy. */
+    struct remote_log *remote = replica_tiered(brokers_replica(t, 1, "t"))->remote;
+    struct remote_segment *copy = remote_segment_clone(remote->segments[0]);
+    struct remote_request request = {.done = on_written};
+    copy->id = uuid_from_number(7);
+    for (int next = REMOTE_COPY_STARTED; next <= REMOTE_COPY_FINISHED; next++) {
+        remote_log_write(remote, copy, (enum remote_segment_state)next, &request);
+        brokers_run(t, 500);
+    }
+    mem_free(copy);
+    assert_int_equal(brokers_read(t, 1, "t", 0), SEGMENT + 1);
+    three_brokers_free(t);
+}
+
+static void a_default_cleanup_policy_does_not_end_tiering(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    produce_segments(t, "t", 2);
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "log.cleanup.policy", "compact,delete");
+    brokers_run(t, 1000);
+    assert_int_equal(brokers_read(t, 1, "t", 0), 2 * SEGMENT + 1);
+    assert_false(log_configuration(log_of(t, 1))->compacted);
+    three_brokers_free(t);
+}
+
+static void ignore_result(struct remote_request *request, enum err error, const char *why)
+{
+    (void)request;
+    (void)error;
+    (void)why;
+}
+
+/* Writes `count` segments with 60 kB of custom metadata each. */
+static void forge_segments(struct three_brokers *t, const struct uuid *topic_id, int count)
+{
+    static const uint8_t padding[60000];
+    struct remote_log *remote = remote_log_open(tier_of(t, 1)->metadata, "t", topic_id, 0);
+    for (int i = 0; i < count; i++) {
+        struct remote_segment segment = {.id = uuid_from_number((uint64_t)i + 1),
+                                         .epochs = &(struct epoch_entry){0, 0},
+                                         .epoch_count = 1,
+                                         .custom_metadata = {padding, sizeof padding}};
+        struct remote_request request = {.done = ignore_result};
+        remote_log_write(remote, &segment, REMOTE_COPY_STARTED, &request);
+        brokers_run(t, 50);
+        remote_request_cancel(&request);
+    }
+    remote_log_close(remote);
+}
+
+static void forged_records_take_bounded_memory(void **state)
+{
+    (void)state;
+    static const char *const budget[] = {"client.memory.max.bytes=4000000", NULL};
+    struct three_brokers *t = tiered_brokers_new(1, ONE_BROKER, budget);
+    struct uuid id = tiered_create_topic(t, "t");
+    struct uuid unknown = uuid_from_number(99);
+    brokers_run(t, 2000);
+    forge_segments(t, &unknown, 20);
+    assert_in_range(segment_count(t, 1), 8, 9);
+    produce_segments(t, "t", 1);
+    tiered_await_local_start(t, 1, "t", SEGMENT);
+
+    forge_segments(t, &id, 20);
+    brokers_run(t, 7000);
+    assert_in_range(segment_count(t, 1), 17, 18);
+    assert_non_null(strstr(tier_status(tier_of(t, 1)).metadata.message, "client.memory.max.bytes"));
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "client.memory.max.bytes", "100000000");
+    brokers_produce(t, "t", SEGMENT);
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+    three_brokers_free(t);
+}
+
+/* Kafka: with remote.log.copy.disable the objects stay. Disabling deletes them, and moves the log
+ * start offset to the local one. Tiering can be enabled again. */
 static void disabling_deletes_the_objects(void **state)
 {
     (void)state;
@@ -478,6 +645,13 @@ int main(void)
         cmocka_unit_test(a_new_leader_starts_after_what_its_predecessor_deleted),
         cmocka_unit_test(a_deleted_metadata_topic_is_filled_again),
         cmocka_unit_test(lost_metadata_does_not_advance_the_log_start),
+        cmocka_unit_test(a_recreated_metadata_topic_does_not_advance_the_log_start),
+        cmocka_unit_test(a_deletion_is_remembered_after_the_topic_has_lost_it),
+        cmocka_unit_test(a_replica_keeps_segments_that_it_cannot_read_remotely),
+        cmocka_unit_test(a_lost_copy_of_a_local_segment_is_made_again),
+        cmocka_unit_test(a_read_uses_another_copy_if_one_is_missing),
+        cmocka_unit_test(a_default_cleanup_policy_does_not_end_tiering),
+        cmocka_unit_test(forged_records_take_bounded_memory),
         cmocka_unit_test(disabling_deletes_the_objects),
         cmocka_unit_test(a_deleted_topic_is_cleaned_up_after_a_crash),
         cmocka_unit_test(a_recovered_quorum_does_not_prove_a_deletion),

@@ -29,6 +29,9 @@ struct stored_log {
     struct remote_segment **segments; /* Each is the first field of a struct stored_segment. */
     size_t capacity;
     int64_t longest_span; /* No segment has had a larger end_offset - start_offset. */
+    /* Of the finished segments whose deletion has begun, the one that ends last, or NULL. It has
+     * the state DELETE_FINISHED, and is in a snapshot but not in `segments`. */
+    struct stored_segment *last_deleted;
     int32_t references;
     bool is_rewriting;
     UT_hash_handle hh;
@@ -136,6 +139,8 @@ struct stored_segment *remote_segments_find(const struct stored_log *log, const 
 void remote_segments_add(struct metadata_partition *source, const struct remote_record *record,
                          int64_t record_offset);
 void remote_segments_update(struct metadata_partition *source, const struct remote_record *record);
+/* Frees the entry if it is the last deleted segment of a partition that no longer exists. */
+void remote_segments_prune(struct stored_segment *entry);
 /* Notes that the partition has lost its records below `offset`. Returns the number of segments that
  * are no longer recorded as a result. */
 int64_t remote_segments_lose_records(struct metadata_partition *source, int64_t offset);

@@ -11,6 +11,7 @@
  * was replayed. The partition then starts again at its log start offset. */
 #include <inttypes.h>
 
+#include "broker/memory/budget.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
@@ -18,6 +19,7 @@
 
 enum { POLL_INTERVAL_MS = 1000, BACKOFF_MS = 10, BACKOFF_DOUBLINGS_MAX = 7 };
 enum { PARTITION_FETCH_BYTES = 256 << 10, FETCH_BYTES = 4 << 20, BATCH_MAX_BYTES = 8 << 20 };
+enum { SKIP_BUDGET_DIVISOR = 8, PAUSE_BUDGET_DIVISOR = 4 };
 enum { LATEST_TIMESTAMP = -1, EARLIEST_TIMESTAMP = -2 };
 
 /* A partition's part of a Fetch or ListOffsets request. */
@@ -122,6 +124,12 @@ static void skip_record(struct metadata_partition *p, int64_t offset, const char
                 offset, p->index, fault);
 }
 
+/* Only this module's memory counts, so that clients' other state cannot stop the replay. */
+static bool exceeds_budget(const struct remote_metadata *metadata, int64_t divisor)
+{
+    return metadata->charge.bytes > memory_budget_limits(metadata->env).budget_bytes / divisor;
+}
+
 static void replay_record(struct metadata_partition *p, const struct record *record)
 {
     struct arena arena = {0};
@@ -137,6 +145,10 @@ static void replay_record(struct metadata_partition *p, const struct record *rec
             fault = "it has trailing bytes";
         } else if (adds != (decoded.segment.state == REMOTE_COPY_STARTED)) {
             fault = "its state does not fit its type";
+        } else if (adds && exceeds_budget(p->metadata, SKIP_BUDGET_DIVISOR) &&
+                   image_partition_of(p->metadata->config.image, &decoded.topic_id,
+                                      decoded.partition) == NULL) {
+            fault = "its partition does not exist, and remote segments are short of memory";
         } else if (adds) {
             remote_segments_add(p, &decoded, record->offset);
         } else {
@@ -160,7 +172,8 @@ static void pass_batch(struct metadata_partition *p, const struct batch *batch)
     }
 }
 
-/* Starts on the next batch. Returns ERR_TRUNCATED at the end of the input. */
+/* Starts on the next batch. Returns ERR_TRUNCATED at the end of the input, and ERR_TOO_LARGE if
+ * replay must wait for memory. */
 static enum err open_batch(struct metadata_partition *p)
 {
     const uint8_t *data = p->input.data + p->input_at;
@@ -173,6 +186,9 @@ static enum err open_batch(struct metadata_partition *p)
      * does not cover the offset. Kafka may also report a high watermark that is a moment old. */
     if (!batch_crc_ok(data, &batch) || batch_next_offset(&batch) > p->high_watermark) {
         return ERR_CORRUPT;
+    }
+    if (exceeds_budget(p->metadata, PAUSE_BUDGET_DIVISOR)) {
+        return ERR_TOO_LARGE;
     }
     bool has_data = !(batch.attributes & BATCH_CONTROL);
     p->is_in_batch = has_data && record_iterator_init(&p->batch, data, batch.size, BATCH_MAX_BYTES,
@@ -229,6 +245,12 @@ static bool continue_replay(struct metadata_partition *p)
     } while (error == ERR_NONE && !scheduler_turn_is_over(p->metadata->env));
     if (error == ERR_TRUNCATED) {
         end_fetch(p, p->input_at > 0);
+    } else if (exceeds_budget(p->metadata, PAUSE_BUDGET_DIVISOR) && error == ERR_TOO_LARGE) {
+        err_set(&p->failure,
+                "its %" PRId64 " remote segments take a quarter of client.memory.max.bytes; raise "
+                               "that setting, and let only brokers write to this topic",
+                p->metadata->status.segments);
+        note_failure(p, KAFKA_NONE);
     } else if (error != ERR_NONE) {
         err_set(&p->failure,
                 "the batch at offset %" PRId64 " is damaged; run barnabasd verify on the "

@@ -13,6 +13,8 @@
  *   keeps the segments that it knew, and they stay readable, but they lose `is_recorded` until
  *   their leader has written their records again.
  * - The topic may have gained partitions. Records count in whichever partition they are.
+ * - A client may fill the topic with segments. Once they take an eighth of the memory budget,
+ *   replay skips those of unknown partitions. At a quarter it pauses, and reports the problem.
  * - A damaged snapshot is ignored, and the partition is replayed from its start.
  *
  * A segment may therefore be missing here although it was copied, or be in the state COPY_STARTED
@@ -36,6 +38,9 @@ enum remote_segment_state {
     REMOTE_DELETE_FINISHED /* The segment is forgotten. */
 };
 
+/* What this broker has found in its own object store since it started. */
+enum remote_presence { REMOTE_UNCHECKED, REMOTE_PRESENT, REMOTE_MISSING };
+
 struct remote_segment {
     struct uuid id;
     int64_t start_offset;
@@ -52,6 +57,7 @@ struct remote_segment {
     bool txn_index_is_empty;
     /* The state is COPY_FINISHED, and the topic still has the records that say so. */
     bool is_recorded;
+    uint8_t presence; /* enum remote_presence */
 };
 
 /* Returns a deep copy in one allocation, for a job or a later callback. Free it with mem_free(). */
@@ -85,7 +91,7 @@ struct remote_log *remote_log_next(struct remote_metadata *metadata, struct remo
  * segment may still appear, and nothing is covered. */
 bool remote_log_is_loaded(const struct remote_log *log);
 /* Returns true if the log is loaded and this broker has seen no sign that the topic ever lost
- * records. Only then does a missing segment mean that it was deleted. */
+ * records. A broker without a snapshot cannot tell that the topic was deleted and created again. */
 bool remote_log_is_complete(const struct remote_log *log);
 /* Returns true if this broker leads the metadata partition to which the log's records go. */
 bool remote_log_leads_metadata(const struct remote_log *log);
@@ -102,17 +108,26 @@ struct remote_lineage {
 int64_t remote_segment_valid_end(const struct remote_segment *segment,
                                  struct remote_lineage lineage);
 /* Returns a COPY_FINISHED segment from which `offset` can be read, or NULL. Of several, it returns
- * the recorded one that reaches furthest. *valid_end receives remote_segment_valid_end(): records
- * and aborted transactions from there on must not be used, and the next segment is the one for that
- * offset. Takes logarithmic time. */
+ * one that is not REMOTE_MISSING, then a recorded one, then the one that reaches furthest.
+ * *valid_end receives remote_segment_valid_end(): records and aborted transactions from there on
+ * must not be used, and the next segment is the one for that offset. Takes logarithmic time. */
 const struct remote_segment *remote_log_find(const struct remote_log *log,
                                              struct remote_lineage lineage, int64_t offset,
                                              int64_t *valid_end);
-/* Returns the first offset at or after `from_offset` that is not safely in remote storage, which is
- * the limit for deleting local segments and the next offset to copy. Only recorded segments that
- * belong to the lineage entirely count. Takes time linear in the number of segments passed. */
+/* Like remote_log_find(), for a safe copy: a segment of a loaded log that is recorded, belongs to
+ * the lineage entirely, and is not REMOTE_MISSING. */
+const struct remote_segment *remote_log_find_safe_copy(const struct remote_log *log,
+                                                       struct remote_lineage lineage,
+                                                       int64_t offset);
+/* Returns the first offset at or after `from_offset` that has no safe copy, which is the next
+ * offset to copy. Takes time linear in the number of segments passed. */
 int64_t remote_log_covered_end(const struct remote_log *log, struct remote_lineage lineage,
                                int64_t from_offset);
+/* Returns the offset below which records without a segment are known to have been deleted. */
+int64_t remote_log_deleted_end(const struct remote_log *log, struct remote_lineage lineage);
+/* Notes what this broker has found in the object store. Does nothing if the segment is unknown. */
+void remote_log_set_presence(const struct remote_log *log, const struct uuid *segment_id,
+                             enum remote_presence presence);
 /* Returns the highest offset that remote_log_find() finds, or -1. */
 int64_t remote_log_highest_offset(const struct remote_log *log, struct remote_lineage lineage);
 /* Returns true if the replica loses no record without `segment`: each of its offsets is below

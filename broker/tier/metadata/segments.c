@@ -54,7 +54,7 @@ static struct stored_log *find_log(struct remote_metadata *metadata, const struc
 
 static void free_if_unused(struct stored_log *log)
 {
-    if (log->references == 0 && log->log.segment_count == 0) {
+    if (log->references == 0 && log->log.segment_count == 0 && log->last_deleted == NULL) {
         memory_charge_add(&log->metadata->charge, -log_bytes(log));
         HASH_DEL(log->metadata->logs, log);
         mem_free(log->segments);
@@ -159,7 +159,7 @@ static void count_segment(const struct stored_segment *entry, int64_t sign)
         bytes += memory_block_bytes((size_t)segment->custom_metadata.size);
     }
     memory_charge_add(&metadata->charge, sign * bytes);
-    metadata->status.segments += sign;
+    metadata->status.segments += segment->state != REMOTE_DELETE_FINISHED ? sign : 0;
     entry->source->segment_count += sign;
     entry->source->differs_from_snapshot = true;
     if (segment->state == REMOTE_COPY_FINISHED) {
@@ -210,8 +210,17 @@ struct stored_segment *remote_segments_find(const struct stored_log *log, const 
     return index < log->log.segment_count ? segment_at(log, index) : NULL;
 }
 
-static struct stored_segment *insert_segment(struct stored_log *log, size_t index,
-                                             const struct remote_segment *segment)
+void remote_log_set_presence(const struct remote_log *log, const struct uuid *segment_id,
+                             enum remote_presence presence)
+{
+    struct stored_segment *entry = remote_segments_find(stored(log), segment_id);
+    if (entry != NULL) {
+        entry->segment.presence = (uint8_t)presence;
+    }
+}
+
+static struct stored_segment *new_entry(struct stored_log *log,
+                                        const struct remote_segment *segment)
 {
     size_t epoch_bytes = (size_t)segment->epoch_count * sizeof *segment->epochs;
     struct stored_segment *entry = mem_zalloc(sizeof *entry + epoch_bytes);
@@ -219,6 +228,20 @@ static struct stored_segment *insert_segment(struct stored_log *log, size_t inde
     entry->segment.epochs = memcpy(entry->epochs, segment->epochs, epoch_bytes);
     entry->log = log;
     set_custom_metadata(entry, segment->custom_metadata);
+    return entry;
+}
+
+static void free_entry(struct stored_segment *entry)
+{
+    list_remove(&entry->node);
+    mem_free(entry->custom_metadata);
+    mem_free(entry);
+}
+
+static struct stored_segment *insert_segment(struct stored_log *log, size_t index,
+                                             const struct remote_segment *segment)
+{
+    struct stored_segment *entry = new_entry(log, segment);
     size_t later = log->log.segment_count - index;
     (void)MEM_PUSH(log->segments, log->log.segment_count, log->capacity);
     memmove(&log->segments[index + 1], &log->segments[index], later * sizeof(void *));
@@ -235,9 +258,45 @@ static void remove_segment(struct stored_log *log, size_t index)
     struct stored_segment *entry = segment_at(log, index);
     size_t later = --log->log.segment_count - index;
     memmove(&log->segments[index], &log->segments[index + 1], later * sizeof(void *));
-    list_remove(&entry->node);
-    mem_free(entry->custom_metadata);
-    mem_free(entry);
+    free_entry(entry);
+}
+
+static void forget_last_deleted(struct stored_log *log)
+{
+    if (log->last_deleted != NULL) {
+        count_segment(log->last_deleted, -1);
+        free_entry(log->last_deleted);
+        log->last_deleted = NULL;
+    }
+}
+
+static void note_deletion(struct stored_log *log, struct metadata_partition *source,
+                          const struct remote_segment *segment)
+{
+    if (log->last_deleted == NULL || segment->end_offset > log->last_deleted->segment.end_offset) {
+        forget_last_deleted(log);
+        struct stored_segment *entry = new_entry(log, segment);
+        entry->segment.state = REMOTE_DELETE_FINISHED;
+        entry->segment.is_recorded = false;
+        entry->source = source;
+        entry->record_offset = -1;
+        list_push(&source->segments, &entry->node);
+        count_segment(entry, 1);
+        log->last_deleted = entry;
+    }
+}
+
+/* A stale image does no harm here. A replica that is created later gets its log start offset from
+ * the leader. */
+void remote_segments_prune(struct stored_segment *entry)
+{
+    struct stored_log *log = entry->log;
+    if (entry == log->last_deleted &&
+        image_partition_of(log->metadata->config.image, &log->log.topic_id, log->log.partition) ==
+            NULL) {
+        forget_last_deleted(log);
+        free_if_unused(log);
+    }
 }
 
 void remote_segments_add(struct metadata_partition *source, const struct remote_record *record,
@@ -245,6 +304,10 @@ void remote_segments_add(struct metadata_partition *source, const struct remote_
 {
     struct remote_metadata *metadata = source->metadata;
     struct stored_log *log = find_log(metadata, record, true);
+    if (record->segment.state == REMOTE_DELETE_FINISHED) {
+        note_deletion(log, source, &record->segment);
+        return;
+    }
     int64_t start_offset = record->segment.start_offset;
     size_t index = count_up_to(&log->log, start_offset);
     struct stored_segment *entry = NULL;
@@ -292,6 +355,9 @@ void remote_segments_update(struct metadata_partition *source, const struct remo
         remove_segment(log, index);
     } else {
         struct remote_segment *segment = &entry->segment;
+        if (segment->state == REMOTE_COPY_FINISHED && update->state == REMOTE_DELETE_STARTED) {
+            note_deletion(log, source, segment);
+        }
         segment->state = update->state;
         segment->broker_id = update->broker_id;
         segment->event_timestamp_ms = update->event_timestamp_ms;
@@ -328,6 +394,7 @@ void remote_segments_free(struct remote_metadata *metadata)
     HASH_ITER(hh, metadata->logs, log, next)
     {
         ASSERT(log->references == 0);
+        forget_last_deleted(log);
         while (log->log.segment_count > 0) {
             remove_segment(log, log->log.segment_count - 1);
         }
@@ -393,9 +460,15 @@ int64_t remote_segment_valid_end(const struct remote_segment *segment,
 
 struct search {
     struct remote_lineage lineage;
-    bool needs_safe_copy; /* The segment must be recorded, and in the lineage entirely. */
+    bool needs_safe_copy;
     const struct remote_segment *excluded;
 };
+
+/* The objects of a segment that is not recorded may have been deleted unnoticed. */
+static int trust_of(const struct remote_segment *segment)
+{
+    return 2 * (segment->presence != REMOTE_MISSING) + segment->is_recorded;
+}
 
 /* Returns the finished segment that contains `offset` and reaches furthest. *end receives its valid
  * end, or `offset` if there is none. */
@@ -414,10 +487,10 @@ static const struct remote_segment *find_furthest(const struct remote_log *log,
         }
         int64_t valid_end = remote_segment_valid_end(segment, search->lineage);
         bool is_safe = segment->is_recorded && valid_end > segment->end_offset;
-        /* The objects of a segment that is not recorded may have been deleted unnoticed. */
-        bool is_better = best == NULL || best->is_recorded == segment->is_recorded
+        is_safe &= segment->presence != REMOTE_MISSING;
+        bool is_better = best == NULL || trust_of(best) == trust_of(segment)
                              ? valid_end > *end
-                             : segment->is_recorded && valid_end > offset;
+                             : trust_of(segment) > trust_of(best) && valid_end > offset;
         if (is_better && (is_safe || !search->needs_safe_copy)) {
             best = segment;
             *end = valid_end;
@@ -431,6 +504,27 @@ const struct remote_segment *remote_log_find(const struct remote_log *log,
                                              int64_t *valid_end)
 {
     return find_furthest(log, &(struct search){.lineage = lineage}, offset, valid_end);
+}
+
+const struct remote_segment *remote_log_find_safe_copy(const struct remote_log *log,
+                                                       struct remote_lineage lineage,
+                                                       int64_t offset)
+{
+    return remote_log_is_loaded(log)
+               ? find_furthest(log, &(struct search){lineage, true, NULL}, offset, &offset)
+               : NULL;
+}
+
+/* The first leader epoch shows an advance of the log start offset that was not checkpointed. It may
+ * also be the result of a lost leader-epoch-checkpoint, which only complete metadata makes up for.
+ */
+int64_t remote_log_deleted_end(const struct remote_log *log, struct remote_lineage lineage)
+{
+    const struct stored_segment *last = stored(log)->last_deleted;
+    int64_t end = last != NULL ? last->segment.end_offset + 1 : 0;
+    const struct epochs *epochs = lineage.epochs;
+    int64_t epochs_start = epochs->count > 0 ? epochs->entries[0].start_offset : lineage.end_offset;
+    return remote_log_is_complete(log) ? higher(end, epochs_start) : end;
 }
 
 static int64_t covered_end(const struct remote_log *log, const struct search *search,

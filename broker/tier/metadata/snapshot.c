@@ -6,6 +6,8 @@
  *     for each segment: int64 offset of its first record or -1, int8 is_recorded, a record value
  *     uint32 CRC-32C of everything before
  *
+ * The segments include the last deleted one of each log, in the state DELETE_FINISHED.
+ *
  * Failure modes: a snapshot that is damaged or from another cluster is ignored. One that is
  * outdated, or ahead of the topic, is restored, and partition.c finds that out before the partition
  * counts as loaded. A failed write is only logged. */
@@ -132,8 +134,7 @@ static bool restore_segment(struct metadata_partition *p, struct wire_in *in)
     int64_t record_offset = wire_get_i64(in);
     bool is_recorded = wire_get_i8(in) != 0;
     bool is_valid = remote_record_decode(in, &arena, &record) == NULL &&
-                    record.type == REMOTE_RECORD_SEGMENT &&
-                    record.segment.state != REMOTE_DELETE_FINISHED && record_offset < INT64_MAX;
+                    record.type == REMOTE_RECORD_SEGMENT && record_offset < INT64_MAX;
     if (is_valid) {
         record.segment.is_recorded =
             is_recorded && record_offset >= 0 && record.segment.state == REMOTE_COPY_FINISHED;
@@ -214,8 +215,10 @@ bool remote_snapshot_continue_save(struct metadata_partition *p)
         p->next_to_save = p->segments.next;
     }
     while (p->next_to_save != &p->segments) {
-        save_segment(CONTAINER_OF(p->next_to_save, struct stored_segment, node), &p->output);
+        struct stored_segment *entry = CONTAINER_OF(p->next_to_save, struct stored_segment, node);
         p->next_to_save = p->next_to_save->next;
+        save_segment(entry, &p->output);
+        remote_segments_prune(entry);
         if (scheduler_turn_is_over(env)) {
             return false;
         }

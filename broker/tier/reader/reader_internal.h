@@ -80,7 +80,8 @@ struct cached_segment {
     char *topic;
     struct remote_segment *metadata;
     struct remote_manifest *manifest;
-    bool is_loading; /* A job loads the manifest, an index or aborted transactions. */
+    bool is_loading;     /* A job loads the manifest, an index or aborted transactions. */
+    bool lacks_manifest; /* The last load did not find it in the store. */
     bool has_offset_index;
     bool has_time_index;
     struct segment_index index; /* Only some of the entries. */

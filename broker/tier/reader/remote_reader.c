@@ -126,19 +126,18 @@ static enum err report_gap(struct remote_reader *reader, const struct remote_log
     return ERR_IO;
 }
 
-/* Returns the offset below which a missing segment has expired: the start of the first one that can
- * be read, or INT64_MAX. Lost metadata must not make consumers skip records without an error. */
-static int64_t expired_end(const struct remote_log *log)
+/* Returns the offset below which a missing segment has expired. Lost metadata must not make
+ * consumers skip records without an error. */
+static int64_t expired_end(const struct remote_range *range)
 {
-    if (!remote_log_is_complete(log)) {
-        return 0;
-    }
+    const struct remote_log *log = range->log;
+    int64_t deleted_end = remote_log_deleted_end(log, range->lineage);
     for (size_t i = 0; i < log->segment_count; i++) {
         if (log->segments[i]->state == REMOTE_COPY_FINISHED) {
-            return log->segments[i]->start_offset;
+            return smaller_of(log->segments[i]->start_offset, deleted_end);
         }
     }
-    return INT64_MAX;
+    return deleted_end;
 }
 
 /* A client has at most one stream in a segment. */
@@ -392,13 +391,17 @@ enum err remote_read(struct remote_reader *reader, const struct remote_requester
         const struct remote_segment *metadata =
             remote_log_find(range->log, range->lineage, read->offset, &valid_end);
         if (metadata == NULL) {
-            error = read->offset < expired_end(range->log)
+            error = read->offset < expired_end(range)
                         ? ERR_OUT_OF_RANGE
                         : report_gap(reader, range->log, read->offset, text);
             break;
         }
-        error = read_segment(segment_cache_get(reader, range, metadata), requester, range,
-                             valid_end, read, text);
+        struct cached_segment *segment = segment_cache_get(reader, range, metadata);
+        if (segment->lacks_manifest && metadata->presence != REMOTE_MISSING) {
+            remote_log_set_presence(range->log, &metadata->id, REMOTE_MISSING);
+            continue; /* Another leader may have copied the same records. */
+        }
+        error = read_segment(segment, requester, range, valid_end, read, text);
         if (error != ERR_NOT_FOUND) {
             break;
         }
@@ -419,7 +422,7 @@ static const struct remote_segment *find_by_time(const struct remote_range *rang
 {
     const struct remote_log *log = range->log;
     search->from_offset =
-        larger_of(search->from_offset, smaller_of(expired_end(log), range->end_offset));
+        larger_of(search->from_offset, smaller_of(expired_end(range), range->end_offset));
     for (size_t i = 0; i < log->segment_count && search->from_offset < range->end_offset; i++) {
         const struct remote_segment *segment = log->segments[i];
         if (segment->start_offset > search->from_offset) {

@@ -269,6 +269,7 @@ static void on_indexes(void *task)
         segment->manifest = job->manifest;
         job->manifest = NULL;
     }
+    segment->lacks_manifest = job->download.error == ERR_NOT_FOUND;
     if (job->download.error == ERR_NONE && job->needs_offsets) {
         if (job->index_error != ERR_NONE) {
             err_wrap(&job->index_text, "the segment is read from its start");
