@@ -61,8 +61,8 @@ struct broker_status {
     const char *slow_topic; /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */
     int32_t slow_partition;
     struct tiering_failure remote_storage_failure;
-    bool skips_tiered_segments; /* Its follower.fetch.last.tiered.offset.enable. */
-    int64_t behind_ms;          /* When one of its in-sync replicas was last seen behind, or 0. */
+    enum tiering_skip tiering_skip;
+    int64_t behind_ms; /* When one of its in-sync replicas was last seen behind, or 0. */
     /* Earlier values of the broker's counters, owned by the snapshot. May be NULL. */
     struct broker_counters *counters;
 };

@@ -131,7 +131,7 @@ struct field_table broker_status_fields = TABLE(
     {16, AT(slow_partition), FIELD_NUMBER},
     {17, AT(hung_dir), FIELD_TEXT, HASHED("dir")},
     {18, AT(remote_storage_failure), FIELD_STRUCT, .of = &failure_fields},
-    {19, AT(skips_tiered_segments), FIELD_FLAG},
+    {19, AT(tiering_skip), FIELD_BOUNDED, .max = TIERING_SKIP_ALWAYS},
     {0, AT(fastest_us), FIELD_NUMBER, INT64_MAX},
     {0, AT(behind_ms), FIELD_TIME},
     {0, AT(counters), FIELD_OPTIONAL, .of = &counter_fields},

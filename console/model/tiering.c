@@ -66,11 +66,9 @@ int64_t tiering_bytes_to_copy(const struct model *m, const struct model_partitio
     const struct model_broker *to = model_find_broker(m, broker);
     const struct partition_tiering *t = tiering_of(p);
     int64_t local_bytes = leader == NULL ? MODEL_UNKNOWN : leader->size_bytes;
-    if (to == NULL || !broker_status_of(to)->skips_tiered_segments || t->remote_end_offset < 0) {
-        return local_bytes;
-    }
-    /* Kafka's AbstractFetcherThread skips only if its first fetch, of offset 0, fails. */
-    if (t->local_start_offset == 0 && !to->reports_statistics) {
+    enum tiering_skip skip = to == NULL ? TIERING_SKIP_NEVER : broker_status_of(to)->tiering_skip;
+    if (t->remote_end_offset < 0 || skip == TIERING_SKIP_NEVER ||
+        (skip == TIERING_SKIP_UNLESS_AT_ZERO && t->local_start_offset == 0)) {
         return local_bytes;
     }
     int64_t bytes = t->local_only_bytes;

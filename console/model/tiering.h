@@ -15,6 +15,14 @@ struct tiering_failure {
     const char *message; /* NULL if it is unknown. */
 };
 
+/* When a broker's new replicas skip the segments that are in remote storage (KIP-1023). */
+enum tiering_skip {
+    TIERING_SKIP_NEVER,
+    /* Kafka's AbstractFetcherThread skips only if its first fetch, of offset 0, fails. */
+    TIERING_SKIP_UNLESS_AT_ZERO,
+    TIERING_SKIP_ALWAYS
+};
+
 /* The leader's view of a partition of a tiered topic. */
 struct partition_tiering {
     int64_t local_start_offset;

@@ -5,6 +5,8 @@
 #include "common/wire/kafka_error.h"
 #include "console/model/broker_status.h"
 
+enum { SOURCE_DEFAULT = 5 }; /* Kafka's ConfigSource.DEFAULT_CONFIG. */
+
 void apply_topic_tiering(struct model_topic *t, bool is_tiered)
 {
     t->is_tiered = is_tiered;
@@ -56,7 +58,11 @@ void apply_follower_setting(struct model *draft, int32_t broker,
          i++) {
         const struct describe_configs_response_config *c = &r->results.items->configs.items[i];
         if (wire_str_is(c->name, SKIPS_TIERED_SEGMENTS_SETTING)) {
-            broker_status_set(draft, b)->skips_tiered_segments = wire_str_is(c->value, "true");
+            /* Only barnabasd enables it by default. */
+            broker_status_set(draft, b)->tiering_skip =
+                !wire_str_is(c->value, "true")       ? TIERING_SKIP_NEVER
+                : c->config_source == SOURCE_DEFAULT ? TIERING_SKIP_ALWAYS
+                                                     : TIERING_SKIP_UNLESS_AT_ZERO;
         }
     }
 }
@@ -98,7 +104,8 @@ void apply_remote_storage(struct model *draft, struct model_broker *b,
                           int64_t uptime_ms, int64_t now_ms)
 {
     struct broker_status *s = broker_status_set(draft, b);
-    s->skips_tiered_segments = from != NULL && from->skips_tiered_segments;
+    s->tiering_skip =
+        from != NULL && from->skips_tiered_segments ? TIERING_SKIP_ALWAYS : TIERING_SKIP_NEVER;
     s->remote_storage_failure = from == NULL ? (struct tiering_failure){0}
                                              : failure_of(draft, from->failing_since_ms,
                                                           from->error_message, uptime_ms, now_ms);

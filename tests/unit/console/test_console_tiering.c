@@ -227,7 +227,9 @@ static void test_previews_count_the_bytes_that_are_copied(void **state)
     assert_true(previews(m, "broker drain 2", "1 replica, 120.0 KiB in total"));
     orders(m)->tiering->local_start_offset = 0;
     assert_true(previews(m, "broker drain 2", "1 replica, 1000.0 KiB in total"));
-    model_find_broker(m, 3)->reports_statistics = true;
+    struct describe_configs_response *r = config_response(m, SKIPS_TIERED_SEGMENTS_SETTING, "true");
+    r->results.items->configs.items->config_source = 5; /* The default, as on barnabasd. */
+    apply_follower_setting(m, 3, r);
     assert_true(previews(m, "broker drain 2", "1 replica, 120.0 KiB in total"));
     model_unref(m);
 }
