@@ -129,7 +129,7 @@ static void test_partly_supported_settings(void **state)
         for (int k = 1; k <= 2; k++) {
             const char *list[] = {
                 arena_printf(&arena, "%s=%s", partly_supported[i][0], partly_supported[i][k]),
-                NULL};
+                "remote.log.storage.system.enable=true", "rsm.config.storage.root=/", NULL};
             compare_startup(list, k == 1);
         }
     }
