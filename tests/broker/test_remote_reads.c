@@ -375,6 +375,27 @@ static void test_more_partitions_than_the_cache_holds(void **state)
     fixture_free(f);
 }
 
+/* Each earlier client leaves as many unread blocks as it can get. */
+static void test_new_clients_get_their_share(void **state)
+{
+    (void)state;
+    enum { CLIENTS = 3, COUNT = 8 };
+    struct fixture *f =
+        fixture_with_large_segments(CLIENTS * COUNT, "remote.log.reader.cache.bytes=524288");
+    struct consumer consumers[CLIENTS];
+    for (int i = 0; i < CLIENTS; i++) {
+        consumers[i] =
+            (struct consumer){raw_conn_new(brokers_get(f->cluster, 1)), i * COUNT, COUNT, {0}};
+        assert_true(poll_once(&consumers[i]) > 0);
+        assert_true(poll_once(&consumers[i]) > 0);
+        brokers_run(f->cluster, 500);
+    }
+    for (int i = 0; i < CLIENTS; i++) {
+        raw_conn_free(consumers[i].conn);
+    }
+    fixture_free(f);
+}
+
 static void test_paused_partitions_give_up_their_memory(void **state)
 {
     (void)state;
@@ -517,6 +538,7 @@ int main(void)
         cmocka_unit_test(test_damaged_and_missing_objects),
         cmocka_unit_test(test_aborted_transactions),
         cmocka_unit_test(test_more_partitions_than_the_cache_holds),
+        cmocka_unit_test(test_new_clients_get_their_share),
         cmocka_unit_test(test_paused_partitions_give_up_their_memory),
         cmocka_unit_test(test_fetch_quota),
         cmocka_unit_test(test_batches_larger_than_the_cache),
