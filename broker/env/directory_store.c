@@ -227,6 +227,9 @@ static enum err get_range(const struct object_call *call, const char *key, int64
 static enum err get_size(const struct object_call *call, const char *key, int64_t *size,
                          struct err_text *text)
 {
+    if (object_key_has_long_part(key)) {
+        return ERR_TOO_LARGE; /* The caller then shortens the key. */
+    }
     struct env_file *file = NULL;
     enum err e = open_object(call, key, &file, size, text);
     env_file_unref(file);

@@ -1,9 +1,11 @@
 /* The part of every object store that does not depend on its kind. */
 #include "broker/env/object_store.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/base/printable.h"
 
 struct object_store *object_store_open(struct env *env, const struct object_store_config *config)
@@ -45,16 +47,64 @@ bool object_key_is_valid(const char *key)
     }
 }
 
-static enum err begin_call(const struct object_call *call, const char *key, struct err_text *text)
+bool object_key_has_long_part(const char *key)
 {
-    if (!object_key_is_valid(key)) {
+    size_t length = 0;
+    for (; *key != '\0' && length <= OBJECT_NAME_MAX_BYTES; key++) {
+        length = *key == '/' ? 0 : length + 1;
+    }
+    return length > OBJECT_NAME_MAX_BYTES;
+}
+
+struct short_key {
+    char text[OBJECT_KEY_MAX_BYTES + 1];
+};
+
+/* Existing objects depend on this form. The tail of a part keeps the topic id. */
+static void shorten_key(const char *key, struct short_key *out)
+{
+    enum { HEAD_BYTES = 180, TAIL_BYTES = 40, CHECKSUM_BYTES = 9 };
+    char *to = out->text;
+    do {
+        size_t length = strcspn(key, "/");
+        const char *end = key + length;
+        if (length > OBJECT_NAME_MAX_BYTES) {
+            to = mempcpy(to, key, HEAD_BYTES);
+            to += snprintf(to, CHECKSUM_BYTES + 1, "~%08x", crc32c(key, length));
+            key = end - TAIL_BYTES;
+        }
+        to = mempcpy(to, key, (size_t)(end - key) + 1);
+        key = end + 1;
+    } while (to[-1] != '\0');
+}
+
+/* A key stays whole wherever Aiven's plug-in could have used it, so the store is asked first. */
+static enum err choose_key(const struct object_call *call, const char **key,
+                           struct short_key *short_key, struct err_text *text)
+{
+    int64_t size = 0;
+    enum err e =
+        object_key_has_long_part(*key) ? call->store->ops->size(call, *key, &size, text) : ERR_NONE;
+    if (e == ERR_TOO_LARGE) {
+        shorten_key(*key, short_key);
+        *key = short_key->text;
+    }
+    /* Without the permission s3:ListBucket, Amazon S3 denies access to a missing object. */
+    return e == ERR_TOO_LARGE || e == ERR_NOT_FOUND || e == ERR_ACCESS ? ERR_NONE : e;
+}
+
+/* Replaces *key with the key that the store uses, which may be in `short_key`. */
+static enum err begin_call(const struct object_call *call, const char **key,
+                           struct short_key *short_key, struct err_text *text)
+{
+    if (!object_key_is_valid(*key)) {
         err_set(text,
                 "a key has at most %d bytes, and no part of it is empty, '.' or '..'; check "
                 "rsm.config.key.prefix",
                 OBJECT_KEY_MAX_BYTES);
         return ERR_INVALID;
     }
-    return object_call_is_cancelled(call) ? ERR_CANCELLED : ERR_NONE;
+    return object_call_is_cancelled(call) ? ERR_CANCELLED : choose_key(call, key, short_key, text);
 }
 
 /* A key with a long topic name is shortened in the middle, so that the remedy is not cut off. Its
@@ -86,7 +136,8 @@ enum err object_store_put(const struct object_call *call, const char *key,
                           const struct object_source *source, struct err_text *text)
 {
     ASSERT(source->size >= 0);
-    enum err e = begin_call(call, key, text);
+    struct short_key short_key;
+    enum err e = begin_call(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->put(call, key, source, text);
     }
@@ -115,7 +166,8 @@ enum err object_store_get(const struct object_call *call, const char *key, int64
 {
     ASSERT(at >= 0 && size > 0 && size <= (uint64_t)(INT64_MAX - at));
     size_t before = out->size;
-    enum err e = begin_call(call, key, text);
+    struct short_key short_key;
+    enum err e = begin_call(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->get(call, key, at, size, out, text);
     }
@@ -129,7 +181,8 @@ enum err object_store_get(const struct object_call *call, const char *key, int64
 enum err object_store_size(const struct object_call *call, const char *key, int64_t *size,
                            struct err_text *text)
 {
-    enum err e = begin_call(call, key, text);
+    struct short_key short_key;
+    enum err e = begin_call(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->size(call, key, size, text);
     }
@@ -138,7 +191,8 @@ enum err object_store_size(const struct object_call *call, const char *key, int6
 
 enum err object_store_delete(const struct object_call *call, const char *key, struct err_text *text)
 {
-    enum err e = begin_call(call, key, text);
+    struct short_key short_key;
+    enum err e = begin_call(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->remove(call, key, text);
     }
@@ -148,7 +202,8 @@ enum err object_store_delete(const struct object_call *call, const char *key, st
 enum err object_store_abort_uploads(const struct object_call *call, const char *key,
                                     struct err_text *text)
 {
-    enum err e = begin_call(call, key, text);
+    struct short_key short_key;
+    enum err e = begin_call(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->abort_uploads(call, key, text);
     }
@@ -176,8 +231,9 @@ static enum err check_round_trip(const struct object_call *call, const char *key
 
 enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text)
 {
+    struct short_key short_key;
     /* This reveals a wrong bucket. A put would not, because SeaweedFS then creates the bucket. */
-    enum err e = begin_call(call, key, text);
+    enum err e = begin_call(call, &key, &short_key, text);
     if (e == ERR_NONE) {
         e = call->store->ops->abort_uploads(call, key, text);
     }

@@ -5,11 +5,14 @@
  *
  * A key is a NUL-terminated string of at most OBJECT_KEY_MAX_BYTES bytes. No part between its
  * slashes is empty, "." or "..". Keys can come from other brokers, so a bad one is only an error.
+ * A file system, and so MinIO, refuses a part of more than OBJECT_NAME_MAX_BYTES. In such a store,
+ * a checksum replaces the middle of that part. Each call with such a key costs one more request.
  *
  * A call retries temporary failures a few times, and then returns one of these errors:
  *   ERR_NOT_FOUND    The bucket exists, but the object does not.
  *   ERR_ACCESS       There are no credentials, or the store rejects them or denies the operation.
  *   ERR_INVALID      The key, the bucket or a setting is wrong.
+ *   ERR_TOO_LARGE    The store does not accept the key.
  *   ERR_CORRUPT      A checksum, size or range differs from the expected one.
  *   ERR_CANCELLED    The call or the store was cancelled.
  *   any other        The store is unreachable, slow, full or failing. Try again later.
@@ -20,9 +23,11 @@
 
 #include "broker/env/env.h"
 
-enum { OBJECT_KEY_MAX_BYTES = 1024 };
+enum { OBJECT_KEY_MAX_BYTES = 1024, OBJECT_NAME_MAX_BYTES = 255 };
 
 bool object_key_is_valid(const char *key);
+/* Returns true if a part of the key has more than OBJECT_NAME_MAX_BYTES. */
+bool object_key_has_long_part(const char *key);
 
 enum object_store_kind { OBJECT_STORE_DIRECTORY, OBJECT_STORE_S3 };
 

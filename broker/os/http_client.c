@@ -12,6 +12,7 @@
 #include "broker/os/os_internal.h"
 
 enum { CONNECT_TIMEOUT_MS = 10000, STALL_BYTES_PER_SECOND = 100, BUFFER_BYTES = 256 * 1024 };
+enum { IDLE_CONNECTIONS_MAX = 2 }; /* To the object store and to the source of its credentials. */
 
 struct transfer {
     const struct http_request *request;
@@ -175,6 +176,7 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
         .request = request, .response = response, .curl = curl_easy_init(), .out = out};
     if (transfer.curl != NULL && thread_connections == NULL) {
         thread_connections = curl_multi_init();
+        curl_multi_setopt(thread_connections, CURLMOPT_MAXCONNECTS, (long)IDLE_CONNECTIONS_MAX);
     }
     if (transfer.curl == NULL || thread_connections == NULL) {
         curl_easy_cleanup(transfer.curl);
@@ -194,6 +196,13 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
     if (transfer.is_too_large) {
         err_set(text, "the response exceeds %zu bytes", request->max_response_bytes);
         return ERR_TOO_LARGE;
+    }
+    /* libcurl quotes a proxy URL that it cannot use, with the password. */
+    if (code == CURLE_COULDNT_RESOLVE_PROXY ||
+        strstr(transfer.cause, "Unsupported proxy") != NULL) {
+        err_set(text, "the proxy's URL is malformed, or its host is unknown; check the environment "
+                      "variables https_proxy, http_proxy and all_proxy");
+        return ERR_UNREACHABLE;
     }
     err_set(text, "%s", transfer.cause[0] != '\0' ? transfer.cause : curl_easy_strerror(code));
     return translate_error(code);

@@ -6,6 +6,7 @@ wrong settings.
 MinIO runs with TLS and server-side encryption. Amazon S3 itself has not been tested.
 """
 
+import os
 import subprocess
 import sys
 
@@ -33,7 +34,9 @@ def test_server(program, kind):
         if s3.ca_file:
             settings[STORAGE + 's3.server.side.encryption'] = 'aws:kms'
             settings[STORAGE + 's3.server.side.encryption.kms.key.id'] = 'tiered'
-        subprocess.run([program, *as_arguments(settings)], check=True)
+        # rclone 1.73.3 reports a key that is too long for its file system as an InternalError.
+        skipped = {'SKIPPED_TESTS': '*longer_than_a_file_name'} if kind == 'rclone' else {}
+        subprocess.run([program, *as_arguments(settings)], check=True, env={**os.environ, **skipped})
         assert s3.keys() == [] and s3.uploads() == [], (s3.keys(), s3.uploads())
         expect_check(program, s3, {'s3.bucket.name': 'missing'}, 'create the bucket')
         expect_check(program, s3, {'aws.access.key.id': ACCESS_KEY[:-1] + '0'}, 'HTTP 403')

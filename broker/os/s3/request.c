@@ -30,6 +30,7 @@ struct exchange {
 enum remedy {
     REMEDY_WAIT,
     REMEDY_OBJECT,
+    REMEDY_KEY,
     REMEDY_UPLOAD,
     REMEDY_BUCKET,
     REMEDY_REGION,
@@ -46,6 +47,7 @@ enum remedy {
 static const char *const REMEDIES[] = {
     [REMEDY_WAIT] = "if this persists, check the health and the load of the store",
     [REMEDY_OBJECT] = "check rsm.config.key.prefix, and that no lifecycle rule deletes objects",
+    [REMEDY_KEY] = "the store does not accept the key; check rsm.config.key.prefix",
     [REMEDY_UPLOAD] = "the upload was aborted, probably by a new leader of the partition",
     [REMEDY_BUCKET] = "create the bucket, or correct " SETTING "bucket.name",
     [REMEDY_REGION] = "correct " SETTING "region",
@@ -68,6 +70,8 @@ static const struct failure {
     enum remedy remedy;
 } FAILURES[] = {
     {"NoSuchKey", 0, ERR_NOT_FOUND, false, REMEDY_OBJECT},
+    {"XMinioInvalidObjectName", 0, ERR_TOO_LARGE, false, REMEDY_KEY},
+    {"KeyTooLongError", 0, ERR_TOO_LARGE, false, REMEDY_KEY},
     {"NoSuchUpload", 0, ERR_IO, false, REMEDY_UPLOAD},
     {"NoSuchBucket", 0, ERR_INVALID, false, REMEDY_BUCKET},
     {"InvalidBucketName", 0, ERR_INVALID, false, REMEDY_BUCKET},
@@ -162,7 +166,8 @@ static enum err explain_transport_error(struct exchange *x, enum err e, struct e
                 e == ERR_INVALID ? "check the endpoint's certificate, or set " SETTING "ca.file"
                 : e == ERR_TOO_LARGE
                     ? "the store, or a proxy in front of it, must support ranged requests"
-                    : "check that the store is running and reachable, and " SETTING "endpoint.url");
+                    : "check that the store is running and reachable, any proxy, and " SETTING
+                      "endpoint.url");
     }
     return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }

@@ -1,6 +1,7 @@
 /* The contract of broker/env/object_store.h. Without arguments, this tests a temporary directory.
  * tests/interop/s3_contract.py passes the KEY=VALUE settings of an S3 server instead. With --check
- * before them, the program only prints the result of object_store_check(). */
+ * before them, the program only prints the result of object_store_check(). The variable
+ * SKIPPED_TESTS may hold a pattern of test names. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -170,6 +171,27 @@ static void a_long_key_keeps_its_end_and_the_remedy(void **state)
     assert_non_null(strstr(text.text, "deletes "));
 }
 
+/* A topic's name has up to 249 characters, and its id follows in the same part of the key. */
+static void a_part_of_a_key_may_be_longer_than_a_file_name(void **state)
+{
+    (void)state;
+    char keys[2][OBJECT_KEY_MAX_BYTES];
+    for (size_t i = 0; i < 2; i++) {
+        snprintf(keys[i], sizeof keys[i], "p/%0200zu%072d/0/a.log", i, 0);
+        expect_success(object_store_put_bytes(&call, keys[i], "ab", i + 1, &text));
+    }
+    for (size_t i = 0; i < 2; i++) {
+        struct bytes out = {0};
+        int64_t size = 0;
+        expect_success(object_store_get(&call, keys[i], 0, 9, &out, &text));
+        assert_int_equal(out.size, i + 1);
+        bytes_free(&out);
+        expect_success(object_store_abort_uploads(&call, keys[i], &text));
+        expect_success(object_store_delete(&call, keys[i], &text));
+        assert_int_equal(object_store_size(&call, keys[i], &size, &text), ERR_NOT_FOUND);
+    }
+}
+
 static void the_check_passes(void **state)
 {
     (void)state;
@@ -213,6 +235,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(an_aborted_put_fails),
         cmocka_unit_test(a_cancelled_put_can_be_cleaned_up),
         cmocka_unit_test(keys_cannot_leave_the_store),
+        cmocka_unit_test(a_part_of_a_key_may_be_longer_than_a_file_name),
         cmocka_unit_test(a_long_key_keeps_its_end_and_the_remedy),
         cmocka_unit_test(a_missing_directory_is_not_a_missing_object),
     };
@@ -226,6 +249,7 @@ int main(int argc, char **argv)
     if (only_checks) {
         puts(object_store_check(&call, "check", &text) == ERR_NONE ? "ok" : text.text);
     } else {
+        cmocka_set_skip_filter(getenv("SKIPPED_TESTS"));
         failures = cmocka_run_group_tests(tests, NULL, NULL);
     }
     if (root != NULL && rmdir(root) != 0) {

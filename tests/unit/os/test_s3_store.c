@@ -239,6 +239,40 @@ static void errors_have_a_remedy_and_no_secret(void **state)
     expect(delete_key(), ERR_BUSY, "HTTP 503");
 }
 
+/* The plug-in must find the object wherever it could have written it. The refusal is that of MinIO
+ * 2025-01-20. */
+static void a_key_is_shortened_only_if_the_server_refuses_it(void **state)
+{
+    (void)state;
+    char key[300];
+    snprintf(key, sizeof key, "%0256d/k", 7);
+    SCRIPT({"GET *", 404, ERROR("NoSuchKey"), NULL}, {"DELETE " URL "*7/k *", 204, NULL, NULL});
+    expect(object_store_delete(&call, key, &text), ERR_NONE, "");
+    SCRIPT({"GET *", 400, ERROR("XMinioInvalidObjectName"), NULL},
+           {"DELETE *0~????????0*7/k *", 204, NULL, NULL});
+    expect(object_store_delete(&call, key, &text), ERR_NONE, "");
+    SCRIPT({"GET *", 404, NULL, NULL});
+    expect(object_store_delete(&call, key, &text), ERR_INVALID, "HTTP 404");
+    SCRIPT({"DELETE *", 400, ERROR("XMinioInvalidObjectName"), NULL});
+    expect(delete_key(), ERR_TOO_LARGE, "check rsm.config.key.prefix");
+}
+
+static void a_malformed_proxy_url_is_not_quoted(void **state)
+{
+    (void)state;
+    const char *const urls[] = {"http://user:hunter2#@127.0.0.1:1",
+                                "ftp://user:hunter2@127.0.0.1:1"};
+    call.fs->ops = real_ops;
+    struct http_request request = {.method = "GET", .url = "https://127.0.0.1:1/"};
+    struct bytes out = {0};
+    for (size_t i = 0; i < sizeof urls / sizeof urls[0]; i++) {
+        setenv("https_proxy", urls[i], 1);
+        assert_int_equal(http_download(call.fs, &request, &out, &text), ERR_UNREACHABLE);
+        assert_null(strstr(text.text, "hunter2"));
+        assert_non_null(strstr(text.text, "https_proxy"));
+    }
+}
+
 static void instance_credentials_are_renewed(void **state)
 {
     (void)state;
@@ -368,6 +402,8 @@ int main(void)
         TEST(an_error_in_a_200_response_fails_the_upload),
         TEST(a_wrong_range_is_rejected),
         TEST(errors_have_a_remedy_and_no_secret),
+        TEST(a_key_is_shortened_only_if_the_server_refuses_it),
+        TEST(a_malformed_proxy_url_is_not_quoted),
         TEST(instance_credentials_are_renewed),
         TEST(each_source_precedes_the_previous_ones),
         TEST(a_rejection_rereads_the_credentials_file),
