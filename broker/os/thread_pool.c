@@ -51,29 +51,33 @@ struct job_run {
 
 static _Thread_local struct job_run *current_run;
 
+/* libcurl's socket pair and two connections, and a file. */
+enum { STORE_DESCRIPTORS = 5 };
+
 static const struct {
     const char *name;
     unsigned size; /* The number of threads, or 0 for one per CPU. */
     int64_t inline_max_us;
-    int niceness; /* Added to the threads' nice value. */
+    int niceness;    /* Added to the threads' nice value. */
+    int descriptors; /* What each thread keeps open, and so takes from the connections' share. */
 } pool_specs[OS_POOLS] = {
-    [ENV_WORKER_META] = {"meta", 1, 0, 0},
+    [ENV_WORKER_META] = {"meta", 1, 0, 0, 0},
     /* A write needs the CPU on any thread. A sync mostly waits, so its limit is lower. */
-    [ENV_WORKER_APPEND] = {"append", 2, 2000, 0},
-    [ENV_WORKER_COMMIT] = {"commit", 2, 700, 0},
-    [ENV_WORKER_READ] = {"read", 2, 0, 0},
-    [ENV_WORKER_BULK] = {"bulk", 0, 0, 0},
-    [ENV_WORKER_CPU] = {"cpu", 0, 0, 0},
-    [ENV_WORKER_HTTP] = {"http", 2, 0, 0},
-    [ENV_WORKER_LIFECYCLE] = {"logs", 2, 0, 0},
+    [ENV_WORKER_APPEND] = {"append", 2, 2000, 0, 0},
+    [ENV_WORKER_COMMIT] = {"commit", 2, 700, 0, 0},
+    [ENV_WORKER_READ] = {"read", 2, 0, 0, 0},
+    [ENV_WORKER_BULK] = {"bulk", 0, 0, 0, 0},
+    [ENV_WORKER_CPU] = {"cpu", 0, 0, 0, 0},
+    [ENV_WORKER_HTTP] = {"http", 2, 0, 0, 0},
+    [ENV_WORKER_LIFECYCLE] = {"logs", 2, 0, 0, 0},
     /* One client can keep these threads busy, so they give way to the event loop and the disks. */
-    [ENV_WORKER_CLIENT] = {"client", 0, 0, 10},
-    [ENV_WORKER_JOURNAL] = {"wal", 1, 700, 0},
+    [ENV_WORKER_CLIENT] = {"client", 0, 0, 10, 0},
+    [ENV_WORKER_JOURNAL] = {"wal", 1, 700, 0, 0},
     /* Checksums and TLS for old data also give way. The settings give these pools their sizes. */
-    [ENV_WORKER_REMOTE_COPY] = {"upload", 0, 0, 10},
-    [ENV_WORKER_REMOTE_READ] = {"remote", 0, 0, 5},
-    [ENV_WORKER_REMOTE_DELETE] = {"expire", 0, 0, 5},
-    [OS_POOL_TLS] = {"tls", 0, 0, 0},
+    [ENV_WORKER_REMOTE_COPY] = {"upload", 0, 0, 10, STORE_DESCRIPTORS},
+    [ENV_WORKER_REMOTE_READ] = {"remote", 0, 0, 5, STORE_DESCRIPTORS},
+    [ENV_WORKER_REMOTE_DELETE] = {"expire", 0, 0, 5, STORE_DESCRIPTORS},
+    [OS_POOL_TLS] = {"tls", 0, 0, 0, 0},
 };
 
 /* Adds a job to the done list. Returns true if the event loop must be woken. */
@@ -207,6 +211,9 @@ static int start_thread(struct os_thread_pool *pool)
     int rc = os_start_thread(&thread, pool->name, worker_main, pool);
     if (rc == 0) {
         *MEM_PUSH(pool->threads, pool->started, pool->thread_capacity) = thread;
+        if (pool_specs[pool->worker].descriptors > 0) {
+            pool->os->env.conn_count += pool_specs[pool->worker].descriptors;
+        }
     } else {
         logger_warn(pool->os->env.logger, "cannot start thread %s: %s", pool->name, strerror(rc));
     }

@@ -8,10 +8,12 @@
 
 #include <cmocka.h>
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "broker/env/http.h"
 #include "broker/os/os.h"
 #include "common/base/mem.h"
 #include "tests/support/rng.h"
@@ -295,11 +297,52 @@ static void timers_and_deferred_callbacks(void **state)
     os_free(os);
 }
 
+static int count_descriptors(void)
+{
+    int count = 0;
+    for (int fd = 0; fd < 1024; fd++) {
+        count += fcntl(fd, F_GETFD) != -1;
+    }
+    return count;
+}
+
+static int descriptors_before_job;
+
+static void send_http_request(struct env_job *job, struct env_fs *fs)
+{
+    (void)job;
+    struct http_request request = {.method = "GET", .url = "none://", .bypasses_proxy = true};
+    struct bytes out = {0};
+    (void)http_download(fs, &request, &out, NULL);
+}
+
+static void check_descriptors(struct env_job *job)
+{
+    (void)job;
+    assert_in_range(count_descriptors() - descriptors_before_job, 1, env_conn_count(env));
+    os_stop(os, 0);
+}
+
+static void object_store_threads_count_their_descriptors(void **state)
+{
+    (void)state;
+    os = os_open(NULL, NULL);
+    env = os_env(os);
+    descriptors_before_job = count_descriptors();
+    struct env_job job = {.run = send_http_request, .done = check_descriptors};
+    struct env_queue *queue = env_queue_open(env, ENV_WORKER_REMOTE_READ);
+    env_job_submit(env, queue, &job);
+    env_queue_close(env, queue);
+    os_run(os);
+    os_free(os);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(echo_server_handles_disconnects),
         cmocka_unit_test(timers_and_deferred_callbacks),
+        cmocka_unit_test(object_store_threads_count_their_descriptors),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
