@@ -241,12 +241,28 @@ static enum err parse_layout(const json_t *root, const json_t *chunks,
     return ERR_NONE;
 }
 
+/* Returns an upper bound on the number of values in a JSON document. */
+static size_t count_values(const char *json, size_t size)
+{
+    size_t count = 1;
+    for (size_t i = 0; i < size; i++) {
+        count += json[i] == ',' || json[i] == '[' || json[i] == '{';
+    }
+    return count;
+}
+
 enum err remote_manifest_parse(const void *data, size_t size, struct remote_manifest **out,
                                struct manifest_wrapped_key *wrapped, struct err_text *text)
 {
     *out = NULL;
     if (size > MANIFEST_MAX_BYTES) {
         err_set(text, "the size exceeds the limit of %d bytes", MANIFEST_MAX_BYTES);
+        return ERR_UNSUPPORTED;
+    }
+    /* The parser needs hundreds of bytes for a value. Only a segment's leader epochs add values. */
+    enum { VALUES_MAX = 100000 };
+    if (count_values(data, size) > VALUES_MAX) {
+        err_set(text, "the number of JSON values exceeds the limit of %d", VALUES_MAX);
         return ERR_UNSUPPORTED;
     }
     json_error_t error;

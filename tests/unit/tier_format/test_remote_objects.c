@@ -438,6 +438,16 @@ static void test_rejects_inconsistent_manifests(void **state)
         expect(f, read_all, CASES[i].error, CASES[i].message);
         assert_non_null(strstr(f->text.text, STEM));
     }
+    struct bytes values = {0};
+    bytes_printf(&values, "{\"x\":[");
+    for (int i = 0; i < 100000; i++) {
+        bytes_printf(&values, "{},");
+    }
+    bytes_printf(&values, "0],");
+    load_variant(f, "plain");
+    edit_manifest(f, "{", (const char *)values.data);
+    expect(f, read_all, ERR_UNSUPPORTED, "JSON values");
+    bytes_free(&values);
 }
 
 static void test_unusable_key_file(void **state)
