@@ -8,8 +8,8 @@ enum { TYPO_EDITS_MAX = 2 };
 
 static bool is_security_setting(const char *name)
 {
-    static const char *const WORDS[] = {"ssl.", "sasl.",      "security.",  "auth",
-                                        ".acl", "principal.", "super.users"};
+    static const char *const WORDS[] = {"ssl.", "sasl.",      "security.",   "auth",
+                                        ".acl", "principal.", "super.users", "encryption"};
     for (size_t i = 0; i < sizeof WORDS / sizeof WORDS[0]; i++) {
         if (strstr(name, WORDS[i]) != NULL) {
             return true;

@@ -95,9 +95,10 @@ static void misspelt_security_settings_stand_out(void **state)
     assert_true(
         load(LIST("s.properties",
                   BASE "authoriser.class.name=a\nauthorizer.class=a\nssl.client.authentication=a\n"
-                       "listener.name.a.ssl.cleint.auth=a\nlisteners.name.a.ssl.client.auth=a\n"),
+                       "listener.name.a.ssl.cleint.auth=a\nlisteners.name.a.ssl.client.auth=a\n"
+                       "rsm.config.encryption.enable=true\n"),
              NULL, NULL));
-    assert_int_equal(report.totals[CONFIG_INSECURE], 5);
+    assert_int_equal(report.totals[CONFIG_INSECURE], 6);
 }
 
 static void all_errors_are_reported(void **state)
