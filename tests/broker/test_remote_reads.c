@@ -2,6 +2,7 @@
  * observed on Apache Kafka 4.4.0 with its LocalTieredStorage. */
 #include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
+#include "broker/tier/reader/reader_internal.h"
 #include "broker/tier/reads.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/broker/tiered_fixture.h"
@@ -72,31 +73,42 @@ static struct log *log_of(struct fixture *f, int32_t partition)
                                      partition));
 }
 
+static struct remote_reader *reader_of(struct fixture *f)
+{
+    return tier_reads(brokers_get(f->cluster, 1)->broker->tier)->reader;
+}
+
 static struct remote_reader_statistics statistics(struct fixture *f)
 {
-    return remote_reader_statistics(tier_reads(brokers_get(f->cluster, 1)->broker->tier)->reader);
+    return remote_reader_statistics(reader_of(f));
+}
+
+/* Appends a batch of one record. */
+static void append_at(struct fixture *f, int32_t partition, int64_t timestamp, int32_t value_bytes)
+{
+    struct log *log = log_of(f, partition);
+    uint8_t *value = mem_zalloc((size_t)value_bytes);
+    struct batch_builder builder;
+    struct bytes bytes = bytes_for_buf(0);
+    struct log_append_result result;
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, timestamp, (struct wire_bytes){NULL, -1},
+                      (struct wire_bytes){value, value_bytes}, NULL, 0);
+    assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
+    struct buf *buf = buf_from_bytes(&bytes);
+    log_append_as_leader(log, buf, 0, buf->size, log_last_epoch(log), &result);
+    assert_int_equal(result.error, KAFKA_NONE);
+    buf_unref(buf);
+    batch_builder_free(&builder);
+    mem_free(value);
 }
 
 /* Appends batches of one record, whose timestamp is ten times its offset. */
 static void append(struct fixture *f, int32_t partition, int count, int32_t value_bytes)
 {
-    struct log *log = log_of(f, partition);
-    uint8_t *value = mem_zalloc((size_t)value_bytes);
     for (int i = 0; i < count; i++) {
-        struct batch_builder builder;
-        struct bytes bytes = bytes_for_buf(0);
-        struct log_append_result result;
-        batch_builder_init(&builder);
-        batch_builder_add(&builder, 10 * log_assigned_end(log), (struct wire_bytes){NULL, -1},
-                          (struct wire_bytes){value, value_bytes}, NULL, 0);
-        assert_int_equal(batch_build(&builder, &bytes, NULL), ERR_NONE);
-        struct buf *buf = buf_from_bytes(&bytes);
-        log_append_as_leader(log, buf, 0, buf->size, log_last_epoch(log), &result);
-        assert_int_equal(result.error, KAFKA_NONE);
-        buf_unref(buf);
-        batch_builder_free(&builder);
+        append_at(f, partition, 10 * log_assigned_end(log_of(f, partition)), value_bytes);
     }
-    mem_free(value);
     brokers_run(f->cluster, 20);
 }
 
@@ -427,6 +439,41 @@ static void test_fetch_quota(void **state)
     fixture_free(f);
 }
 
+/* Equal timestamps have one entry in the time index, so the lookup reads the whole segment. */
+static void test_long_lookup_is_within_the_fetch_quota(void **state)
+{
+    (void)state;
+    struct fixture *f =
+        fixture_new(1, "8000000", "remote.log.manager.fetch.max.bytes.per.second=2000000");
+    for (int i = 0; i < 10; i++) {
+        append_at(f, 0, i < 8 ? 1 : 5, 880000);
+    }
+    await_local_start(f, 0, 9);
+    int64_t start_ms = now_ms(f);
+    assert_int_equal(list_offset(f, 0, 1), 0);
+    assert_true(now_ms(f) - start_ms < 300);
+    start_ms = now_ms(f);
+    assert_int_equal(list_offset(f, 0, 3), 8);
+    assert_in_range(now_ms(f) - start_ms, 1000, 2900);
+    fixture_free(f);
+}
+
+/* Each connection leaves a stream behind, which is charged to the principal. */
+static void test_closed_connections_leave_little_behind(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_large_segments(1, "remote.log.reader.cache.bytes=262144");
+    sim_store_remove(f->cluster->sim, tiered_find_object(f->cluster, "00000-", ".log"));
+    for (int i = 0; i < 100; i++) {
+        assert_int_equal(fetch_at(f, 0), -KAFKA_UNKNOWN_SERVER_ERROR);
+        raw_conn_free(f->conn);
+        f->conn = raw_conn_new(brokers_get(f->cluster, 1));
+    }
+    brokers_run(f->cluster, 11000);
+    assert_int_equal(HASH_COUNT(reader_of(f)->clients), 64);
+    fixture_free(f);
+}
+
 static void test_batches_larger_than_the_cache(void **state)
 {
     (void)state;
@@ -541,6 +588,8 @@ int main(void)
         cmocka_unit_test(test_new_clients_get_their_share),
         cmocka_unit_test(test_paused_partitions_give_up_their_memory),
         cmocka_unit_test(test_fetch_quota),
+        cmocka_unit_test(test_long_lookup_is_within_the_fetch_quota),
+        cmocka_unit_test(test_closed_connections_leave_little_behind),
         cmocka_unit_test(test_batches_larger_than_the_cache),
         cmocka_unit_test(test_gaps),
         cmocka_unit_test(test_read_ahead_crosses_segments),

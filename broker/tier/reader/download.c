@@ -36,7 +36,7 @@ void *download_new(size_t size, const struct stream *stream, const struct env_ta
     struct download *download = env_task_new(size, &stream->segment->reader->tasks, ops);
     download->segment = stream->segment;
     download->client = stream->user.parent;
-    download->uses_quota = stream->timestamp_ms == -1;
+    download->uses_quota = stream_uses_quota(stream);
     return download;
 }
 

@@ -286,7 +286,7 @@ static const struct cache_user *start_download(struct remote_reader *reader, str
     /* The last thread is for another client, in case this one's objects are slow. */
     if ((reader->running_downloads + 1 == reader->limits.threads &&
          is_downloading_for(reader, client)) ||
-        (stream->timestamp_ms == -1 && !has_quota(reader))) {
+        (stream_uses_quota(stream) && !has_quota(reader))) {
         return client;
     }
     switch (stream_need(stream)) {

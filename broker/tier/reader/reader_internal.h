@@ -249,6 +249,8 @@ struct stream *stream_new(struct cached_segment *segment, const struct remote_re
 void stream_free(struct stream *stream);
 /* Finds the stream's start, if it needs one and the segment has the indexes. */
 void stream_locate(struct stream *stream);
+/* Returns true if the stream's downloads count towards the quota, and wait for it. */
+bool stream_uses_quota(const struct stream *stream);
 void stream_fail(struct stream *stream, enum err error, const char *message);
 /* Returns the checked block that serves `offset`, or NULL. */
 struct block *stream_find_block(const struct stream *stream, int64_t offset);

@@ -6,6 +6,7 @@ enum {
     SWEEP_INTERVAL_MS = 500,
     IDLE_MS = 10000,    /* An idle stream has no share of the cache, and downloads nothing. */
     EXPIRY_MS = 300000, /* The default of max.poll.interval.ms. */
+    CACHE_BYTES_PER_IDLE_STREAM = 4096,
     SEGMENTS_AHEAD = 4,
     SEGMENTS_AHEAD_SHARE_BYTES = 4 << 20,
     SEGMENTS_PER_CALL = 4096,
@@ -52,6 +53,22 @@ static void schedule_sweep(struct remote_reader *reader, int64_t delay_ms)
     }
 }
 
+/* A stream outlives its connection, so the number of idle ones needs a limit of its own. */
+static void expire_idle_streams(struct remote_reader *reader, int64_t now_ms)
+{
+    int64_t excess = -(reader->limits.cache_bytes / CACHE_BYTES_PER_IDLE_STREAM);
+    LIST_FOREACH(node, &reader->idle_streams) {
+        excess++;
+    }
+    LIST_FOREACH(node, &reader->idle_streams) {
+        struct stream *stream = CONTAINER_OF(node, struct stream, node);
+        if (excess-- <= 0 && now_ms - stream->asked_ms < EXPIRY_MS) {
+            break;
+        }
+        stream_free(stream);
+    }
+}
+
 /* Every waiting caller also tries again, which covers all waits that no download ends: for the
  * metadata, for a retry and for the principal's memory. */
 static void sweep(struct env_timer *timer)
@@ -65,13 +82,7 @@ static void sweep(struct env_timer *timer)
         }
         fairness_set_active(stream, false);
     }
-    LIST_FOREACH(node, &reader->idle_streams) {
-        struct stream *stream = CONTAINER_OF(node, struct stream, node);
-        if (now_ms - stream->asked_ms < EXPIRY_MS) {
-            break;
-        }
-        stream_free(stream);
-    }
+    expire_idle_streams(reader, now_ms);
     segment_cache_trim(reader);
     while (reader->waiting != NULL) {
         notify(reader, reader->waiting);

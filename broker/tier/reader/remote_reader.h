@@ -36,7 +36,7 @@ struct remote_reader_limits {
     int64_t cache_bytes;       /* For batches; exceeded by at most the running downloads. */
     int64_t index_cache_bytes; /* For manifests, indexes and aborted transactions. */
     int64_t index_ttl_ms;      /* How long unused ones are kept; -1 for no limit. */
-    int64_t bytes_per_second;  /* INT64_MAX for no limit. Lookups by time are exempt. */
+    int64_t bytes_per_second;  /* INT64_MAX for no limit. Short lookups by time are exempt. */
     int32_t threads;
 };
 

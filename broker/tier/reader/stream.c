@@ -21,6 +21,7 @@ enum {
      */
     BATCH_MAX_BYTES = 128 << 20,
     SEGMENT_OVERHEAD_BYTES = 1024, /* An estimate for the cached segment and its manifest. */
+    LOOKUP_EXEMPT_BYTES = 2 << 20,
     FREE_STREAMS = 4,
     RETRY_MS = 1000
 };
@@ -171,6 +172,13 @@ void stream_advance(struct stream *stream, int64_t from_offset, int64_t next_off
         }
     }
     fairness_update(stream);
+}
+
+/* As in Kafka, a lookup by time is exempt. Suitable timestamps can make it scan a whole segment,
+ * though, so only its start is. */
+bool stream_uses_quota(const struct stream *stream)
+{
+    return stream->timestamp_ms == -1 || stream->passed_bytes >= LOOKUP_EXEMPT_BYTES;
 }
 
 void stream_fail(struct stream *stream, enum err error, const char *message)
