@@ -258,6 +258,7 @@ static void make_actors(struct simulation *run)
         add(run, min_isr_workload_new(run));
     }
     if (changes_isrs && random_chance(run, run->tiering != NULL ? 75 : 50)) {
+        run->elects_uncleanly = true;
         add(run, unclean_election_new(run));
     }
     if (run->dir_moves) {
@@ -464,7 +465,7 @@ static void run_phases(struct simulation *run)
             sim_run_until(run->sim, is_share_group_working, run, SHARE_GROUP_START_MS, 0);
         }
         faults_begin(run);
-        faults_store_begin(run);
+        int64_t min_ms = faults_store_begin(run);
         if (run->restoring) {
             faults_restores_begin(run);
         }
@@ -473,7 +474,8 @@ static void run_phases(struct simulation *run)
             epoch_jumps_begin(run);
         }
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
-        sim_run_until(run->sim, check_invariants, run, 2000 + random_below(run, max_ms), 0);
+        int64_t for_ms = 2000 + random_below(run, max_ms);
+        sim_run_until(run->sim, check_invariants, run, for_ms > min_ms ? for_ms : min_ms, 0);
     }
     if (failed(run)) {
         return;

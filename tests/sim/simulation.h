@@ -224,7 +224,8 @@ struct simulation {
     bool restoring;     /* Brokers are restored from old copies of their disks. */
     bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
     struct restores *restores;
-    bool reassigns; /* The run has the reassignment workload. */
+    bool reassigns;        /* The run has the reassignment workload. */
+    bool elects_uncleanly; /* The run has the unclean election workload. */
     struct cluster_config config;
     struct snapshot_config snapshots;
     struct checker *checker;

@@ -561,7 +561,8 @@ bool checker_is_compacted(const struct checker *checker, int tracked)
 
 bool checker_is_pruned(const struct checker *checker, int tracked)
 {
-    return checker->logs[tracked].pruned && !checker->logs[tracked].tiered;
+    const struct tracked_log *log = &checker->logs[tracked];
+    return log->pruned && (!log->tiered || strcmp(log->topic, EXPIRING_TOPIC) == 0);
 }
 
 int32_t checker_committed_leader_epoch(const struct checker *checker, const char *topic,

@@ -7,7 +7,7 @@
 
 enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
 enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };
-enum { ISOLATING_RUNS_PERCENT = 30, ISOLATION_MIN_US = 3000000, BROKER_PORT = 9092 };
+enum { SCENARIO_PERCENT = 50, ISOLATION_MIN_US = 3500000, BROKER_PORT = 9092 };
 /* A slow request can fail after its fault has ended, and a paused broker reports that later. */
 enum { ERROR_REPORTED_WITHIN_US = 15000000 };
 
@@ -148,24 +148,44 @@ static void isolate_leader(void *ctx)
         sim_at(run->sim, now_us + POLL_US, isolate_leader, run);
         return;
     }
-    int64_t until_us = now_us + ISOLATION_MIN_US + random_below(run, ISOLATION_MIN_US);
+    int64_t until_us = now_us + ISOLATION_MIN_US + random_below(run, ISOLATION_MIN_US / 2);
     sim_note(run->sim, "followers cannot reach server %d", id);
     block_followers(&run->servers[id - 1], BROKER_PORT);
     faults_extend_until(run, until_us);
     sim_at(run->sim, until_us, replace_leader, &run->servers[id - 1]);
 }
 
-void faults_store_begin(struct simulation *run)
+static void lose_disk(void *ctx)
+{
+    struct simulation *run = ctx;
+    if (!run->recovering && (run->fault_kinds & (1U << FAULT_WIPE))) {
+        faults_wipe(run);
+        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, GAP_MAX_US), lose_disk, run);
+    }
+}
+
+int64_t faults_store_begin(struct simulation *run)
 {
     if (run->tiering == NULL || run->fault_kinds == 0) {
-        return;
+        return 0;
     }
-    if (run->broker_count > 1 && random_chance(run, ISOLATING_RUNS_PERCENT)) {
-        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, GAP_MAX_US), isolate_leader, run);
-    }
+    int64_t now_us = sim_now_us(run->sim);
     if (random_chance(run, FAULTY_RUNS_PERCENT)) {
-        sim_at(run->sim, sim_now_us(run->sim) + random_below(run, GAP_MAX_US), begin_fault, run);
+        sim_at(run->sim, now_us + random_below(run, GAP_MAX_US), begin_fault, run);
     }
+    if (run->broker_count == 1 || !random_chance(run, SCENARIO_PERCENT)) {
+        return 0;
+    }
+    /* Both scenarios need a cluster that mostly works, so other faults are rarer. */
+    run->fault_gap_ms = 3 * run->fault_gap_ms + 1000;
+    run->fault_kinds &= ~(1U << FAULT_FULL);
+    if (run->elects_uncleanly && !run->restoring && random_chance(run, 70)) {
+        sim_at(run->sim, now_us + random_below(run, GAP_MAX_US / 2), isolate_leader, run);
+        return (GAP_MAX_US + 2 * ISOLATION_MIN_US) / 1000 + run->config.session_ms;
+    }
+    run->fault_kinds |= 1U << FAULT_WIPE;
+    sim_at(run->sim, now_us + GAP_MAX_US / 2 + random_below(run, GAP_MAX_US), lose_disk, run);
+    return 2 * GAP_MAX_US / 1000;
 }
 
 void faults_store_on_change(struct simulation *run, const struct server *server)

@@ -12,8 +12,10 @@ struct store_faults {
     size_t damaged_at;
 };
 
-/* Starts injecting faults into the store, unless the seed has none or has no tiering. */
-void faults_store_begin(struct simulation *run);
+/* Starts injecting faults into the store, unless the seed has none or has no tiering. Some runs
+ * also get unclean elections after copies, or lose disks. Returns the milliseconds that the fault
+ * phase must last for that, or 0. */
+int64_t faults_store_begin(struct simulation *run);
 /* Call this when the server has stored or deleted an object. This may crash, isolate or pause the
  * server a moment later. */
 void faults_store_on_change(struct simulation *run, const struct server *server);

@@ -154,6 +154,8 @@ static void reassign(struct unclean_workload *workload)
         }
         int32_t first = (int32_t)random_below(run, run->broker_count);
         part->replicas.count = 1 + (int32_t)random_below(run, run->broker_count);
+        /* A single replica has no unclean election, and prevents the loss of its disk. */
+        part->replicas.count += run->tiering != NULL && part->replicas.count == 1;
         part->replicas.items =
             arena_array(&call->arena, (size_t)part->replicas.count, sizeof *part->replicas.items);
         for (int32_t k = 0; k < part->replicas.count; k++) {
