@@ -221,7 +221,7 @@ static void set_tiering(struct server *server)
     set_number(server, "remote.log.reader.threads", 1 + random_below(run, 4));
     set_number(server, "remote.log.reader.cache.bytes", 262144 << random_below(run, 8));
     set_number(server, "remote.log.index.file.cache.total.size.bytes",
-               8192 << random_below(run, 8));
+               INT64_C(1) << random_below(run, 24));
     set(server, "follower.fetch.last.tiered.offset.enable",
         random_chance(run, 50) ? "true" : "false");
     set_number(server, "log.retention.check.interval.ms", 200 + random_below(run, 2000));
@@ -253,7 +253,7 @@ static void set_log_internals(struct server *server)
                random_chance(run, 15) ? 0 : LOG_JOURNAL_MIN_BYTES << random_below(run, 3));
     /* The scrubber is off, or takes from one batch to a whole segment in each step. */
     set_number(server, "log.scrubber.io.max.bytes.per.second",
-               random_chance(run, 25) ? 0 : 8192 << random_below(run, 8));
+               random_chance(run, 25) ? 0 : INT64_C(1) << random_below(run, 24));
     set_number(server, "log.scrubber.backoff.ms", random_below(run, 5000));
     /* The same timer frees the working state of idle logs. */
     set_number(server, "replica.high.watermark.checkpoint.interval.ms",
