@@ -7,9 +7,13 @@
 
 enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
 enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };
-enum { SCENARIO_PERCENT = 50, ISOLATION_MIN_US = 3500000, BROKER_PORT = 9092 };
+enum { SCENARIO_PERCENT = 50, ISOLATION_MIN_US = 4500000, BROKER_PORT = 9092 };
 /* A slow request can fail after its fault has ended, and a paused broker reports that later. */
 enum { ERROR_REPORTED_WITHIN_US = 15000000 };
+
+static const unsigned MILD_FAULTS = 1U << FAULT_POWER | 1U << FAULT_AT_OP | 1U << FAULT_RESET |
+                                    1U << FAULT_WALL_JUMP | 1U << FAULT_DRIFT |
+                                    1U << FAULT_DERIVED_FILE | 1U << FAULT_FLIP;
 
 struct object_choice {
     struct simulation *run;
@@ -148,7 +152,7 @@ static void isolate_leader(void *ctx)
         sim_at(run->sim, now_us + POLL_US, isolate_leader, run);
         return;
     }
-    int64_t until_us = now_us + ISOLATION_MIN_US + random_below(run, ISOLATION_MIN_US / 2);
+    int64_t until_us = now_us + ISOLATION_MIN_US + random_below(run, ISOLATION_MIN_US / 4);
     sim_note(run->sim, "followers cannot reach server %d", id);
     block_followers(&run->servers[id - 1], BROKER_PORT);
     faults_extend_until(run, until_us);
@@ -177,11 +181,12 @@ int64_t faults_store_begin(struct simulation *run)
         return 0;
     }
     /* Both scenarios need a cluster that mostly works, so other faults are rarer. */
-    run->fault_gap_ms = 3 * run->fault_gap_ms + 1000;
-    run->fault_kinds &= ~(1U << FAULT_FULL);
+    run->fault_gap_ms = 3 * run->fault_gap_ms + 2000;
+    run->fault_kinds &= random_chance(run, 70) ? MILD_FAULTS : ~(1U << FAULT_FULL);
+    run->fault_kinds |= 1U << FAULT_KILL;
     if (run->elects_uncleanly && !run->restoring && random_chance(run, 70)) {
         sim_at(run->sim, now_us + random_below(run, GAP_MAX_US / 2), isolate_leader, run);
-        return (GAP_MAX_US + 2 * ISOLATION_MIN_US) / 1000 + run->config.session_ms;
+        return (2 * GAP_MAX_US + ISOLATION_MIN_US) / 1000 + run->config.session_ms;
     }
     run->fault_kinds |= 1U << FAULT_WIPE;
     sim_at(run->sim, now_us + GAP_MAX_US / 2 + random_below(run, GAP_MAX_US), lose_disk, run);

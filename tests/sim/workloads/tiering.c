@@ -109,7 +109,7 @@ void tiering_add_configs(struct simulation *run, struct arena *arena,
     if (run->tiering == NULL) {
         return;
     }
-    if (random_chance(run, 75)) {
+    if (wire_str_is(topic->name, UNCLEAN_TOPIC) || random_chance(run, 75)) {
         add_config(arena, topic, "remote.storage.enable", "true");
     }
     if (random_chance(run, 15)) {
@@ -242,9 +242,8 @@ static void act(struct tiering_admin *admin, const struct image *image)
     } else if (what < 30) {
         delete_records(admin);
     } else if (what < 50) {
-        const char *const others[] = {run->topics[random_below(run, run->topic_count)].name,
-                                      txn_parts[0].topic, UNCLEAN_TOPIC};
-        change_topic(admin, others[random_below(run, 3)], ENABLE);
+        const char *name = run->topics[random_below(run, run->topic_count)].name;
+        change_topic(admin, random_chance(run, 30) ? txn_parts[0].topic : name, ENABLE);
     } else if (admin->disables) {
         change_topic(admin, EXPIRING_TOPIC,
                      what < 62 ? DISABLE : (what < 68 ? DISABLE_COPYING : RESUME_COPYING));
