@@ -361,6 +361,7 @@ static enum err read_segment(struct cached_segment *segment,
     if (error != ERR_NONE) {
         return error;
     }
+    ASSERT(block != NULL);
     if (select_batches(block, smaller_of(read->limit_offset, valid_end), read) >= valid_end) {
         return ERR_NOT_FOUND;
     }
