@@ -9,6 +9,8 @@
  * first chooses the segments, and then checks the partition against an image that is newer.
  *
  * Source: KIP-405, KIP-950; Kafka's RemoteLogManager.deleteRemoteLogSegment. */
+#include <sys/param.h>
+
 #include "broker/tier/tier_internal.h"
 
 enum deletion_step {
@@ -87,12 +89,30 @@ static void report_result(struct segment_deletion *deletion)
 {
     struct tiered_partition *partition = deletion->partition;
     size_t deleted = 0;
+    size_t unfinished = 0;
+    int64_t first_offset = INT64_MAX;
+    int64_t last_offset = -1;
     for (size_t i = 0; i < deletion->count; i++) {
-        deleted += !deletion->items[i].is_skipped;
+        const struct remote_segment *segment = deletion->items[i].segment;
+        if (deletion->items[i].is_skipped) {
+            continue;
+        }
+        if (segment->state == REMOTE_COPY_STARTED) {
+            unfinished++;
+        } else {
+            deleted++;
+            first_offset = MIN(first_offset, segment->start_offset);
+            last_offset = MAX(last_offset, segment->end_offset);
+        }
+    }
+    if (unfinished > 0) {
+        tier_log_line(partition, LOGGER_INFO,
+                      "removed %zu unfinished segment upload(s) from remote storage", unfinished);
     }
     if (deleted > 0) {
-        tier_log_line(partition, LOGGER_INFO, "deleted %zu remote segments, from offset %lld on",
-                      deleted, (long long)deletion->items[0].segment->start_offset);
+        tier_log_line(partition, LOGGER_INFO,
+                      "deleted %zu remote segment(s) between offsets %lld and %lld", deleted,
+                      (long long)first_offset, (long long)last_offset);
     }
     if (deletion->failure.text[0] != '\0') {
         tiered_partition_fail(partition, &partition->delete_backoff, &deletion->failure);
