@@ -1,5 +1,6 @@
 #include "console/model/tiering.h"
 
+#include <string.h>
 #include <sys/param.h>
 
 #include "console/model/broker_status.h"
@@ -7,6 +8,7 @@
 
 /* A leader election or a restart of the object store causes shorter failures. */
 enum { MIN_FAILURE_MS = 5000 };
+enum { MAX_LISTED_BROKERS = 5 };
 
 const struct partition_tiering *tiering_of(const struct model_partition *p)
 {
@@ -134,30 +136,42 @@ int64_t tiering_count_failing_partitions(const struct model *m)
     return find_failing_partitions(m, &first);
 }
 
+/* A broker's message has its remedy after a semicolon. It replaces the general advice, because a
+ * narrow window cuts off the end of the symptoms. */
 static void add_failure(struct model_cause *cause, const struct tiering_failure *failure)
 {
+    const char *message = failure->message != NULL ? failure->message : "see the broker's log";
+    const char *remedy = strstr(message, "; ");
     cause->since_ms = failure->since_ms;
-    text_add(cause->symptoms, "%s",
-             failure->message != NULL ? failure->message : "see the broker's log");
+    text_add(cause->symptoms, "%.*s", remedy != NULL ? (int)(remedy - message) : TEXT_MAX, message);
+    if (remedy != NULL) {
+        cause->remedy[0] = '\0';
+        text_add(cause->remedy, "%s", remedy + 2);
+    }
 }
 
 void tiering_describe_brokers(const struct model *m, struct model_cause *cause)
 {
     const struct model_broker *first = NULL;
+    char ids[TEXT_MAX] = "";
     int count = 0;
     for (int i = 0; i < m->broker_count; i++) {
-        if (tiering_broker_is_failing(&m->brokers[i]) && count++ == 0) {
-            first = &m->brokers[i];
+        if (tiering_broker_is_failing(&m->brokers[i]) && ++count <= MAX_LISTED_BROKERS) {
+            text_add(ids, "%s%d", first == NULL ? "" : ", ", (int)m->brokers[i].id);
+            first = first == NULL ? &m->brokers[i] : first;
         }
     }
-    if (first != NULL) {
-        text_add(cause->what, "broker %d", (int)first->id);
-        if (count > 1) {
-            text_add(cause->what, " and %d more", count - 1);
-        }
-        text_add(cause->what, " cannot use remote storage");
-        add_failure(cause, &broker_status_of(first)->remote_storage_failure);
+    if (first == NULL) {
+        return;
     }
+    if (count > MAX_LISTED_BROKERS) {
+        text_add(ids, " and %d more", count - MAX_LISTED_BROKERS);
+    }
+    text_add(cause->what, "broker%s %s cannot use remote storage", count == 1 ? "" : "s", ids);
+    if (count > 1) {
+        text_add(cause->symptoms, "on broker %d, ", (int)first->id);
+    }
+    add_failure(cause, &broker_status_of(first)->remote_storage_failure);
 }
 
 void tiering_describe_partitions(const struct model *m, struct model_cause *cause)
@@ -167,7 +181,8 @@ void tiering_describe_partitions(const struct model *m, struct model_cause *caus
     if (first != NULL) {
         text_add(cause->what, "tiering of %s-%d", first->topic->name, (int)first->partition);
         if (count > 1) {
-            text_add(cause->what, " and %s more", TEXT_COUNT(count - 1));
+            text_add(cause->what, " and %s other partition%s", TEXT_COUNT(count - 1),
+                     count == 2 ? "" : "s");
         }
         text_add(cause->what, " is failing");
         add_failure(cause, &first->tiering->failure);
