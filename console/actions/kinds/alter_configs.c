@@ -154,6 +154,7 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     } else {
         poll_scope_add_settings(scope, spec->topic, spec->broker);
     }
+    config_list_poll_scope(&c->changes, scope);
     if (c->directory != NULL) {
         scope->parts |= 1u << MODEL_LOG_DIRS;
         scope->dir_contents[scope->dir_contents_count++] = spec->broker;
@@ -559,7 +560,7 @@ static bool plan_changes(struct action_plan *plan, const struct action_spec *spe
     } else if (plan->change_count == 0) {
         text_add(plan->notice, "Nothing to do: the configs already have these values.");
         plan->already_applied = true;
-    } else {
+    } else if (config_list_check_tiering(list, m, plan)) {
         plan->possible = true;
         add_warnings(&pl, name);
     }

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "console/model/config_value.h"
 #include "console/model/units.h"
@@ -66,6 +67,51 @@ void config_list_warn_min_isr(const struct config_list *list, int replicas, char
                  notice[0] == '\0' ? "" : " ", min_isr, min_isr > replicas ? "exceeds" : "equals",
                  replicas);
     }
+}
+
+static bool enables_tiering(const struct config_list *list)
+{
+    for (int i = 0; i < list->count; i++) {
+        const struct config_change *c = &list->items[i];
+        if (c->value != NULL && strcmp(c->key, "remote.storage.enable") == 0) {
+            return strcasecmp(c->value, "true") == 0;
+        }
+    }
+    return false;
+}
+
+void config_list_poll_scope(const struct config_list *list, struct poll_scope *scope)
+{
+    if (enables_tiering(list)) {
+        scope->parts |= 1u << MODEL_SETTINGS;
+        scope->broker_settings = true;
+    }
+}
+
+bool config_list_check_tiering(const struct config_list *list, const struct model *m,
+                               struct action_plan *plan)
+{
+    static const char key[] = "remote.log.storage.system.enable";
+    for (int i = 0; enables_tiering(list) && i < m->broker_count; i++) {
+        int id = m->brokers[i].id;
+        const struct model_settings *s = model_find_settings(m, NULL, id);
+        if (!m->brokers[i].alive || (s != NULL && s->error != NULL)) {
+            continue;
+        }
+        if (s == NULL || s->read_ms == 0) {
+            action_await_settings(plan, s, arena_printf(&plan->arena, "broker %d", id));
+            return false;
+        }
+        const struct model_setting *setting = model_find_setting(s, key);
+        if (setting != NULL && action_same_text(setting->value, "false")) {
+            text_add(plan->notice,
+                     "Cannot tier the topic: broker %d has %s=false. Configure tiered storage on "
+                     "every node and restart it first.",
+                     id, key);
+            return false;
+        }
+    }
+    return true;
 }
 
 void config_list_add_options(const struct config_list *list, struct bytes *out)

@@ -2,7 +2,7 @@
 #ifndef CONSOLE_ACTIONS_KINDS_CONFIG_LIST_H
 #define CONSOLE_ACTIONS_KINDS_CONFIG_LIST_H
 
-#include "console/actions/engine/kafka_command.h"
+#include "console/actions/engine/action_ops.h"
 
 struct config_change {
     const char *key;
@@ -22,6 +22,13 @@ enum err config_list_parse(struct config_list *list, struct arena *arena, const 
 /* Appends a warning if the list sets min.insync.replicas so high that a topic with `replicas`
  * replicas cannot tolerate the loss of one. */
 void config_list_warn_min_isr(const struct config_list *list, int replicas, char notice[TEXT_MAX]);
+/* Adds the data that config_list_check_tiering() needs to `scope`. */
+void config_list_poll_scope(const struct config_list *list, struct poll_scope *scope);
+/* Returns false, and sets the plan's notice, if the list enables tiering while a live broker lacks
+ * tiered storage or has not reported its configs yet. The controller cannot check that, and such a
+ * barnabasd exits. Brokers whose configs the user may not read are assumed to have it. */
+bool config_list_check_tiering(const struct config_list *list, const struct model *m,
+                               struct action_plan *plan);
 /* Appends the --add-config and --delete-config options of kafka-configs.sh. */
 void config_list_add_options(const struct config_list *list, struct bytes *out);
 

@@ -33,9 +33,12 @@ static bool plan_partitions(struct action_plan *plan, const struct action_spec *
     text_add(action_add_detail(plan, "from"), "%s", before);
     text_add(action_add_detail(plan, "to"), "%s", after);
     plan->already_applied = total == t->partition_count;
-    plan->possible = total > t->partition_count;
+    plan->possible = total > t->partition_count && !t->internal;
     text_add(plan->notice, "%s",
              plan->already_applied ? "Nothing to do: the topic already has this many partitions."
+             : t->internal
+                 ? "Cannot add partitions to an internal topic: its keys would map to different "
+                   "partitions, where the brokers may not find their earlier records."
              : plan->possible
                  ? "Keys will map to different partitions, and partitions cannot be removed later."
                  : "The partition count of a topic cannot be reduced.");

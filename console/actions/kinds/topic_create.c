@@ -38,6 +38,11 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
                              false, text);
 }
 
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    config_list_poll_scope(&((const struct new_topic *)spec->data)->configs, scope);
+}
+
 static bool is_legal(const char *topic)
 {
     static const char letters[] =
@@ -90,7 +95,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
         text_add(plan->notice,
                  "Cannot create the topic: the replication factor exceeds the %d live broker%s.",
                  count_live_brokers(m), action_plural(count_live_brokers(m)));
-    } else {
+    } else if (config_list_check_tiering(&t->configs, m, plan)) {
         plan->possible = true;
         config_list_warn_min_isr(&t->configs, t->replicas, plan->notice);
     }
@@ -154,6 +159,7 @@ const struct action_ops action_topic_create = {
     .name = "topic-create",
     .data_size = sizeof(struct new_topic),
     .parse = parse,
+    .poll_scope = poll_scope,
     .plan = plan_create,
     .kafka_command = kafka_command,
     .confirm_hint = "y: create",

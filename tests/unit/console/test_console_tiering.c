@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/buf.h"
+#include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
 #include "console/cluster/responses/statistics.h"
 #include "console/cluster/responses/tiering.h"
@@ -260,7 +261,58 @@ static void test_previews_warn_of_lost_remote_records(void **state)
     assert_true(
         previews(m, "topic alter-config orders remote.storage.enable", "may permanently delete"));
     assert_true(previews(m, "topic delete " TIERING_METADATA_TOPIC, "Cannot delete"));
+    assert_true(previews(m, "topic add-partitions " TIERING_METADATA_TOPIC " 60", "Cannot add"));
     assert_false(model_topic_matches(model_find_topic(m, TIERING_METADATA_TOPIC), "*"));
+    model_unref(m);
+}
+
+static void apply_system_setting(struct model *m, const char *broker, const char *value,
+                                 int16_t error_code)
+{
+    struct describe_configs_response *r =
+        config_response(m, "remote.log.storage.system.enable", value);
+    r->results.items->resource_type = CONFIG_RESOURCE_BROKER;
+    r->results.items->resource_name = wire_str(broker);
+    r->results.items->error_code = error_code;
+    apply_all_configs(m, r, NOW_MS);
+}
+
+static void test_tiering_a_topic_needs_the_setting_on_every_broker(void **state)
+{
+    (void)state;
+    const char *commands[] = {"topic create new 1 1 remote.storage.enable=TRUE",
+                              "topic alter-config orders remote.storage.enable=true"};
+    for (int i = 0; i < 2; i++) {
+        struct model *m = new_cluster();
+        apply_all_configs(m, config_response(m, "remote.storage.enable", "false"), NOW_MS);
+        apply_system_setting(m, "1", "true", KAFKA_NONE);
+        apply_system_setting(m, "2", "true", KAFKA_NONE);
+        assert_true(previews(m, commands[i], "Waiting for the configs of broker 3"));
+        apply_system_setting(m, "3", "true", KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+        assert_false(previews(m, commands[i], "broker 3"));
+        apply_system_setting(m, "3", "false", KAFKA_NONE);
+        assert_true(previews(m, commands[i], "Cannot tier the topic: broker 3"));
+        assert_false(previews(m, "topic create new 1 1 remote.storage.enable=false", "Cannot"));
+        apply_system_setting(m, "3", "true", KAFKA_NONE);
+        assert_false(previews(m, commands[i], "broker 3"));
+        model_unref(m);
+    }
+}
+
+static void test_a_warning_names_the_brokers_and_the_remedy(void **state)
+{
+    (void)state;
+    struct model *m = new_cluster();
+    struct model_cause cause = {.remedy = "general advice"};
+    for (int i = 0; i < 3; i += 2) {
+        struct broker_status *s = broker_status_set(m, &m->brokers[i]);
+        s->read_ms = NOW_MS;
+        s->remote_storage_failure = (struct tiering_failure){1, "no such bucket; create it"};
+    }
+    assert_string_equal(cause_of(m),
+                        "brokers 1, 3 cannot use remote storage: on broker 1, no such bucket");
+    tiering_describe_brokers(m, &cause);
+    assert_string_equal(cause.remedy, "create it");
     model_unref(m);
 }
 
@@ -289,6 +341,8 @@ int main(void)
         cmocka_unit_test(test_previews_count_the_bytes_that_are_copied),
         cmocka_unit_test(test_progress_counts_the_bytes_that_are_copied),
         cmocka_unit_test(test_previews_warn_of_lost_remote_records),
+        cmocka_unit_test(test_tiering_a_topic_needs_the_setting_on_every_broker),
+        cmocka_unit_test(test_a_warning_names_the_brokers_and_the_remedy),
         cmocka_unit_test(test_a_lasting_failure_is_one_warning),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
