@@ -166,7 +166,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot use the {{ $labels.component }} of tiered storage."
+          summary: "{{ $labels.instance }} cannot use tiered storage (component: {{ $labels.component }})."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasremotestoragefailing
 
       - alert: BarnabasTieringFailing
