@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/config/config_loader.h"
@@ -14,6 +15,12 @@
 static enum err read_file(void *ctx, const char *path, struct bytes *out, struct err_text *text)
 {
     enum { CONFIG_MAX_BYTES = 1 << 20 };
+    struct stat status;
+    /* A pipe has size 0, so it would be read as an empty file. A reload could not read it again. */
+    if (stat(path, &status) == 0 && S_ISFIFO(status.st_mode)) {
+        err_set(text, "%s is a pipe: write its contents to a regular file", path);
+        return ERR_INVALID;
+    }
     return env_fs_read_file(ctx, path, CONFIG_MAX_BYTES, out, text);
 }
 

@@ -97,6 +97,12 @@ class KafkaConfig(unittest.TestCase):
         with unittest.mock.patch.dict(os.environ, BARNABAS_CORE_DUMPS='1'):
             self.assertEqual(core_settings()[1], int(cluster_fixture.read('/proc/self/coredump_filter'), 16))
 
+    def test_a_pipe_is_not_read_as_an_empty_configuration(self):
+        done = subprocess.run([BARNABASD, '--config', '/dev/stdin', '--check-config'], input='[broker]\nnode.id = 7\n',
+                              capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn('/dev/stdin is a pipe', done.stderr)
+
     def test_misspelt_security_setting_fails_only_the_check(self):
         self.broker.settings = ['zookeeper.connect=a']
         self.assertEqual(self.broker.run('--check-config').returncode, 0)
