@@ -11,6 +11,7 @@
 #include "tests/sim/workloads/tiering.h"
 
 enum { RECORD_ADD = 0, RECORD_UPDATE = 1, RECORD_HEADER_BYTES = 3, BATCH_MAX_BYTES = 1 << 22 };
+enum { OVERLAPS_MAX_BYTES = 8000 };
 enum { UNANNOUNCED = -1, OBJECTS = 3, ALL_OBJECTS = (1 << OBJECTS) - 1 };
 
 static const char *const suffixes[OBJECTS] = {".log", ".indexes", ".rsm-manifest"};
@@ -365,9 +366,12 @@ static bool has_expired(const struct simulation *run, const struct known_segment
     int64_t now_ms = env_wall_ms(run->actors[0]->env);
     int64_t later_bytes = (log_end(replica_log(leader)) - segment->record.end_offset - 1) /
                           EXPIRING_BATCH_RECORDS * EXPIRING_BATCH_BYTES;
+    /* Retention does not count a segment that overlaps one of another leader. */
+    int64_t uncounted_bytes = run->broker_count > 1 ? OVERLAPS_MAX_BYTES : 0;
     return (config->retention_ms >= 0 &&
             now_ms - segment->record.max_timestamp_ms > config->retention_ms) ||
-           (config->retention_bytes >= 0 && later_bytes > 2 * config->retention_bytes);
+           (config->retention_bytes >= 0 &&
+            later_bytes > config->retention_bytes + uncounted_bytes);
 }
 
 /* Returns why the segment should not exist any more, or NULL if it is needed. */

@@ -7,7 +7,7 @@
 #include "broker/server/server_internal.h"
 
 enum { THINK_MS = 1000, SETUP_THINK_MS = 100, SEGMENT_MAX_MS = 3000 };
-enum { LOCAL_RETENTION_MAX_MS = 1500, LOCAL_RETENTION_MAX_BYTES = 1000 };
+enum { LOCAL_RETENTION_MAX_MS = 1500, LOCAL_RETENTION_MAX_BYTES = 500 };
 
 struct tiering_admin {
     struct actor actor;
@@ -33,8 +33,10 @@ struct tiering *tiering_new(struct simulation *run)
     struct tiering *tiering = mem_zalloc(sizeof *tiering);
     struct retention_history *retention = &tiering->retention;
     tiering->remote = remote_history_new();
-    retention->retention_ms = random_chance(run, 40) ? 2000 + random_below(run, 5000) : -1;
-    retention->retention_bytes = random_chance(run, 50) ? 1000 + random_below(run, 2500) : -1;
+    retention->retention_ms =
+        random_chance(run, 40) ? LOCAL_RETENTION_MAX_MS + random_below(run, 4000) : -1;
+    retention->retention_bytes =
+        random_chance(run, 50) ? LOCAL_RETENTION_MAX_BYTES + random_below(run, 1200) : -1;
     for (int i = 0; i < run->topic_count; i++) {
         run->topics[i].segment_ms = 300 + random_below(run, SEGMENT_MAX_MS);
         /* Every segment costs a copy, so most hold more than a few batches. */
@@ -239,7 +241,7 @@ static void act(struct tiering_admin *admin, const struct image *image)
         create_topic(admin, DELETED_TOPIC);
     } else if (what < 15) {
         delete_topic(admin);
-    } else if (what < 30) {
+    } else if (what < 25) {
         delete_records(admin);
     } else if (what < 50) {
         const char *name = run->topics[random_below(run, run->topic_count)].name;
