@@ -8,8 +8,6 @@
 enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
 enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };
 enum { SCENARIO_PERCENT = 50, ISOLATION_MIN_US = 4500000, BROKER_PORT = 9092 };
-/* A slow request can fail after its fault has ended, and a paused broker reports that later. */
-enum { ERROR_REPORTED_WITHIN_US = 15000000 };
 
 static const unsigned MILD_FAULTS = 1U << FAULT_POWER | 1U << FAULT_AT_OP | 1U << FAULT_RESET |
                                     1U << FAULT_WALL_JUMP | 1U << FAULT_DRIFT |
@@ -76,8 +74,7 @@ static void end_fault(void *ctx)
     struct store_faults *faults = &run->tiering->store;
     int64_t now_us = sim_now_us(run->sim);
     if (faults->outlasts_producers && !run->producers_done) {
-        faults->until_us = now_us + POLL_US;
-        sim_at(run->sim, faults->until_us, end_fault, run);
+        sim_at(run->sim, now_us + POLL_US, end_fault, run);
         return;
     }
     sim_store_set_fault(run->sim, (struct sim_store_fault){0});
@@ -105,8 +102,8 @@ static void begin_fault(void *ctx)
         sim_store_set_fault(run->sim, choose_fault(run));
     }
     run->stats->tiering.store_faults++;
-    faults->until_us = sim_now_us(run->sim) + random_below(run, FAULT_MAX_US);
-    sim_at(run->sim, faults->until_us, end_fault, run);
+    faults->has_begun = true;
+    sim_at(run->sim, sim_now_us(run->sim) + random_below(run, FAULT_MAX_US), end_fault, run);
 }
 
 static void block_followers(const struct server *leader, int32_t port)
@@ -200,9 +197,9 @@ void faults_store_on_change(struct simulation *run, const struct server *server)
     }
 }
 
+/* A broker keeps the error of a read-ahead until the client asks for those records. */
 bool faults_store_explains(const struct simulation *run, int16_t error)
 {
-    return run->tiering != NULL && error == KAFKA_UNKNOWN_SERVER_ERROR &&
-           run->tiering->store.until_us > 0 &&
-           sim_now_us(run->sim) < run->tiering->store.until_us + ERROR_REPORTED_WITHIN_US;
+    return run->tiering != NULL && run->tiering->store.has_begun &&
+           error == KAFKA_UNKNOWN_SERVER_ERROR;
 }

@@ -5,7 +5,7 @@
 #include "tests/sim/simulation.h"
 
 struct store_faults {
-    int64_t until_us; /* The end of the current or last fault. */
+    bool has_begun; /* The run has had a fault of the store. */
     /* The store hangs until the producers have finished, which they must do without it. */
     bool outlasts_producers;
     char damaged_key[256]; /* The object in which one bit is flipped; empty if there is none. */
@@ -19,8 +19,8 @@ int64_t faults_store_begin(struct simulation *run);
 /* Call this when the server has stored or deleted an object. This may crash, isolate or pause the
  * server a moment later. */
 void faults_store_on_change(struct simulation *run, const struct server *server);
-/* Returns true if a recent fault of the store explains this error of a read. Accepts a run without
- * tiering. */
+/* Returns true if an earlier fault of the store explains this error of a read. Accepts a run
+ * without tiering. */
 bool faults_store_explains(const struct simulation *run, int16_t error);
 
 #endif

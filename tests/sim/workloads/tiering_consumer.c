@@ -84,6 +84,7 @@ static void check_error(struct tiering_consumer *consumer, int16_t error)
     struct simulation *run = consumer->actor.simulation;
     const struct log *log = leader_log(consumer);
     bool expires = strcmp(topic_of(consumer), EXPIRING_TOPIC) == 0;
+    retention_history_check(run); /* The limits may have moved since the last periodic check. */
     /* A leader may refer to objects that another broker has deleted, until it reads that. */
     bool may_be_deleted =
         !expires || consumer->offset < retention_history_first_offset(run, topic_of(consumer),
