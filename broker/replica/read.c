@@ -2,11 +2,13 @@
  *
  * Failure modes: local retention may delete a segment while a job reads or searches it. The log
  * then no longer has the segment's aborted transactions, and a search may have skipped it, so both
- * start again in remote storage. */
+ * start again in remote storage. On a broker without tiered storage, remote records give an error.
+ * OFFSET_OUT_OF_RANGE would make consumers skip them. */
 #include "broker/replica/read.h"
 
 #include "broker/log/format/txn_overlap.h"
 #include "broker/replica/replica_internal.h"
+#include "broker/replica/statistics.h"
 #include "broker/tier/reads.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
@@ -27,8 +29,7 @@ struct remote_lookup {
 
 static bool is_remote(const struct replica *replica, int64_t offset)
 {
-    return replica->tiered != NULL && offset < log_local_start(replica->log) &&
-           offset >= log_start(replica->log);
+    return offset < log_local_start(replica->log) && offset >= log_start(replica->log);
 }
 
 static struct remote_reader *reader_of(const struct replica *replica)
@@ -40,6 +41,16 @@ static struct remote_reader *reader_of(const struct replica *replica)
 static bool read_remote(struct replica *replica, struct replica_read *read)
 {
     struct log_read *log = &read->log;
+    if (replica->tiered == NULL) {
+        log->error = ERR_IO;
+        log->file = NULL;
+        log->bytes = NULL;
+        log->size = 0;
+        log->damage_end_offset = -1;
+        err_set(&log->text, "%s", replica_tiering_disabled_message);
+        read->is_remote = true;
+        return true;
+    }
     struct remote_range range = tiered_partition_range(replica->tiered);
     struct remote_read remote = {.offset = log->offset,
                                  .limit_offset = log->limit_offset,
@@ -184,6 +195,9 @@ static enum err search_remote(struct remote_lookup *remote, struct replica *repl
     if (!is_remote(replica, search->from_offset)) {
         return ERR_NONE;
     }
+    if (replica->tiered == NULL) {
+        return ERR_UNSUPPORTED;
+    }
     if (remote->has_timed_out) {
         return ERR_TIMEOUT;
     }
@@ -238,7 +252,7 @@ void replica_lookup(struct replica *replica, struct replica_lookup *lookup)
     struct replica_manager *manager = replica->manager;
     lookup->log.done = on_local_lookup;
     lookup->remote = NULL;
-    if (replica->tiered == NULL || lookup->log.timestamp_ms == LOG_MAX_TIMESTAMP) {
+    if (!log_configuration(replica->log)->tiered || lookup->log.timestamp_ms == LOG_MAX_TIMESTAMP) {
         log_lookup(replica->log, &lookup->log);
         return;
     }
@@ -254,10 +268,11 @@ void replica_lookup(struct replica *replica, struct replica_lookup *lookup)
     list_push(&manager->remote_lookups, &remote->node);
     (void)scheduler_client_ref(lookup->requester.client);
     (void)memory_account_ref(lookup->requester.account);
-    int64_t timeout_ms = lookup->timeout_ms > 0
-                             ? lookup->timeout_ms
-                             : tier_reads(manager->config.tier)->lookup_timeout_ms;
-    env_timer_after(manager->env, &remote->timer, timeout_ms);
+    if (replica->tiered != NULL) {
+        int64_t default_ms = tier_reads(manager->config.tier)->lookup_timeout_ms;
+        env_timer_after(manager->env, &remote->timer,
+                        lookup->timeout_ms > 0 ? lookup->timeout_ms : default_ms);
+    }
     request_turn(remote);
 }
 

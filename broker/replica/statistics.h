@@ -50,4 +50,7 @@ struct change_table *replicas_changes(struct replica_manager *manager);
 /* Returns true if the replica remains in that table only until its log is deleted. */
 bool replica_is_deleted(const struct replica *replica);
 
+/* Explains to an operator why a replica of a tiered topic has no replica_tiered(). */
+extern const char replica_tiering_disabled_message[];
+
 #endif

@@ -1,5 +1,11 @@
 /* Connects the online replicas of tiered topics to the tier module (KIP-405). */
 #include "broker/replica/replica_internal.h"
+#include "broker/replica/statistics.h"
+
+const char replica_tiering_disabled_message[] =
+    "the topic is tiered, but this broker lacks remote.log.storage.system.enable=true, so it "
+    "neither "
+    "reads remote records nor applies retention; add the tiered storage settings and restart it";
 
 static struct tiered_replica_state get_state(void *ctx)
 {
@@ -28,9 +34,13 @@ void tiering_update(struct replica *replica)
 {
     static const struct tiered_replica_ops ops = {get_state, advance_start, mark_changed};
     struct tier *tier = replica->manager->config.tier;
-    bool is_tiered =
-        tier != NULL && replica->state == REPLICA_ONLINE && replica->settings->log.tiered;
-    if (is_tiered && replica->tiered != NULL) {
+    bool is_tiered = replica->state == REPLICA_ONLINE && replica->settings->log.tiered;
+    if (tier == NULL) {
+        if (is_tiered) {
+            replica_log_line(replica, LOGGER_WARN, "%s-%d: %s", replica->topic,
+                             replica->key.partition, replica_tiering_disabled_message);
+        }
+    } else if (is_tiered && replica->tiered != NULL) {
         tiered_partition_wake(replica->tiered);
     } else if (is_tiered) {
         replica->tiered =

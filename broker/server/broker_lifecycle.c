@@ -22,7 +22,6 @@
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/status.h"
-#include "broker/server/tiered_topics.h"
 #include "common/base/assert.h"
 
 enum { METADATA_VERSION_WITH_CORDONS = 30 };
@@ -517,10 +516,6 @@ void broker_lifecycle_image_changed(struct broker *broker)
         return;
     }
     if (self->phase == REGISTRATION_ACCEPTED) {
-        /* The node may not have caught up yet, but its partitions are about to open. */
-        if (!tiered_topics_require_none(broker, broker->image, "the cluster")) {
-            return;
-        }
         self->phase = REGISTRATION_FENCED;
         /* On the first registration, pass the whole metadata image to the replica manager and the
          * group coordinator. After a re-registration they already have it. */

@@ -19,7 +19,6 @@
 #include "broker/server/metadata_compatibility.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
-#include "broker/server/tiered_topics.h"
 #include "broker/share/share.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -94,22 +93,6 @@ static void retire_startup_credentials(struct broker *broker)
     }
 }
 
-/* Stops the node and returns false if it cannot accept a tiered topic. During the replay at
- * startup, a later record may still turn tiering off. Once changes are published, none may pass
- * unchecked.
- */
-static bool require_no_tiered_topics(struct broker *broker, const struct image_delta *delta)
-{
-    broker->may_have_tiered_topics |= tiered_topics_in_delta(broker->image, delta);
-    if (!broker->may_have_tiered_topics ||
-        !(broker->publishing || quorum_caught_up(broker->quorum))) {
-        return true;
-    }
-    broker->may_have_tiered_topics =
-        !tiered_topics_require_none(broker, broker->image, "the cluster");
-    return !broker->may_have_tiered_topics;
-}
-
 /* A step returns PAUSED only if it has used up the slice. */
 enum outcome { DONE, PAUSED, FAILED };
 
@@ -168,9 +151,6 @@ static enum outcome switch_image(struct publication *p)
      * later record may disable an unsupported feature. */
     if (quorum_caught_up(broker->quorum) &&
         !metadata_require_features(broker, broker->image, "the cluster")) {
-        return FAILED;
-    }
-    if (!require_no_tiered_topics(broker, p->delta)) {
         return FAILED;
     }
     retire_startup_credentials(broker);

@@ -161,7 +161,6 @@ struct broker {
     bool publishing;
     bool has_caught_up;              /* The image has been current at least once. */
     struct publication *publication; /* The committed batches that are being applied, or NULL. */
-    bool may_have_tiered_topics;     /* A topic became tiered since the image was last checked. */
     /* The replication factor that the log last advised for each internal topic and then for
      * __remote_log_metadata, or 0. */
     int32_t advised_replication_factors[INTERNAL_TOPIC_COUNT + 1];

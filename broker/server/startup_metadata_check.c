@@ -3,21 +3,18 @@
  * byte for byte as it was.
  *
  * Happy path: a job reads the newest snapshot, the log after it and the bootstrap records -> every
- * record type is known, the final feature levels are supported and no topic needs tiered storage
- * that this broker has not enabled -> the start continues.
+ * record type is known and the final feature levels are supported -> the start continues.
  *
  * Failure modes: unsupported or inaccessible metadata stops the node with exit code 3. The local
  * log may be stale, so unsupported feature levels are accepted if another controller reports newer,
- * supported ones, and so are tiered topics if it reports that they are gone. metadata_publisher.c
- * checks again once the node has caught up. Only the records before any damage are checked here.
- * The quorum repairs the damage, or reports that it cannot. */
+ * supported ones. metadata_publisher.c checks again once the node has caught up. Only the records
+ * before any damage are checked here. The quorum repairs the damage, or reports that it cannot. */
 #include "broker/metadata/record_serde.h"
 #include "broker/quorum/offline.h"
 #include "broker/server/bootstrap_checkpoint.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/query_all_voters.h"
-#include "broker/server/tiered_topics.h"
 #include "common/base/mem.h"
 
 struct node_preflight {
@@ -42,19 +39,15 @@ struct node_preflight {
     struct voter_query *query;
     struct api_versions_request request;
     bool features_superseded;
-    struct arena arena;
-    struct describe_configs_request tiered_request;
-    bool tiered_topics_gone;
 };
 
-/* Partitions are left out of the image, because applying them would double the startup time. */
+/* Topics are left out of the image, because applying them would double the startup time. */
 static bool is_inspected(const struct record_type *type)
 {
     return type->key == RECORD_FEATURE_LEVEL || type->key == RECORD_BEGIN_TRANSACTION ||
            type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION ||
            type->key == RECORD_USER_SCRAM_CREDENTIAL ||
-           type->key == RECORD_REMOVE_USER_SCRAM_CREDENTIAL || type->key == RECORD_TOPIC ||
-           type->key == RECORD_REMOVE_TOPIC || type->key == RECORD_CONFIG;
+           type->key == RECORD_REMOVE_USER_SCRAM_CREDENTIAL;
 }
 
 /* Checks that a metadata record has a supported type, and applies it to the partial image. */
@@ -101,10 +94,6 @@ static bool evaluate(struct node_preflight *check)
     if (check->error != ERR_NONE && check->error != ERR_NOT_FOUND) {
         server_fail(broker, BROKER_EXIT_REFUSED, "cannot read %s: %s", source.text,
                     check->text.text);
-        return false;
-    }
-    if (!check->tiered_topics_gone &&
-        !tiered_topics_require_none(broker, check->image, source.text)) {
         return false;
     }
     if (!check->features_superseded &&
@@ -159,43 +148,14 @@ static bool on_features(void *ctx, const struct voter *voter, const struct clien
     return superseded;
 }
 
-static bool on_configs(void *ctx, const struct voter *voter, const struct client_result *reply)
-{
-    struct node_preflight *check = ctx;
-    if (reply->response == NULL) {
-        logger_warn(env_logger(check->broker->env),
-                    "cannot get the current topic configs from the controller at %s:%u: %s",
-                    voter->host, voter->port, reply->error_message);
-        return false;
-    }
-    check->tiered_topics_gone = tiered_topics_are_gone(&check->tiered_request, reply->response);
-    return check->tiered_topics_gone;
-}
-
-static void query_tiered_topics(void *ctx)
-{
-    static const struct voter_query_events events = {.response = on_configs, .done = finish};
-    struct node_preflight *check = ctx;
-    struct broker *broker = check->broker;
-    check->tiered_request = tiered_topics_request(broker, check->image, &check->arena);
-    if (broker->phase != BROKER_STARTING || check->tiered_request.resources.count == 0) {
-        finish(check);
-        return;
-    }
-    voter_query_free(check->query);
-    check->query = voter_query_new(broker->env, broker->settings, WIRE_DESCRIBE_CONFIGS,
-                                   &check->tiered_request, &events, check);
-}
-
 static void on_directory_read(struct env_job *job)
 {
-    static const struct voter_query_events events = {.response = on_features,
-                                                     .done = query_tiered_topics};
+    static const struct voter_query_events events = {.response = on_features, .done = finish};
     struct node_preflight *check = CONTAINER_OF(job, struct node_preflight, job);
     struct broker *broker = check->broker;
     env_queue_close(broker->env, check->queue);
     if (broker->phase != BROKER_STARTING || metadata_supports_features(check->image, NULL)) {
-        query_tiered_topics(check);
+        finish(check);
         return;
     }
     wire_defaults(&wire_api_versions_request, &check->request);
@@ -237,7 +197,6 @@ void startup_check_free(struct broker *broker)
         voter_query_free(check->query);
         image_free(check->image);
         image_free(check->bootstrap.image);
-        arena_free(&check->arena);
         mem_free(check->dir);
         mem_free(check);
         broker->preflight = NULL;

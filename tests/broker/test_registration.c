@@ -392,27 +392,6 @@ static struct fake_voters *start_unfenced_broker(uint64_t seed)
     return t;
 }
 
-/* The partitions open when the replay reaches the registration, which can precede catching up. */
-static void test_tiered_topic_stops_a_node_that_has_not_caught_up(void **state)
-{
-    (void)state;
-    struct fake_voters *t = fake_voters_new(19);
-    fake_voters_set_leader(t, 2, 4);
-    fake_voters_run(t, SHORT_MS);
-    struct config_record record = {.resource_type = IMAGE_RESOURCE_TOPIC,
-                                   .resource_name = wire_str("t"),
-                                   .name = wire_str("remote.storage.enable"),
-                                   .value = wire_str("true")};
-    apply(t, RECORD_CONFIG, 0, &record);
-    apply_own_registration(t, true);
-    broker_lifecycle_image_changed(t->broker);
-    assert_false(t->broker->publishing);
-    fake_voters_run(t, 1000);
-    assert_true(t->stopped);
-    assert_int_equal(t->code, BROKER_EXIT_REFUSED);
-    fake_voters_free(t);
-}
-
 /* A failed data directory is reported in the heartbeat. A failed metadata directory stops the
  * node. */
 static void test_directories_that_fail(void **state)
@@ -634,7 +613,6 @@ int main(void)
         cmocka_unit_test(test_fatal_registration_errors),
         cmocka_unit_test(test_stop_during_registration),
         cmocka_unit_test(test_logs_open_during_heartbeat),
-        cmocka_unit_test(test_tiered_topic_stops_a_node_that_has_not_caught_up),
         cmocka_unit_test(test_directories_that_fail),
         cmocka_unit_test(test_peer_shutdown_triggers_heartbeat),
         cmocka_unit_test(test_unregistered_combined_node_keeps_running),

@@ -288,6 +288,37 @@ static void test_download_outlasts_its_request(void **state)
     fixture_free(f); /* A crash, with downloads in progress. */
 }
 
+static void restart_with(struct fixture *f, const char *setting)
+{
+    struct one_broker *b = brokers_get(f->cluster, 1);
+    raw_conn_free(f->conn);
+    brokers_stop(f->cluster, 1);
+    assert_int_equal(broker_settings_set(b->settings, setting, NULL), ERR_NONE);
+    brokers_start(f->cluster, 1);
+    brokers_run(f->cluster, 3000);
+    f->conn = raw_conn_new(b);
+}
+
+static void test_broker_without_tiered_storage(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_small_segments();
+    append(f, 1, 2, 150);
+    restart_with(f, "remote.log.storage.system.enable=false");
+    assert_int_equal(fetch_at(f, 4), -KAFKA_UNKNOWN_SERVER_ERROR);
+    assert_int_equal(list_offset(f, 0, 50), -100 - KAFKA_UNKNOWN_SERVER_ERROR);
+    assert_int_equal(fetch_at(f, 12), 14);
+    append(f, 0, 8, 150);
+    brokers_run(f->cluster, 3000);
+    assert_int_equal(list_offset(f, 1, 10), 1);
+    EXPECT(boundaries(f, 0), "0 12 -1 -1 ");
+    restart_with(f, "remote.log.storage.system.enable=true");
+    await_local_start(f, 0, 16);
+    assert_int_equal(fetch_at(f, 4), 8);
+    assert_int_equal(fetch_at(f, 12), 16);
+    fixture_free(f);
+}
+
 static void test_damaged_and_missing_objects(void **state)
 {
     (void)state;
@@ -582,6 +613,7 @@ int main(void)
         cmocka_unit_test(test_responses_match_kafka),
         cmocka_unit_test(test_hung_store_delays_nothing_local),
         cmocka_unit_test(test_download_outlasts_its_request),
+        cmocka_unit_test(test_broker_without_tiered_storage),
         cmocka_unit_test(test_damaged_and_missing_objects),
         cmocka_unit_test(test_aborted_transactions),
         cmocka_unit_test(test_more_partitions_than_the_cache_holds),

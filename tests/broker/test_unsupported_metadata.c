@@ -2,7 +2,6 @@
  * it must do so before changing any file. Feature levels and record type numbers are those of
  * Apache Kafka 4.4.0. */
 #include "broker/controller/controller_internal.h"
-#include "broker/log/format/checked_file.h"
 #include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
@@ -28,14 +27,6 @@ static const struct wire_bytes topic_v9 = RECORD("\1\2\11");
 static const struct wire_bytes no_op = RECORD("\1\24\0\0");
 static const struct wire_bytes begin_transaction = RECORD("\1\27\0\0");
 static const struct wire_bytes abort_transaction = RECORD("\1\31\0\0");
-/* Records for the topic "t", whose id is "0123456789abcdef". */
-static const struct wire_bytes create_t = RECORD("\1\2\0\2t0123456789abcdef\0");
-static const struct wire_bytes delete_t = RECORD("\1\11\0"
-                                                 "0123456789abcdef\0");
-static const struct wire_bytes tiered_on = RECORD("\1\4\0\2\2t\26remote.storage.enable\5true\0");
-static const struct wire_bytes tiered_padded =
-    RECORD("\1\4\0\2\2t\26remote.storage.enable\7 TRUE \0");
-static const struct wire_bytes tiered_off = RECORD("\1\4\0\2\2t\26remote.storage.enable\6false\0");
 
 static const struct {
     const struct wire_bytes *record;
@@ -45,8 +36,6 @@ static const struct {
     {&level_34, "metadata.version=34 (supported: 17 to 33)"},
     {&unknown_type, "record type 63 is unknown"},
     {&topic_v9, "TopicRecord version 9"},
-    {&tiered_on, "has the tiered topic t (remote.storage.enable=true)"},
-    {&tiered_padded, "remote.log.delete.on.disable=true"},
 };
 enum { CASE_COUNT = sizeof cases / sizeof cases[0], NOT_CONTROL = -1 };
 
@@ -145,9 +134,7 @@ static void start_is_rejected_without_a_write(void **state)
         struct one_broker *b = brokers_get(t, 1);
         append_to_log(b, *cases[i].record);
         assert_start_rejected(t, 1, cases[i].message);
-        /* Bootstrap records never describe a topic. */
-        bool of_topic = cases[i].record == &tiered_on || cases[i].record == &tiered_padded;
-        for (size_t k = 0; k < (of_topic ? 1 : sizeof snapshots / sizeof snapshots[0]); k++) {
+        for (size_t k = 0; k < sizeof snapshots / sizeof snapshots[0]; k++) {
             empty_log(b);
             write_snapshot(b, snapshots[k], *cases[i].record);
             assert_start_rejected(t, 1, cases[i].message);
@@ -184,14 +171,10 @@ static void only_the_final_state_counts(void **state)
     struct one_broker *b = brokers_get(t, 1);
     write_snapshot(b, ZERO_SNAPSHOT, share_on);
     append_to_log(b, share_on);
-    append_to_log(b, create_t);
-    append_to_log(b, tiered_on);
     /* Add enough no-op records that the broker cannot replay the log in a single step. */
     append_batch(b, SEGMENT, NOT_CONTROL, no_op, 10000);
     append_to_log(b, share_off);
-    append_to_log(b, delete_t);
     append_to_log(b, begin_transaction);
-    append_to_log(b, tiered_on);
     append_to_log(b, level_34);
     append_to_log(b, abort_transaction);
     brokers_start(t, 1);
@@ -281,115 +264,6 @@ static void a_node_rejoins_after_the_cluster_disabled_the_feature(void **state)
     three_brokers_free(t);
 }
 
-static void a_node_rejoins_after_the_cluster_turned_tiering_off(void **state)
-{
-    (void)state;
-    const struct wire_bytes *remedies[] = {&tiered_off, &delete_t};
-    for (int i = 0; i < 2; i++) {
-        struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
-        brokers_run(t, 2000);
-        for (int32_t id = 1; id <= 3; id++) {
-            brokers_kill(t, id);
-            append_to_log(brokers_get(t, id), create_t);
-            append_to_log(brokers_get(t, id), tiered_on);
-        }
-        assert_start_rejected(t, 3, "tiered topic t");
-        for (int32_t id = 1; id <= 2; id++) {
-            append_to_log(brokers_get(t, id), *remedies[i]);
-            brokers_start_async(t, id);
-        }
-        brokers_run(t, 10000);
-        brokers_start(t, 3);
-        assert_true(brokers_get(t, 3)->ready);
-        three_brokers_free(t);
-    }
-}
-
-static void commit_at_controller_only(void *ctx, const struct quorum_committed *committed)
-{
-    struct broker *broker = ctx;
-    struct image *image = image_clone(broker->controller->committed);
-    assert_int_equal(
-        image_apply_batches(image, NULL, committed->batches, committed->size_bytes, NULL),
-        ERR_NONE);
-    controller_committed(broker->controller, image, committed->last_offset);
-    image_free(image);
-}
-
-/* Makes the topic "t" tiered. Nodes 1 and 2 keep serving as controllers, as Apache Kafka would. */
-static void enable_tiering_as_kafka(struct three_brokers *t)
-{
-    static struct quorum_events events;
-    events = *metadata_publisher_quorum_events();
-    events.committed = commit_at_controller_only;
-    brokers_get(t, 1)->broker->quorum->events = &events;
-    brokers_get(t, 2)->broker->quorum->events = &events;
-    struct config_record record = {.resource_type = IMAGE_RESOURCE_TOPIC,
-                                   .resource_name = wire_str("t"),
-                                   .name = wire_str("remote.storage.enable"),
-                                   .value = wire_str("true")};
-    struct record_list records = {0};
-    record_list_add(&records, RECORD_CONFIG, 0, &record);
-    struct controller *controller =
-        brokers_get(t, brokers_active_controller(t))->broker->controller;
-    assert_int_equal(controller_append(controller, &records, false), ERR_NONE);
-    record_list_free(&records);
-    brokers_run(t, 2000);
-}
-
-static void hash_partition_file(void *ctx, const char *path, const uint8_t *data, size_t size)
-{
-    if (strstr(path, "/t-0/") != NULL ||
-        strcmp(strrchr(path, '/'), "/log-start-offset-checkpoint") == 0) {
-        hash_file(ctx, path, data, size);
-    }
-}
-
-/* The node learns of the tiered topic only from the quorum. In the partition's directory, as Apache
- * Kafka 4.4.0 leaves it, the log start offset and the first leader epoch precede the first segment.
- */
-static void a_node_with_stale_or_no_metadata_leaves_the_partition_alone(void **state)
-{
-    (void)state;
-    static const char starts[] = "0\n1\nt 0 5\n";
-    static const char epochs[] = "0\n1\n0 5\n";
-    for (int wiped = 0; wiped < 2; wiped++) {
-        struct three_brokers *t = three_brokers_new(4, THREE_BROKERS);
-        brokers_create_topic(t, "t");
-        brokers_await_isr(t, 3, "t", 3);
-        brokers_produce(t, "t", 1);
-        brokers_run(t, 2000);
-        struct one_broker *b = brokers_get(t, 3);
-        char dir = brokers_in_second_dir(t, 3, "t") ? 'b' : 'a';
-        char path[128];
-        assert_true(brokers_segment(t, 3, "t", path, sizeof path));
-        brokers_stop(t, 3);
-        sim_disk_remove(b->node, path);
-        snprintf(path, sizeof path, "/data/%c/t-0/00000000000000000012.log", dir);
-        sim_disk_put(b->node, path, "", 0);
-        snprintf(path, sizeof path, "/data/%c/t-0/leader-epoch-checkpoint", dir);
-        sim_disk_put(b->node, path, epochs, strlen(epochs));
-        snprintf(path, sizeof path, "/data/%c/log-start-offset-checkpoint", dir);
-        sim_disk_put(b->node, path, starts, strlen(starts));
-        snprintf(path, sizeof path, "/data/%c/log-start-offset-checkpoint" CHECKED_COPY_SUFFIX,
-                 dir);
-        sim_disk_remove(b->node, path);
-        if (wiped) {
-            sim_disk_remove(b->node, LOG_DIR);
-        }
-        brokers_run(t, 5000);
-        enable_tiering_as_kafka(t);
-        uint64_t before = 0;
-        uint64_t after = 0;
-        sim_disk_walk(b->node, "/data", hash_partition_file, &before);
-        brokers_start(t, 3);
-        assert_rejected(b, "the cluster has the tiered topic t");
-        sim_disk_walk(b->node, "/data", hash_partition_file, &after);
-        assert_int_equal(before, after);
-        three_brokers_free(t);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -401,8 +275,6 @@ int main(void)
         cmocka_unit_test(a_new_cluster_takes_its_levels_from_the_zero_snapshot),
         cmocka_unit_test(running_followers_stop),
         cmocka_unit_test(a_node_rejoins_after_the_cluster_disabled_the_feature),
-        cmocka_unit_test(a_node_rejoins_after_the_cluster_turned_tiering_off),
-        cmocka_unit_test(a_node_with_stale_or_no_metadata_leaves_the_partition_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

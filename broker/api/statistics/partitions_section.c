@@ -54,7 +54,10 @@ static struct describe_statistics_response_remote_log *
 describe_remote_log(struct statistics_call *call, const struct replica *replica)
 {
     struct request *request = call->request;
-    struct tiered_partition_status status = tiered_partition_status(replica_tiered(replica));
+    struct tiered_partition_status status = {.failure = {0, replica_tiering_disabled_message}};
+    if (replica_tiered(replica) != NULL) {
+        status = tiered_partition_status(replica_tiered(replica));
+    }
     bool has_sizes = status.is_known && call->may_describe_cluster;
     struct describe_statistics_response_remote_log out = {
         .local_log_start_offset = log_local_start(replica_log(replica)),
@@ -81,7 +84,7 @@ static void fill_log(struct statistics_call *call, const struct replica *replica
         out->last_stable_offset = log_last_stable_offset(log, out->high_watermark);
     }
     fill_followers(call->request, replica, out);
-    if (statistics.is_leader && replica_tiered(replica) != NULL) {
+    if (statistics.is_leader && log_configuration(log)->tiered) {
         out->remote_log = describe_remote_log(call, replica);
     }
     if (!call->may_describe_cluster) {

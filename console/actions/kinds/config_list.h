@@ -26,7 +26,8 @@ void config_list_warn_min_isr(const struct config_list *list, int replicas, char
 void config_list_poll_scope(const struct config_list *list, struct poll_scope *scope);
 /* Returns false, and sets the plan's notice, if the list enables tiering while a live broker lacks
  * tiered storage or has not reported its configs yet. The controller cannot check that, and such a
- * barnabasd exits. Brokers whose configs the user may not read are assumed to have it. */
+ * broker cannot read remote records. Brokers whose configs the user may not read are assumed to
+ * have it. */
 bool config_list_check_tiering(const struct config_list *list, const struct model *m,
                                struct action_plan *plan);
 /* Appends the --add-config and --delete-config options of kafka-configs.sh. */
