@@ -187,14 +187,14 @@ static void replay_producers(struct scan_task *t, struct env_fs *fs)
     struct producers producers = {0};
     int64_t base_offset = t->summary.base_offset;
     if (t->check.damage[DERIVED_SNAPSHOT] != NULL && t->base_count > 1 &&
-        producers_replay(&producers, fs, t->task.path, t->bases, t->base_count - 1, base_offset,
-                         NULL) == ERR_NONE) {
+        producers_replay(&producers, fs, t->task.path, t->bases, t->base_count - 1, t->bases[0],
+                         base_offset, NULL) == ERR_NONE) {
         producers_snapshot(&producers, &t->snapshot);
     }
     producers_free(&producers);
     if (t->check.damage[DERIVED_TXN_INDEX] != NULL && t->flushed &&
-        producers_replay(&producers, fs, t->task.path, t->bases, t->base_count, t->end_offset,
-                         NULL) == ERR_NONE) {
+        producers_replay(&producers, fs, t->task.path, t->bases, t->base_count, t->bases[0],
+                         t->end_offset, NULL) == ERR_NONE) {
         txns_keep(&producers.aborted, base_offset, t->end_offset);
         t->aborted = producers.aborted;
         producers.aborted = (struct txns){0};

@@ -72,8 +72,8 @@ static enum err save_first_snapshot(struct drop_task *t, struct env_fs *fs)
     struct bytes content = {0};
     bool replayed = false;
     enum err e = ERR_NONE;
-    if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->next_base, &content,
-                                &replayed, NULL) == ERR_NONE &&
+    if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->bases[0],
+                                t->next_base, &content, &replayed, NULL) == ERR_NONE &&
         replayed) {
         char *path = segment_path(t->task.path, t->next_base, ".snapshot");
         e = env_fs_replace(fs, path, content.data, content.size, &t->task.text);

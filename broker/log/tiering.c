@@ -5,8 +5,9 @@
  * the upload. The indexes are built from the batches, because their files have no checksum. The job
  * changes no file, and delays neither appends nor a truncation.
  *
- * Failure modes: damage is listed for repair. An export that raced with a change of the files is
- * cancelled, and the caller tries again. */
+ * Failure modes: damage is listed for repair. Damage below the log start offset is never repaired,
+ * so the export begins after it. An export that raced with a change of the files is cancelled, and
+ * the caller tries again. */
 #include "broker/log/tiering.h"
 
 #include "broker/log/repair/segment_reader.h"
@@ -19,6 +20,7 @@ struct export_task {
     uint32_t layout;
     int64_t *bases; /* the base offsets of the log's segments, up to the exported one */
     size_t base_count;
+    int64_t log_start_offset;
     int32_t index_interval_bytes;
     struct segment_reader reader;
     /* The job completes this. Its error is not the task's, where ERR_IO means a failed write. */
@@ -104,6 +106,7 @@ static enum err build_indexes(struct export_task *t, struct env_fs *fs)
 {
     struct log_export *result = &t->result;
     struct segment_summary summary = segment_summary_empty(result->base_offset);
+    const struct damaged_range *damage = &t->reader.checker.damage;
     struct scanned_batch found;
     enum err e = ERR_NONE;
     segment_reader_start(&t->reader, fs, result->file, 0);
@@ -112,9 +115,16 @@ static enum err build_indexes(struct export_task *t, struct env_fs *fs)
                                        : segment_reader_next(&t->reader, &found, &result->text);
         if (e == ERR_NONE) {
             segment_summary_append(&summary, &found.batch, t->index_interval_bytes);
+        } else if (e == ERR_CORRUPT && damage->next_offset <= t->log_start_offset) {
+            index_free(&summary.index);
+            summary = segment_summary_empty(damage->next_offset);
+            result->position = (int32_t)(damage->position + damage->size);
+            e = ERR_NONE;
         }
     }
     segment_checker_free(&t->reader.checker);
+    result->start_offset = summary.base_offset;
+    result->size -= result->position;
     index_add_time(&summary.index, summary.base_offset, summary.max_timestamp,
                    summary.max_timestamp_offset);
     index_encode(&summary.index, &result->offset_index, &result->time_index);
@@ -133,8 +143,9 @@ static void export_run(struct task *task, struct env_fs *fs)
     enum err e = segment_reader_open(&t->reader, fs, task->path, &result->file, &result->text);
     e = e == ERR_NONE ? build_indexes(t, fs) : e;
     if (e == ERR_NONE) {
-        e = snapshot_read_or_replay(fs, task->path, t->bases, t->base_count, result->end_offset,
-                                    &result->producer_snapshot, &replayed, &result->text);
+        e = snapshot_read_or_replay(fs, task->path, t->bases, t->base_count, t->log_start_offset,
+                                    result->end_offset, &result->producer_snapshot, &replayed,
+                                    &result->text);
     }
     result->error = e;
 }
@@ -256,6 +267,7 @@ void log_export_segment(struct log *log, struct log_export *segment)
     t->caller = segment;
     t->generation = log->generation;
     t->layout = log->layout;
+    t->log_start_offset = log->start;
     t->index_interval_bytes = log->config->index_interval_bytes;
     t->bases = mem_array(i + 1, sizeof *t->bases);
     for (; t->base_count <= i; t->base_count++) {

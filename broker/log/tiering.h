@@ -45,8 +45,12 @@ struct log_export {
     enum err error;
     struct err_text text;
     struct env_file *file; /* the .log file, open for reading */
-    int32_t size;          /* in bytes */
-    int64_t end_offset;    /* exclusive */
+    /* The exported bytes of the file, and the offset to which the indexes are relative. These are
+     * the whole file and base_offset, unless there is damage below the log start offset. */
+    int32_t position;
+    int32_t size;
+    int64_t start_offset;
+    int64_t end_offset; /* exclusive */
     int64_t largest_timestamp_ms;
     struct epochs epochs; /* those of the segment's offsets, from the log start offset on */
     struct bytes offset_index;

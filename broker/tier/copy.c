@@ -218,6 +218,7 @@ static void on_start_written(struct remote_request *request, enum err error, con
     struct upload_task *task = new_task(copy, &ops);
     struct remote_upload *upload = &task->upload;
     upload->file = copy->files.file;
+    upload->position = copy->files.position;
     upload->size = copy->files.size;
     upload->indexes[REMOTE_INDEX_OFFSET] = slice_of_index(&copy->files.offset_index);
     upload->indexes[REMOTE_INDEX_TIME] = slice_of_index(&copy->files.time_index);
@@ -243,7 +244,7 @@ static void on_exported(struct log_export *files)
         return;
     }
     copy->segment = (struct remote_segment){.id = env_random_uuid(partition->tier->env),
-                                            .start_offset = files->base_offset,
+                                            .start_offset = files->start_offset,
                                             .end_offset = files->end_offset - 1,
                                             .max_timestamp_ms = files->largest_timestamp_ms,
                                             .epochs = files->epochs.entries,

@@ -295,6 +295,39 @@ static void on_written(struct remote_request *request, enum err error, const cha
     assert_int_equal(error, ERR_NONE);
 }
 
+static void damage_below_the_log_start_is_left_out_of_the_copy(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    brokers_set_topic_config(t, "t", "index.interval.bytes", "1");
+    tiered_set_outage(t, true);
+    produce_segments(t, "t", 1);
+    brokers_run(t, 1000);
+    char path[200];
+    struct bytes file = {0};
+    struct sim_node *node = brokers_get(t, 1)->node;
+    assert_true(brokers_segment(t, 1, "t", path, sizeof path) && sim_disk_get(node, path, &file));
+    file.data[2 * file.size / SEGMENT - 5] ^= 1; /* The record at offset 1. */
+    sim_disk_put(node, path, file.data, file.size);
+    bytes_free(&file);
+    /* The producer state must be replayed across the damage too. */
+    snprintf(strrchr(path, '/'), sizeof "/00000000000000000005.snapshot", "/%020d.snapshot",
+             SEGMENT);
+    sim_disk_remove(node, path);
+    brokers_run(t, 3000);
+    tiered_set_outage(t, false);
+    brokers_run(t, 5000);
+    assert_non_null(strstr(status_of(t, 1).failure.message, "damaged"));
+
+    int64_t offset = 2;
+    assert_int_equal(replica_delete_records(brokers_replica(t, 1, "t"), &offset), KAFKA_NONE);
+    tiered_await_local_start(t, 1, "t", SEGMENT);
+    for (; offset < SEGMENT; offset++) {
+        assert_int_equal(brokers_read(t, 1, "t", offset), SEGMENT + 1 - offset);
+    }
+    three_brokers_free(t);
+}
+
 static void a_new_leader_starts_after_what_its_predecessor_deleted(void **state)
 {
     (void)state;
@@ -642,6 +675,7 @@ int main(void)
         cmocka_unit_test(many_small_segments_do_not_exhaust_memory),
         cmocka_unit_test(an_open_transaction_stops_copying),
         cmocka_unit_test(retention_deletes_whole_remote_segments),
+        cmocka_unit_test(damage_below_the_log_start_is_left_out_of_the_copy),
         cmocka_unit_test(a_new_leader_starts_after_what_its_predecessor_deleted),
         cmocka_unit_test(a_deleted_metadata_topic_is_filled_again),
         cmocka_unit_test(lost_metadata_does_not_advance_the_log_start),

@@ -177,11 +177,11 @@ static enum err advance_to_segment(const struct replay_log *log, struct producer
 }
 
 enum err producers_replay(struct producers *p, struct env_fs *fs, const char *path,
-                          const int64_t *bases, size_t base_count, int64_t end_offset,
-                          struct err_text *text)
+                          const int64_t *bases, size_t base_count, int64_t start_offset,
+                          int64_t end_offset, struct err_text *text)
 {
     ASSERT(base_count > 0 && p->table.count == 0);
-    struct replay_log log = {fs, path, bases, base_count, bases[0], end_offset, text};
+    struct replay_log log = {fs, path, bases, base_count, start_offset, end_offset, text};
     int64_t at = bases[0];
     enum err e = advance_to_segment(&log, p, &at, base_count - 1, end_offset);
     if (e == ERR_NONE && p->damage.found) {

@@ -57,7 +57,8 @@ enum remote_index {
 struct remote_upload {
     struct remote_location location;
     struct env_file *file; /* The segment's .log file. It may be open with ENV_OPEN_DIRECT. */
-    int32_t size;          /* The size of that file in bytes. Compaction may have left it empty. */
+    int32_t position;      /* The first byte to upload, where a batch begins. */
+    int32_t size;          /* The bytes from there to the end. Compaction may have left none. */
     struct slice indexes[REMOTE_INDEXES];
     /* The manifest repeats these fields of the metadata record. */
     int64_t end_offset; /* The last offset, inclusive. */

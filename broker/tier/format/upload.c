@@ -87,8 +87,9 @@ static enum err put_log(const struct remote_call *call, const char *key,
                                       .epochs = epochs,
                                       .epochs_end_offset = upload->end_offset + 1};
     struct batch_stream batches = {.pieces.next = next_batch};
-    segment_checker_init(&batches.checker, call->objects.fs, upload->file, 0, upload->size,
-                         &context);
+    segment_checker_init(&batches.checker, call->objects.fs, upload->file, upload->position,
+                         upload->position + upload->size, &context);
+    batches.checker.next_offset = context.base_offset;
     struct encrypted_stream encrypted = {
         .pieces.next = next_encrypted_chunk, .plaintext = &batches.pieces, .manifest = manifest};
     struct object_source source = {
