@@ -10,10 +10,13 @@ const char replica_tiering_disabled_message[] =
 static struct tiered_replica_state get_state(void *ctx)
 {
     const struct replica *replica = ctx;
+    const struct replica_manager *manager = replica->manager;
+    bool has_session = env_now_ms(manager->env) < manager->isolation.expires_ms;
     return (struct tiered_replica_state){.settings = &replica->settings->tiered,
                                          .leader_epoch = replica->leader_epoch,
                                          .is_leader =
                                              replica->leading && !replica_is_isolated(replica),
+                                         .has_session = has_session,
                                          .high_watermark = replica->high_watermark};
 }
 

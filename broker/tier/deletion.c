@@ -271,7 +271,7 @@ static void start_deletion(struct segment_deletion *deletion)
     tier->deletions.running_count++;
     deletion->step = DELETION_CONFIRMING;
     deletion->is_for_orphan = retention_owns_orphan(partition);
-    if (deletion->is_for_orphan || tiered_partition_leads(partition)) {
+    if (deletion->is_for_orphan || tiered_partition_may_delete(partition)) {
         choose_segments(deletion);
     }
     if (deletion->count == 0) {

@@ -149,6 +149,12 @@ bool tiered_partition_leads(const struct tiered_partition *partition)
     return state.is_leader && state.leader_epoch == partition->synced_epoch;
 }
 
+bool tiered_partition_may_delete(const struct tiered_partition *partition)
+{
+    return tiered_partition_leads(partition) &&
+           partition->ops->state(partition->replica).has_session;
+}
+
 static void on_synced(struct remote_request *request, enum err error, const char *why)
 {
     struct tiered_partition *partition = CONTAINER_OF(request, struct tiered_partition, sync);
@@ -184,7 +190,8 @@ static void start_sync(struct tiered_partition *partition, int32_t leader_epoch)
 
 static void review_leader(struct tiered_partition *partition)
 {
-    int64_t start_offset = retention_start_offset(partition);
+    bool may_delete = tiered_partition_may_delete(partition);
+    int64_t start_offset = may_delete ? retention_start_offset(partition) : -1;
     if (start_offset > log_start(partition->log)) {
         partition->ops->advance_start(partition->replica, start_offset);
         retention_summarize(partition);
@@ -192,7 +199,9 @@ static void review_leader(struct tiered_partition *partition)
     remote_log_rewrite_lost_records(partition->remote, log_start(partition->log),
                                     log_local_start(partition->log));
     copy_review(partition);
-    deletion_review(partition);
+    if (may_delete) {
+        deletion_review(partition);
+    }
 }
 
 /* Forgets the work of a leader. The leader that continues it reports its own failures. */

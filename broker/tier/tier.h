@@ -75,6 +75,7 @@ struct tiered_replica_state {
     const struct tiered_settings *settings;
     int32_t leader_epoch;
     bool is_leader; /* The replica serves as leader, and has no reason to think it was replaced. */
+    bool has_session; /* The broker's session with the controller has not expired. */
     int64_t high_watermark;
 };
 

@@ -187,6 +187,9 @@ void tiered_partition_fail(struct tiered_partition *partition, struct backoff *b
                            const struct err_text *text);
 /* Returns true if the replica leads, and knows every change that earlier leaders have committed. */
 bool tiered_partition_leads(const struct tiered_partition *partition);
+/* Returns true if the replica also has a session with the controller. Without one, an unclean
+ * election may have replaced it, and its retention settings may be outdated. */
+bool tiered_partition_may_delete(const struct tiered_partition *partition);
 void tiered_partition_free(struct tiered_partition *partition);
 /* Requires a replica. The result is valid until its log changes. */
 struct remote_lineage tier_lineage(const struct tiered_partition *partition);

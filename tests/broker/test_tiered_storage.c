@@ -328,6 +328,34 @@ static void damage_below_the_log_start_is_left_out_of_the_copy(void **state)
     three_brokers_free(t);
 }
 
+static void a_leader_without_a_controller_deletes_nothing(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    brokers_set_topic_config(t, "t", "message.timestamp.type", "LogAppendTime");
+    brokers_set_topic_config(t, "t", "retention.ms", "50000");
+    produce_segments(t, "t", 2);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t others[] = {leader % 3 + 1, (leader + 1) % 3 + 1};
+    tiered_await_local_start(t, leader, "t", 2 * SEGMENT);
+    brokers_stop(t, others[0]);
+    brokers_run(t, 3000);
+    brokers_stop(t, others[1]);
+    brokers_await_isr(t, leader, "t", 1);
+    brokers_run(t, 50000);
+    struct tiered_partition *partition = replica_tiered(brokers_replica(t, leader, "t"));
+    assert_int_equal(log_start(log_of(t, leader)), 0);
+    log_advance_start(log_of(t, leader), SEGMENT);
+    brokers_run(t, 1000);
+    assert_null(partition->deletion);
+    assert_int_equal(partition->remote->segments[0]->state, REMOTE_COPY_FINISHED);
+
+    brokers_start_async(t, others[0]);
+    brokers_start_async(t, others[1]);
+    tiered_await_objects(t, 0);
+    three_brokers_free(t);
+}
+
 static void a_new_leader_starts_after_what_its_predecessor_deleted(void **state)
 {
     (void)state;
@@ -676,6 +704,7 @@ int main(void)
         cmocka_unit_test(an_open_transaction_stops_copying),
         cmocka_unit_test(retention_deletes_whole_remote_segments),
         cmocka_unit_test(damage_below_the_log_start_is_left_out_of_the_copy),
+        cmocka_unit_test(a_leader_without_a_controller_deletes_nothing),
         cmocka_unit_test(a_new_leader_starts_after_what_its_predecessor_deleted),
         cmocka_unit_test(a_deleted_metadata_topic_is_filled_again),
         cmocka_unit_test(lost_metadata_does_not_advance_the_log_start),
