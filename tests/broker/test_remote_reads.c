@@ -3,7 +3,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/reader/reader_internal.h"
-#include "broker/tier/reads.h"
+#include "broker/tier/tier_internal.h"
 #include "tests/broker/share_consumer_fixture.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/unit/log/txn_batches.h"
@@ -363,6 +363,33 @@ static const char *aborted_at(struct fixture *f, int64_t offset)
 }
 
 /* As in Kafka, the marker may be in the same segment, a later remote one, or the local log. */
+static void on_written(struct remote_request *request, enum err error, const char *why)
+{
+    (void)request;
+    assert_string_equal(error == ERR_NONE ? "" : why, "");
+}
+
+static void test_lookup_uses_another_copy_if_one_is_missing(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_with_small_segments();
+    struct remote_log *remote = replica_tiered(brokers_replica(f->cluster, 1, "t"))->remote;
+    /* This copy has no objects. It starts earlier than the second segment, so it is tried first. */
+    struct remote_segment *copy = remote_segment_clone(remote->segments[0]);
+    struct remote_request request = {.done = on_written};
+    copy->id = uuid_from_number(7);
+    copy->end_offset = remote->segments[1]->end_offset;
+    copy->max_timestamp_ms = remote->segments[1]->max_timestamp_ms;
+    remote_log_write(remote, copy, REMOTE_COPY_STARTED, &request);
+    brokers_run(f->cluster, 500);
+    remote_log_write(remote, copy, REMOTE_COPY_FINISHED, &request);
+    brokers_run(f->cluster, 500);
+    assert_int_equal(list_offset(f, 0, 45), 5);
+    assert_int_equal(list_offset(f, 0, 15), 2);
+    mem_free(copy);
+    fixture_free(f);
+}
+
 static void test_aborted_transactions(void **state)
 {
     (void)state;
@@ -615,6 +642,7 @@ int main(void)
         cmocka_unit_test(test_download_outlasts_its_request),
         cmocka_unit_test(test_broker_without_tiered_storage),
         cmocka_unit_test(test_damaged_and_missing_objects),
+        cmocka_unit_test(test_lookup_uses_another_copy_if_one_is_missing),
         cmocka_unit_test(test_aborted_transactions),
         cmocka_unit_test(test_more_partitions_than_the_cache_holds),
         cmocka_unit_test(test_new_clients_get_their_share),

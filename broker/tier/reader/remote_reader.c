@@ -391,6 +391,18 @@ static enum err read_segment(struct cached_segment *segment,
     return ERR_NONE;
 }
 
+/* Returns true if the segment has just been marked as missing. The caller then chooses again, since
+ * another leader may have copied the same records. */
+static bool mark_if_missing(const struct cached_segment *segment, const struct remote_range *range,
+                            const struct remote_segment *metadata)
+{
+    bool is_new = segment->lacks_manifest && metadata->presence != REMOTE_MISSING;
+    if (is_new) {
+        remote_log_set_presence(range->log, &metadata->id, REMOTE_MISSING);
+    }
+    return is_new;
+}
+
 enum err remote_read(struct remote_reader *reader, const struct remote_requester *requester,
                      const struct remote_range *range, struct remote_read *read,
                      struct err_text *text)
@@ -409,9 +421,8 @@ enum err remote_read(struct remote_reader *reader, const struct remote_requester
             break;
         }
         struct cached_segment *segment = segment_cache_get(reader, range, metadata);
-        if (segment->lacks_manifest && metadata->presence != REMOTE_MISSING) {
-            remote_log_set_presence(range->log, &metadata->id, REMOTE_MISSING);
-            continue; /* Another leader may have copied the same records. */
+        if (mark_if_missing(segment, range, metadata)) {
+            continue;
         }
         error = read_segment(segment, requester, range, valid_end, read, text);
         if (error != ERR_NOT_FOUND) {
@@ -445,7 +456,9 @@ static const struct remote_segment *find_by_time(const struct remote_range *rang
         }
         *valid_end = remote_segment_valid_end(segment, range->lineage);
         if (*valid_end > search->from_offset && segment->max_timestamp_ms >= search->timestamp_ms) {
-            return segment;
+            return segment->presence != REMOTE_MISSING
+                       ? segment
+                       : remote_log_find(log, range->lineage, search->from_offset, valid_end);
         }
         search->from_offset = larger_of(search->from_offset, *valid_end);
     }
@@ -499,8 +512,10 @@ enum err remote_find(struct remote_reader *reader, const struct remote_requester
         int64_t valid_end = 0;
         const struct remote_segment *metadata = find_by_time(range, search, &valid_end);
         if (metadata != NULL) {
-            error = search_segment(segment_cache_get(reader, range, metadata), requester, range,
-                                   valid_end, search, text);
+            struct cached_segment *segment = segment_cache_get(reader, range, metadata);
+            if (!mark_if_missing(segment, range, metadata)) {
+                error = search_segment(segment, requester, range, valid_end, search, text);
+            }
         } else if (search->from_offset < range->end_offset) {
             error = report_gap(reader, range->log, search->from_offset, text);
         }
