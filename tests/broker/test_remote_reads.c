@@ -411,6 +411,38 @@ static void test_aborted_transactions(void **state)
     fixture_free(f);
 }
 
+static void test_aborted_transactions_are_bounded_per_principal(void **state)
+{
+    (void)state;
+    enum { ALLOWED = 4 };
+    struct fixture *f = fixture_new(ALLOWED + 1, "1000", NULL);
+    struct raw_conn *conns[ALLOWED + 1];
+    for (int32_t i = 0; i <= ALLOWED; i++) {
+        assert_int_equal(txn_append(log_of(f, i), 1, TXN_DATA, 1), ERR_NONE);
+        assert_int_equal(txn_append(log_of(f, i), 1, TXN_ABORT, 1), ERR_NONE);
+        append(f, i, 1, 900);
+        await_local_start(f, i, 2);
+        conns[i] = raw_conn_new(brokers_get(f->cluster, 1));
+    }
+    reader_of(f)->aborted_bytes += INT32_MAX; /* The cache is beyond its limit. */
+    struct fetch_request *request = new_fetch_request(&f->arena, 0, 0, 1);
+    struct fetch_request_partition *partition = request->topics.items->partitions.items;
+    request->isolation_level = 1;
+    partition->partition_max_bytes = 1;
+    for (int32_t i = 0; i <= ALLOWED; i++) {
+        partition->partition = i;
+        const struct fetch_response *out =
+            raw_conn_call(conns[i], WIRE_FETCH, 12, request, &f->arena);
+        assert_int_equal(end_of(out->responses.items->partitions.items, 0), i < ALLOWED);
+    }
+    brokers_run(f->cluster, 11000); /* The other streams become idle. */
+    assert_int_equal(end_of(call_fetch(f, request), 0), 1);
+    for (int32_t i = 0; i <= ALLOWED; i++) {
+        raw_conn_free(conns[i]);
+    }
+    fixture_free(f);
+}
+
 static void test_more_partitions_than_the_cache_holds(void **state)
 {
     (void)state;
@@ -644,6 +676,7 @@ int main(void)
         cmocka_unit_test(test_damaged_and_missing_objects),
         cmocka_unit_test(test_lookup_uses_another_copy_if_one_is_missing),
         cmocka_unit_test(test_aborted_transactions),
+        cmocka_unit_test(test_aborted_transactions_are_bounded_per_principal),
         cmocka_unit_test(test_more_partitions_than_the_cache_holds),
         cmocka_unit_test(test_new_clients_get_their_share),
         cmocka_unit_test(test_paused_partitions_give_up_their_memory),

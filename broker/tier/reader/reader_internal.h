@@ -229,7 +229,8 @@ struct remote_location segment_cache_location(const struct cached_segment *segme
                                               const struct remote_segment *metadata);
 /* Loads the manifest unless it is cached, and the indexes that the stream needs. */
 void segment_cache_load_indexes(const struct stream *stream);
-/* Beyond the size limit, each client may have the aborted transactions of only one segment. */
+/* Beyond the size limit, each client may have the aborted transactions of only one segment, and
+ * each principal those of a few. Loads that have begun are not counted. */
 bool segment_cache_may_load_aborted(const struct stream *stream);
 /* Loads the transaction index of segment->aborted_source. */
 void segment_cache_load_aborted(const struct stream *stream);

@@ -10,6 +10,8 @@ enum {
     INDEX_SAMPLES = 2048,
     INDEX_MAX_BYTES = 32 << 20, /* Three times the default of segment.index.bytes. */
     ABORTED_MIN_BYTES = 1 << 20,
+    /* More than one, so that a paused consumer does not delay the others of its principal. */
+    ABORTED_SEGMENTS_PER_PRINCIPAL = 4,
     TXN_ENTRY_BYTES = 34
 };
 
@@ -126,10 +128,22 @@ bool segment_cache_may_load_aborted(const struct stream *stream)
         reader->aborted_bytes <= larger_of(reader->limits.index_cache_bytes, ABORTED_MIN_BYTES)) {
         return true;
     }
+    const struct cache_user *client = stream->user.parent;
+    const struct cached_segment *held[ABORTED_SEGMENTS_PER_PRINCIPAL];
+    size_t held_count = 0;
     LIST_FOREACH(node, &reader->active_streams) {
         const struct stream *other = CONTAINER_OF(node, struct stream, node);
-        if (other->user.parent == stream->user.parent && other->segment->aborted.count > 0 &&
-            has_batches_to_serve(other)) {
+        if (other->user.parent->parent != client->parent || other->segment->aborted.count == 0 ||
+            !has_batches_to_serve(other)) {
+            continue;
+        }
+        size_t i = 0;
+        while (i < held_count && held[i] != other->segment) {
+            i++;
+        }
+        held[i] = other->segment;
+        held_count += i == held_count;
+        if (other->user.parent == client || held_count == ABORTED_SEGMENTS_PER_PRINCIPAL) {
             return false;
         }
     }
