@@ -39,7 +39,8 @@ const struct setting_def table_remote[] = {
            "Specifies how long an unused index file of a remote log segment stays in the "
            "cache. A value of -1 means no limit."),
     NUMBER("remote.log.manager.copier.thread.pool.size", INT, "10", 1, INT32_MAX, "", IMPLEMENTED,
-           CLUSTER, "The number of threads that copy segments to remote storage."),
+           CLUSTER,
+           "The number of threads that copy segments to remote storage. At most 128 are started."),
     NUMBER("remote.log.manager.copy.max.bytes.per.second", LONG, "9223372036854775807", 1,
            INT64_MAX, "bytes per second", IMPLEMENTED, CLUSTER,
            "The maximum number of bytes per second that are copied to remote storage."),
@@ -49,7 +50,8 @@ const struct setting_def table_remote[] = {
            IGNORED, 0, "The duration of each rate sample for throttling copies to remote storage."),
     NUMBER("remote.log.manager.expiration.thread.pool.size", INT, "10", 1, INT32_MAX, "",
            IMPLEMENTED, CLUSTER,
-           "The number of threads that delete expired segments from remote storage."),
+           "The number of threads that delete expired segments from remote storage. At most 128 "
+           "are started."),
     NUMBER("remote.log.manager.fetch.max.bytes.per.second", LONG, "9223372036854775807", 1,
            INT64_MAX, "bytes per second", IMPLEMENTED, CLUSTER,
            "The maximum number of bytes per second that are read from remote storage."),
@@ -101,7 +103,8 @@ const struct setting_def table_remote[] = {
            "The maximum number of reads from remote storage that may be queued while all reader "
            "threads are busy."),
     NUMBER("remote.log.reader.threads", INT, "10", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
-           "The number of threads that read log segments from remote storage."),
+           "The number of threads that read log segments from remote storage. At most 128 are "
+           "started."),
     TEXT("remote.log.storage.manager.class.name", STRING, NULL, IMPLEMENTED, 0,
          "The Java class that copies log segments to and from remote storage. The class of "
          "Aiven's plug-in selects the built-in code, which is also used if this is not set."),

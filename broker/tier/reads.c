@@ -13,7 +13,7 @@ static struct remote_reader_limits get_limits(const struct tier *tier)
         .index_cache_bytes = index_bytes < cache_bytes / 4 ? index_bytes : cache_bytes / 4,
         .index_ttl_ms = settings_long(values, "remote.log.index.file.cache.ttl.ms"),
         .bytes_per_second = settings_long(values, "remote.log.manager.fetch.max.bytes.per.second"),
-        .threads = settings_int(values, "remote.log.reader.threads")};
+        .threads = tier_thread_count(tier, "remote.log.reader.threads")};
 }
 
 static void on_ready(void *ctx, const struct uuid *topic_id, int32_t partition)

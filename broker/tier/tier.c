@@ -210,11 +210,19 @@ static void on_remote_log_changed(void *ctx, const struct remote_log *log)
     }
 }
 
+int32_t tier_thread_count(const struct tier *tier, const char *setting)
+{
+    int32_t count = settings_int(settings_of(tier), setting);
+    return count < TIER_THREADS_MAX ? count : TIER_THREADS_MAX;
+}
+
 static void apply_dynamic_settings(struct tier *tier)
 {
     const struct settings *values = settings_of(tier);
-    tier->copier.slots.limit = settings_int(values, "remote.log.manager.copier.thread.pool.size");
-    tier->deletions.limit = settings_int(values, "remote.log.manager.expiration.thread.pool.size");
+    tier->copier.slots.limit =
+        tier_thread_count(tier, "remote.log.manager.copier.thread.pool.size");
+    tier->deletions.limit =
+        tier_thread_count(tier, "remote.log.manager.expiration.thread.pool.size");
     tier->verifications.limit = (tier->deletions.limit + 1) / 2; /* They share the threads. */
     env_set_threads(tier->env, ENV_WORKER_REMOTE_COPY, tier->copier.slots.limit);
     env_set_threads(tier->env, ENV_WORKER_REMOTE_DELETE, tier->deletions.limit);

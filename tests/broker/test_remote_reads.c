@@ -515,6 +515,24 @@ static void test_paused_partitions_give_up_their_memory(void **state)
     fixture_free(f);
 }
 
+static void test_thread_pools_are_bounded(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"remote.log.reader.threads",
+                                        "remote.log.manager.copier.thread.pool.size",
+                                        "remote.log.manager.expiration.thread.pool.size"};
+    struct fixture *f = fixture_new(1, "1000", NULL);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        brokers_set_config(f->cluster, IMAGE_RESOURCE_BROKER, "", names[i], "100000");
+    }
+    brokers_run(f->cluster, 500);
+    const struct tier *tier = brokers_get(f->cluster, 1)->broker->tier;
+    assert_int_equal(reader_of(f)->limits.threads, 128);
+    assert_int_equal(tier->copier.slots.limit, 128);
+    assert_int_equal(tier->deletions.limit, 128);
+    fixture_free(f);
+}
+
 static void test_fetch_quota(void **state)
 {
     (void)state;
@@ -680,6 +698,7 @@ int main(void)
         cmocka_unit_test(test_more_partitions_than_the_cache_holds),
         cmocka_unit_test(test_new_clients_get_their_share),
         cmocka_unit_test(test_paused_partitions_give_up_their_memory),
+        cmocka_unit_test(test_thread_pools_are_bounded),
         cmocka_unit_test(test_fetch_quota),
         cmocka_unit_test(test_long_lookup_is_within_the_fetch_quota),
         cmocka_unit_test(test_closed_connections_leave_little_behind),
