@@ -287,6 +287,10 @@ void remote_storage_check_settings(const struct broker_settings *bs, struct conf
                 "the file system backend needs a directory: name one that all brokers share");
         require(&checker, backend != NULL || config.store.s3.bucket == NULL, ROOT,
                 "a bucket is set too: remove this setting or " BUCKET);
+        /* Aiven's plug-in would have put the objects outside the root. */
+        require(&checker, config.key_prefix[0] != '/', "rsm.config.key.prefix",
+                "the file system backend needs a prefix without a leading '/': put the directory "
+                "into " ROOT);
     } else if (backend == NULL || strcmp(backend, S3_CLASS) == 0) {
         check_s3(&checker, &config.store.s3);
     } else {
@@ -295,7 +299,7 @@ void remote_storage_check_settings(const struct broker_settings *bs, struct conf
                 " or " DIRECTORY_CLASS ")");
     }
     require(&checker, is_key_prefix(config.key_prefix), "rsm.config.key.prefix",
-            "the value is not valid (expected at most 600 bytes, without a leading '/', and "
+            "the value is not valid (expected at most 600 bytes, "
             "without '//', './' or '../')");
     check_encryption(&checker, &config);
 }

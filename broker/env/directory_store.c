@@ -31,7 +31,7 @@ static const char *root_of(const struct object_call *call)
 static char *make_path(const struct object_call *call, const char *key, const char *suffix)
 {
     struct bytes path = {0};
-    bytes_printf(&path, "%s/%s%s", root_of(call), key, suffix);
+    bytes_printf(&path, "%s/%s%s", root_of(call), key + (key[0] == '/'), suffix);
     return (char *)path.data;
 }
 

@@ -35,7 +35,7 @@ bool object_key_is_valid(const char *key)
     if (strlen(key) > OBJECT_KEY_MAX_BYTES) {
         return false;
     }
-    for (const char *part = key;; part++) {
+    for (const char *part = key + (key[0] == '/');; part++) {
         size_t length = strcspn(part, "/");
         if (length <= 2 && strspn(part, ".") == length) {
             return false;

@@ -4,7 +4,8 @@
  * the ENV_WORKER_REMOTE_* pools. Any number of jobs may use one store at once.
  *
  * A key is a NUL-terminated string of at most OBJECT_KEY_MAX_BYTES bytes. No part between its
- * slashes is empty, "." or "..". Keys can come from other brokers, so a bad one is only an error.
+ * slashes is empty, "." or "..". It may begin with a slash, which some stores ignore.
+ * Keys can come from other brokers, so a bad one is only an error.
  * A file system, and so MinIO, refuses a part of more than OBJECT_NAME_MAX_BYTES. In such a store,
  * a checksum replaces the middle of that part. Each call with such a key costs one more request.
  *

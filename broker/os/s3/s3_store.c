@@ -180,7 +180,8 @@ static enum err abort_uploads(const struct object_call *call, const char *key,
         bool has_more = false;
         enum err e = abort_listed_uploads(call, key, &has_more, text);
         if (e != ERR_NONE || !has_more) {
-            return e;
+            /* Garage and SeaweedFS list a key without its leading slash. */
+            return e == ERR_NONE && key[0] == '/' ? abort_uploads(call, key + 1, text) : e;
         }
     }
     err_set(text, "the store keeps listing further uploads; abort them with its own tools");

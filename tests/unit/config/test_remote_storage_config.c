@@ -40,7 +40,7 @@ static void reads_a_file_of_the_plug_in(void **state)
              "rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage\n"
              "rsm.config.storage.aws.credentials.provider.class=software.amazon.awssdk.auth."
              "credentials.InstanceProfileCredentialsProvider\n"
-             "rsm.config.chunk.size=1024\nrsm.config.key.prefix=one/\n"
+             "rsm.config.chunk.size=1024\nrsm.config.key.prefix=/one/\n"
              "rsm.config.compression.enabled=true\nrsm.config.fetch.chunk.cache.size=1\n"
              "rsm.config.encryption.enabled=true\nrsm.config.encryption.key.pair.id=new\n"
              "rsm.config.encryption.key.pairs=old.1,new\n"
@@ -52,7 +52,7 @@ static void reads_a_file_of_the_plug_in(void **state)
     struct remote_storage_config config = remote_storage_config_get(bs);
     assert_int_equal(config.store.kind, OBJECT_STORE_S3);
     assert_int_equal(config.store.s3.credential_source, S3_CREDENTIALS_INSTANCE);
-    assert_string_equal(config.key_prefix, "one/");
+    assert_string_equal(config.key_prefix, "/one/");
     assert_int_equal(config.chunk_bytes, 1024);
     assert_int_equal(config.key_pair_count, 2);
     assert_string_equal(config.key_pairs[0].private_key_file, "/keys/a.pem");
@@ -103,7 +103,8 @@ static void errors_name_the_setting_and_the_remedy(void **state)
         {ENABLED AMAZON STORAGE "s3.server.side.encryption.kms.key.id=k\n", "would not be used"},
         {ENABLED AMAZON "remote.log.storage.manager.class.name=a.B\n", "not built in"},
         {ENABLED STORAGE "backend.class=io.aiven.GcsStorage\n", "not built in"},
-        {ENABLED AMAZON "rsm.config.key.prefix=/one/\n", "without a leading '/'"},
+        {ENABLED STORAGE "root=/r\nrsm.config.key.prefix=/one/\n", "without a leading '/'"},
+        {ENABLED AMAZON "rsm.config.key.prefix=//one/\n", "without '//'"},
         {ENABLED AMAZON "rsm.config.encryption.enabled=true\n", "needs a key pair"},
         {ENABLED AMAZON "rsm.config.encryption.key.pairs=a\n", "pairs.a.private.key.file"},
         {ENABLED AMAZON "rsm.config.segment.format=iceberg\n", "not supported"},

@@ -1,6 +1,6 @@
 /* The contract of broker/env/object_store.h. Without arguments, this tests a temporary directory.
- * tests/interop/s3_contract.py passes the KEY=VALUE settings of an S3 server instead. With --check
- * before them, the program only prints the result of object_store_check(). The variable
+ * tests/interop/s3_contract.py passes the object_key=VALUE settings of an S3 server instead. With
+ * --check before them, the program only prints the result of object_store_check(). The variable
  * SKIPPED_TESTS may hold a pattern of test names. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -18,7 +18,8 @@
 
 enum { MIB = 1 << 20, LARGE_BYTES = 11 * MIB + 17 }; /* Three parts of at most 5 MiB. */
 
-static const char KEY[] = "a b=c+d/orders-AbC_-9/3/00000000000000000100-x.log";
+static const char SLASH_KEY[] = "/a b=c+d/orders-AbC_-9/3/00000000000000000100-x.log";
+static const char *object_key = SLASH_KEY + 1;
 static struct object_call call;
 static _Atomic bool cancelled;
 static struct err_text text;
@@ -48,7 +49,8 @@ static enum err generate(void *ctx, uint8_t *to, size_t size, struct err_text *w
 
 static enum err put(int64_t size, struct generator generator)
 {
-    return object_store_put(&call, KEY, &(struct object_source){size, generate, &generator}, &text);
+    return object_store_put(&call, object_key, &(struct object_source){size, generate, &generator},
+                            &text);
 }
 
 static void expect_success(enum err e)
@@ -62,7 +64,7 @@ static void expect_range(int64_t at, size_t size, size_t expected_size)
 {
     struct bytes out = {0};
     bytes_append(&out, "x", 1);
-    expect_success(object_store_get(&call, KEY, at, size, &out, &text));
+    expect_success(object_store_get(&call, object_key, at, size, &out, &text));
     assert_int_equal(out.size, 1 + expected_size);
     for (size_t i = 0; i < expected_size; i++) {
         if (out.data[1 + i] != byte_at(at + (int64_t)i)) {
@@ -76,9 +78,9 @@ static void expect_missing(void)
 {
     int64_t size = 0;
     struct bytes out = {0};
-    assert_int_equal(object_store_size(&call, KEY, &size, &text), ERR_NOT_FOUND);
-    assert_int_equal(object_store_get(&call, KEY, 5, 5, &out, &text), ERR_NOT_FOUND);
-    assert_non_null(strstr(text.text, KEY));
+    assert_int_equal(object_store_size(&call, object_key, &size, &text), ERR_NOT_FOUND);
+    assert_int_equal(object_store_get(&call, object_key, 5, 5, &out, &text), ERR_NOT_FOUND);
+    assert_non_null(strstr(text.text, object_key));
     assert_non_null(strstr(text.text, call.store->location));
     assert_int_equal(out.size, 0);
     bytes_free(&out);
@@ -91,7 +93,7 @@ static void objects_of_every_size_are_stored(void **state)
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         int64_t size = -1;
         expect_success(put(sizes[i], (struct generator){0}));
-        expect_success(object_store_size(&call, KEY, &size, &text));
+        expect_success(object_store_size(&call, object_key, &size, &text));
         assert_int_equal(size, sizes[i]);
         expect_range(0, (size_t)size + 1, (size_t)size);
         expect_range(size, 10, 0);
@@ -99,10 +101,10 @@ static void objects_of_every_size_are_stored(void **state)
     }
     expect_range(5 * MIB - 3, 7, 7);
     expect_range(LARGE_BYTES - 3, 7, 3);
-    expect_success(object_store_abort_uploads(&call, KEY, &text));
+    expect_success(object_store_abort_uploads(&call, object_key, &text));
     expect_range(0, 1, 1);
-    expect_success(object_store_delete(&call, KEY, &text));
-    expect_success(object_store_delete(&call, KEY, &text));
+    expect_success(object_store_delete(&call, object_key, &text));
+    expect_success(object_store_delete(&call, object_key, &text));
     expect_missing();
 }
 
@@ -123,7 +125,7 @@ static void a_failed_source_creates_nothing(void **state)
 
 static enum err abort_uploads(void)
 {
-    return object_store_abort_uploads(&call, KEY, &text);
+    return object_store_abort_uploads(&call, object_key, &text);
 }
 
 static void an_aborted_put_fails(void **state)
@@ -147,14 +149,15 @@ static void a_cancelled_put_can_be_cleaned_up(void **state)
     assert_int_equal(put(LARGE_BYTES, (struct generator){0, (int64_t)6 * MIB, cancel_call}),
                      ERR_CANCELLED);
     cancelled = false;
-    expect_success(object_store_abort_uploads(&call, KEY, &text));
+    expect_success(object_store_abort_uploads(&call, object_key, &text));
     expect_missing();
 }
 
 static void keys_cannot_leave_the_store(void **state)
 {
     (void)state;
-    const char *const keys[] = {"", "/a", "a/", "a//b", "..", "../a", "a/./b", "a/.."};
+    const char *const keys[] = {"",     "/",  "//a",  "/../a", "a/",
+                                "a//b", "..", "../a", "a/./b", "a/.."};
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         assert_int_equal(object_store_delete(&call, keys[i], &text), ERR_INVALID);
     }
@@ -192,6 +195,14 @@ static void a_part_of_a_key_may_be_longer_than_a_file_name(void **state)
     }
 }
 
+static void a_key_may_begin_with_a_slash(void **state)
+{
+    expect_success(object_store_check(&call, "/prefix/barnabas-check-1", &text));
+    object_key = SLASH_KEY;
+    an_aborted_put_fails(state);
+    object_key = SLASH_KEY + 1;
+}
+
 static void the_check_passes(void **state)
 {
     (void)state;
@@ -203,10 +214,10 @@ static void a_missing_directory_is_not_a_missing_object(void **state)
     (void)state;
     struct object_call unmounted = {directory_store_open("/nonexistent/nfs"), call.fs, NULL};
     int64_t size = 0;
-    assert_int_equal(object_store_size(&unmounted, KEY, &size, &text), ERR_INVALID);
-    assert_int_equal(object_store_delete(&unmounted, KEY, &text), ERR_INVALID);
-    assert_int_equal(object_store_put_bytes(&unmounted, KEY, "x", 1, &text), ERR_INVALID);
-    assert_int_equal(object_store_check(&unmounted, KEY, &text), ERR_INVALID);
+    assert_int_equal(object_store_size(&unmounted, object_key, &size, &text), ERR_INVALID);
+    assert_int_equal(object_store_delete(&unmounted, object_key, &text), ERR_INVALID);
+    assert_int_equal(object_store_put_bytes(&unmounted, object_key, "x", 1, &text), ERR_INVALID);
+    assert_int_equal(object_store_check(&unmounted, object_key, &text), ERR_INVALID);
     assert_non_null(strstr(text.text, "rsm.config.storage.root"));
     object_store_close(unmounted.store);
 }
@@ -229,6 +240,7 @@ static struct object_store *open_store(struct os *os, char **assignments)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_key_may_begin_with_a_slash),
         cmocka_unit_test(the_check_passes),
         cmocka_unit_test(objects_of_every_size_are_stored),
         cmocka_unit_test(a_failed_source_creates_nothing),
