@@ -203,14 +203,19 @@ static void fill_response_configs(struct creation *creation)
         return;
     }
     out->items =
-        arena_dup(creation->call->arena, out->items, (size_t)out->count * sizeof *out->items);
-    for (int32_t i = 0; i < out->count; i++) {
-        for (int32_t k = 0; k < requested->configs.count; k++) {
-            if (wire_str_equal(requested->configs.items[k].name, out->items[i].name)) {
-                out->items[i].value = requested->configs.items[k].value;
-                out->items[i].config_source = SOURCE_TOPIC;
-            }
+        arena_array(creation->call->arena, (size_t)out->count + (size_t)requested->configs.count,
+                    sizeof *out->items);
+    memcpy(out->items, creation->defaults->items, (size_t)out->count * sizeof *out->items);
+    for (int32_t k = 0; k < requested->configs.count; k++) {
+        struct wire_str name = requested->configs.items[k].name;
+        int32_t i = 0;
+        while (i < out->count && !wire_str_equal(name, out->items[i].name)) {
+            i++;
         }
+        out->count += i == out->count; /* As in Kafka, an internal config is listed if it is set. */
+        out->items[i].name = name;
+        out->items[i].value = requested->configs.items[k].value;
+        out->items[i].config_source = SOURCE_TOPIC;
     }
 }
 

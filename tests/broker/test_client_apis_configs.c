@@ -569,15 +569,17 @@ void test_configs_of_new_topics(void **state)
     assert_int_equal(alter(c, BROKER, "", "message.max.bytes", "5000", NULL), 0);
     assert_int_equal(alter(c, BROKER, "1", "log.flush.interval.ms", "70", NULL), 0);
     struct arena arena = {0};
-    struct create_topics_request_config own = {.name = wire_str("segment.ms"),
-                                               .value = wire_str("600000")};
+    /* Kafka 4.4.0 lists an internal config only if it is set. */
+    struct create_topics_request_config own[] = {
+        {wire_str("segment.ms"), wire_str("600000")},
+        {wire_str("internal.segment.bytes"), wire_str("1024")}};
     struct create_topics_request_topic topics[2] = {{.name = wire_str("c.x")},
                                                     {.name = wire_str("c_x")}};
     struct create_topics_request *r = request_new(WIRE_CREATE_TOPICS, &arena);
     for (int i = 0; i < 2; i++) {
         topics[i].num_partitions = topics[i].replication_factor = 1;
-        topics[i].configs.items = &own;
-        topics[i].configs.count = 1;
+        topics[i].configs.items = own;
+        topics[i].configs.count = 2;
     }
     r->topics.items = topics;
     r->topics.count = 2;
@@ -594,8 +596,9 @@ void test_configs_of_new_topics(void **state)
                                      config->value.data, config->config_source);
         }
     }
-    assert_string_equal(shown, "flush.ms=70@2 max.message.bytes=5000@3 min.insync.replicas=1@3 "
-                               "retention.ms=9000@4 segment.ms=600000@1 ");
+    assert_string_equal(shown,
+                        "flush.ms=70@2 max.message.bytes=5000@3 min.insync.replicas=1@3 "
+                        "retention.ms=9000@4 segment.ms=600000@1 internal.segment.bytes=1024@1 ");
     arena_free(&arena);
     raw_conn_free(c);
     one_broker_free(b);

@@ -60,8 +60,7 @@ def tiered_logs(s):
     s.state = LogState(compressed=False)
     configs = {'remote.storage.enable': 'true', 'internal.segment.bytes': '1024', 'index.interval.bytes': s.pick('1', '300', '4096'),
                'retention.ms': '-1', 'local.retention.bytes': '1', 'message.timestamp.after.max.ms': str(INT64_MAX)}
-    # Later versions return the topic's configs, among which only Kafka lists an internal one.
-    s.request('CreateTopics', 4, dict(Topics=[dict(Name=s.prefix + 'a', NumPartitions=3, ReplicationFactor=1, Configs=[
+    s.request('CreateTopics', 7, dict(Topics=[dict(Name=s.prefix + 'a', NumPartitions=3, ReplicationFactor=1, Configs=[
         dict(Name=name, Value=value) for name, value in configs.items()])]))
     s.state.producers = [Producer(s.prefix + name) for name in 'xy']
     s.state.starts = [0] * 3
