@@ -53,6 +53,7 @@ struct segment_context load_segment_context(const struct load *load, int64_t bas
         .epochs_end_offset = load->recovery_point,
         .checkpointed_offset = next < load->base_count ? 0 : load_checkpointed_end(load),
         .epoch_limit = load->epoch_limit,
+        .is_uncompacted = !load->compacted,
         .lacks_gaps = load->keeps_damage && !load->compacted && next == load->base_count,
         .read_errors_are_damage = load->keeps_damage};
 }

@@ -259,6 +259,27 @@ enum err segment_checker_next_intact(struct segment_checker *c, struct scanned_b
     return ERR_NONE;
 }
 
+/* Returns true if one flipped bit in the batch's base offset explains a gap after it. The batch
+ * before it is damaged, so only the later ones can show where it belongs. */
+static bool has_lowered_base_offset(struct segment_checker *c, const struct scanned_batch *found)
+{
+    struct batch second;
+    struct batch third;
+    int64_t second_position = found->position + (int64_t)found->batch.size;
+    if (found->batch.records_count != offset_count(&found->batch) ||
+        !peek_header(c, second_position, &second) ||
+        second.base_offset <= batch_next_offset(&found->batch)) {
+        return false;
+    }
+    uint64_t changed_bits =
+        (uint64_t)((second.base_offset - offset_count(&found->batch)) ^ found->batch.base_offset);
+    int64_t limit = peek_header(c, second_position + (int64_t)second.size, &third)
+                        ? third.base_offset
+                        : c->context.end_offset;
+    return (changed_bits & (changed_bits - 1)) == 0 && limit >= second.base_offset &&
+           limit - second.base_offset == offset_count(&second);
+}
+
 /* Ends the damaged range at `position` if the file ends there or an intact batch begins there. */
 static bool try_end(struct segment_checker *c, int64_t position)
 {
@@ -273,7 +294,8 @@ static bool try_end(struct segment_checker *c, int64_t position)
         c->context.checkpointed_offset = 0;
         c->context.lacks_gaps = false;         /* The damaged bytes explain a gap of any size. */
         c->next_offset = lowest_offset(c) + 1; /* The damaged bytes held at least one offset. */
-        ends = segment_checker_next_intact(c, &found, NULL) == ERR_NONE;
+        ends = segment_checker_next_intact(c, &found, NULL) == ERR_NONE &&
+               !(context.is_uncompacted && has_lowered_base_offset(c, &found));
         c->damage.next_offset = ends ? found.batch.base_offset : c->damage.next_offset;
     }
     c->previous = previous;

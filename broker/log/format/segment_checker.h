@@ -25,6 +25,7 @@ struct segment_context {
     /* These two judge a batch that no neighbour confirms, such as the last one after a crash. */
     int32_t epoch_limit; /* Leader epochs are below this one. 0 if that is unknown. */
     bool lacks_gaps;     /* The log is not compacted, so one wrong bit explains a gap better. */
+    bool is_uncompacted; /* A gap after the batch that follows damage casts doubt on that batch. */
     bool ignores_epochs;
     bool read_errors_are_damage; /* Report bytes that return ERR_IO as a damaged range. */
 };

@@ -27,6 +27,7 @@ void segment_reader_prepare(struct segment_reader *reader, const struct log *log
                     .end_offset = has_queued_batches ? log->written : segment->end_offset,
                     .epochs = &reader->epochs,
                     .epochs_end_offset = log->written,
+                    .is_uncompacted = !log->config->compacted,
                     .read_errors_are_damage = log->owner.events->damaged != NULL},
         .size = segment->written};
     copy_epochs(&reader->epochs, &log->epochs, segment);

@@ -210,6 +210,24 @@ static void test_any_flip_hides_one_batch(void **state)
     }
 }
 
+/* The lowered base offset, 4 instead of 6, lies within the offsets of the damage before it. */
+static void test_base_offset_flip_after_damage(void **state)
+{
+    (void)state;
+    for (enum restart how = 0; how < RESTARTS; how++) {
+        struct log_fixture *fx = open_filled_log(20);
+        stop(fx, how);
+        flip(fx, 1, IN_RECORDS, 0);
+        flip(fx, 2, IN_RECORDS, 0);
+        flip(fx, 3, 7, 1);
+        start(fx, how);
+        assert_int_equal(read_batch(fx, RECORDS), ERR_BUSY);
+        check_damaged(fx, 1, 4);
+        repair_all(fx);
+        check_restored(fx);
+    }
+}
+
 static void test_lost_bytes(void **state)
 {
     (void)state;
@@ -609,6 +627,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_any_flip_hides_one_batch),
+        cmocka_unit_test(test_base_offset_flip_after_damage),
         cmocka_unit_test(test_lost_bytes),
         cmocka_unit_test(test_unreadable_sector),
         cmocka_unit_test(test_damage_below_log_start),
