@@ -54,6 +54,8 @@ public class SettingsTable {
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");
+        // Kafka leaves the caching of remote records to its plug-in.
+        intend("extra", "remote.log.reader.cache.bytes");
         // Kafka has no write-ahead journal.
         intend("extra", "log.journal.bytes");
         // Kafka does not detect hung disks.
@@ -130,8 +132,8 @@ public class SettingsTable {
         for (Matcher entry = ENTRY.matcher(unwrapped); entry.find();) {
             ConfigKey key = remaining.remove(entry.group("name"));
             if (key == null) {
-                // Kafka passes these settings to its remote storage plug-in.
-                if (entry.group("name").startsWith("rsm.config.")) continue;
+                // Kafka passes these settings to its plug-ins for remote storage and remote log metadata.
+                if (entry.group("name").matches("(rsm|rlmm)\\.config\\..*")) continue;
                 found.put(entry.group("name") + " extra", "unknown to Kafka");
                 continue;
             }
