@@ -142,6 +142,11 @@ class Producer(Worker):
             partition.verify(batches, self.has_gaps)
 
 
+class PlainProducer(Producer):
+    """Writes only when a scenario calls write(), to a topic from which nothing is deleted."""
+    topic, partition_count = 'plain', 1
+
+
 class WideProducer(Producer):
     """Makes small writes to one, a few or all partitions, and calls DeleteRecords."""
     topic, partition_count, configs = 'wide', 110, (SMALL_SEGMENTS,)

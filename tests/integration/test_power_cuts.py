@@ -90,14 +90,14 @@ class Nodes(cluster_fixture.Cluster):
 class Experiment(contextlib.ExitStack):
     """A cluster on images, and its clients. A scenario is a method that starts and ends with all nodes running."""
 
-    def __init__(self, file_system, node_count, *settings):
+    def __init__(self, file_system, node_count, *settings, kinds=None):
         super().__init__()
         self.file_system, self.rng, self.counts = file_system, random.Random('%d %s' % (SEED, file_system)), collections.Counter()
         self.cluster = Nodes(node_count, *SETTINGS, *(CLUSTER_SETTINGS if node_count > 1 else ()), *settings)
         self.nodes, self.stopping, self.failing = self.cluster.brokers, threading.Event(), threading.Event()
         self.logs_with_replay = set()
-        kinds = [workload.WideProducer, workload.BulkProducer, workload.CompactedProducer, workload.RecreatingProducer,
-                 workload.TransactionalProducer, workload.OffsetCommitter] + [workload.DivergingProducer] * (node_count > 1)
+        kinds = kinds or [workload.WideProducer, workload.BulkProducer, workload.CompactedProducer, workload.RecreatingProducer,
+                          workload.TransactionalProducer, workload.OffsetCommitter] + [workload.DivergingProducer] * (node_count > 1)
         self.workers = {kind: kind(self.new_client(), random.Random(self.rng.random()), self.counts) for kind in kinds}
 
     def new_client(self):
@@ -223,6 +223,12 @@ class Experiment(contextlib.ExitStack):
     def cut_under_load(self):
         with self.load():
             self.cut_power()
+        self.start()
+
+    def cut_after_one_write(self):
+        for worker in self.workers.values():
+            worker.write(worker.partitions, 100)
+        self.cut_power()
         self.start()
 
     def cut_after_journal_wraps(self):
@@ -362,10 +368,16 @@ class PowerCuts(unittest.TestCase):
         self.run_rounds(FILE_SYSTEMS, 3, shuffled_rounds(scenarios, CLUSTER_CUTS), ['truncations', 'replays'] if CLUSTER_CUTS >= 12 else ())
 
     def test_records_are_lost_without_syncing(self):
+        """The control, which shows that a power cut discards unsynced data and that the check notices it.
+
+        It has one plain producer, because the other clients would report the loss in other ways first. A round loses
+        nothing only if the kernel happens to write the data back before the cut, and then the next round follows.
+        """
+        never_sync = 'log.flush.interval.messages=%d' % (2 ** 63 - 1)
         for file_system in FILE_SYSTEMS:
-            with self.subTest(file_system), Experiment(file_system, 1, 'log.flush.interval.messages=%d' % (2 ** 63 - 1)) as experiment:
+            with self.subTest(file_system), Experiment(file_system, 1, never_sync, kinds=[workload.PlainProducer]) as experiment:
                 with self.assertRaises(workload.RecordsLost):
-                    experiment.run([Experiment.cut_under_load] * 20)
+                    experiment.run([Experiment.cut_after_one_write] * 20)
 
 
 if __name__ == '__main__':
