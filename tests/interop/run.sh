@@ -222,6 +222,7 @@ long_tests() {
     try console-group-types python3 -B $HERE/console_group_types.py barnabas
     try console-kafka-group-types python3 -B $HERE/console_group_types.py kafka
     try client-telemetry "$CACHE/python/bin/python" -B $HERE/client_telemetry.py
+    TIME_LIMIT=1800 try startup python3 -B -m tests.interop.startup
     try migration-check python3 -B $HERE/migration_check.py
     try share-state-files "$CACHE/python/bin/python" -B -m tests.interop.differential.share_state_files
     download_kafka_jars tiered_plugin
