@@ -74,7 +74,9 @@ static void on_batch(void *ctx, const struct batch *batch)
 }
 
 /* Keeps the leader epochs that begin inside the damaged range, as far as they are known. Otherwise
- * the leader would report a divergence there. */
+ * the leader would report a divergence there. Between the recovery point and the high watermark the
+ * file may predate a truncation, but it is the only evidence, and a wrong epoch does no more harm
+ * than a missing one. */
 static void assign_damaged_epochs(struct load *load, struct segment_checker *checker)
 {
     const struct damaged_range *damage = &checker->damage;
@@ -87,7 +89,7 @@ static void assign_damaged_epochs(struct load *load, struct segment_checker *che
         if (saved->start_offset >= damage->first_offset &&
             saved->start_offset < damage->next_offset &&
             saved->epoch > epochs_last(&load->epochs) &&
-            (saved->start_offset < load->recovery_point || next_confirms_file)) {
+            (saved->start_offset < load_checkpointed_end(load) || next_confirms_file)) {
             epochs_assign(&load->epochs, saved->epoch, saved->start_offset);
         }
     }

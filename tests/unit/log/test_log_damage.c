@@ -520,6 +520,29 @@ static void test_epoch_flip_above_checkpoints(void **state)
     }
 }
 
+/* The high watermark can be checkpointed before the recovery point. The log then keeps the damaged
+ * tail, and must know its leader epoch, or else the other replicas' batches would not fit. */
+static void test_epoch_of_damaged_tail_below_high_watermark(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    log_dir_configure_checkpoints(fx->dir, 100, 10 * CHECKPOINTS_MS);
+    append(fx, 20, 0);
+    fx->epoch++;
+    append(fx, 20, 0);
+    assert_true(fixture_wait_durable(fx));
+    log_set_high_watermark(fx->log, log_end(fx->log));
+    assert_true(fixture_run(fx, 10000));
+    stop(fx, CRASH);
+    flip(fx, BATCHES, IN_RECORDS, 0);
+    flip(fx, BATCHES, 0, 6);
+    flip(fx, BATCHES + 1, IN_RECORDS, 0);
+    start(fx, CRASH);
+    assert_int_equal(log_end(fx->log), (BATCHES + 2) * RECORDS);
+    assert_int_equal(log_epoch_at(fx->log, (BATCHES + 1) * RECORDS), fx->epoch);
+    fixture_free(fx);
+}
+
 /* A record's value may be a valid batch with plausible offsets. It must never be served as one. */
 static void test_batch_inside_a_record(void **state)
 {
@@ -641,6 +664,7 @@ int main(void)
         cmocka_unit_test(test_missing_segment_of_compacted_log),
         cmocka_unit_test(test_skip_keeps_abort_marker),
         cmocka_unit_test(test_epoch_flip_above_checkpoints),
+        cmocka_unit_test(test_epoch_of_damaged_tail_below_high_watermark),
         cmocka_unit_test(test_batch_inside_a_record),
         cmocka_unit_test(test_damaged_abort_marker),
         cmocka_unit_test(test_repair_from_less_compacted_replica),
