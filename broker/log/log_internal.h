@@ -112,6 +112,7 @@ struct log_commit {
 /* The state of the leader-epoch-checkpoint file. */
 struct log_epoch_file {
     bool dirty;         /* the leader epoch cache has changed since the file was last written */
+    bool is_urgent;     /* the next write is attempted even if the disk is full */
     uint32_t writes;    /* the number of writes that were started */
     int64_t end_offset; /* the file contains every leader epoch that starts below this offset */
 };

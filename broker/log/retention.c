@@ -346,10 +346,14 @@ int64_t log_apply_local_retention(struct log *log, int64_t remote_end)
     int64_t start = log->local_start;
     for (size_t i = 0; i + 1 < log->segment_count; i++) {
         int64_t end = log->segments[i + 1]->base_offset;
-        /* Once the batches are gone, only leader-epoch-checkpoint has their epochs. On a full disk
-         * that file cannot be written until something is deleted. */
-        if (end > expired_end || end > limit ||
-            (log_has_unsaved_epoch(log, end) && !log->dir->space.full)) {
+        if (end > expired_end || end > limit) {
+            break;
+        }
+        /* Once the batches are gone, only leader-epoch-checkpoint has their epochs. On a full disk,
+         * it is written to the reserved space. */
+        if (log_has_unsaved_epoch(log, end)) {
+            log->epoch_file.is_urgent = true;
+            epoch_checkpoint_schedule(log);
             break;
         }
         start = end;

@@ -5,7 +5,8 @@
  * temporary files for the queued logs, syncs them, renames them and syncs again. Until then, the
  * logs' recovery points do not advance. A truncation waits for a running job.
  *
- * Failure modes: a full disk delays the write; any other error takes the directory offline. */
+ * Failure modes: a full disk delays the write, unless local retention needs it in order to free
+ * space. Any other error takes the directory offline. */
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
@@ -88,7 +89,8 @@ static bool needs_write(const struct log *log)
 {
     if (!log->created || !log->epoch_file.dirty ||
         log->activity->epoch_write.state == SYNC_RUNNING || log->failed || log_is_truncating(log) ||
-        log->dir->space.full || log_is_paused(log) || log->state != LOG_OPEN) {
+        (log->dir->space.full && !log->epoch_file.is_urgent) || log_is_paused(log) ||
+        log->state != LOG_OPEN) {
         return false;
     }
     /* An epoch without records does not need to be written yet. */
@@ -126,6 +128,7 @@ static bool prepare_item(struct log *log, struct sync_item *item)
     log->epoch_file.writes++;
     epochs_format(&log->epochs, &item->content);
     log->epoch_file.dirty = false;
+    log->epoch_file.is_urgent = false;
     return true;
 }
 

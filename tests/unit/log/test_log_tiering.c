@@ -259,6 +259,34 @@ static void test_leader_epochs_are_saved_before_their_batches_are_deleted(void *
     fixture_free(fx);
 }
 
+/* The disk stays full throughout, so the epoch must be saved in the reserved space. */
+static void test_leader_epochs_are_saved_on_a_full_disk(void **state)
+{
+    static const uint8_t other[1 << 20];
+    (void)state;
+    struct log_fixture *fx = open_filled(4);
+    sim_disk_fail(fx->node, 1U << SIM_WRITE, "leader-epoch-checkpoint", 1, ERR_NO_SPACE, true);
+    log_begin_epoch(fx->log, SEGMENTS + 1);
+    assert_int_equal(txn_append(fx->log, EARLY, TXN_NONE, 0), ERR_NONE);
+    log_roll(fx->log);
+    assert_true(fixture_run(fx, 100));
+    sim_disk_limit(fx->node, sim_disk_used(fx->node));
+    log_set_high_watermark(fx->log, END + 1);
+    fx->config.local_retention_bytes = 0;
+    log_configure(fx->log, &fx->config);
+    retain(fx, END + 1);
+    retain(fx, END + 1);
+    assert_starts(fx, 0, base_of(4));
+    sim_disk_heal(fx->node);
+    sim_disk_put(fx->node, "/data/other", other, sizeof other);
+    sim_disk_limit(fx->node, sim_disk_used(fx->node) + (int64_t)sizeof other / 32);
+    for (int i = 0; i < 3; i++) {
+        retain(fx, END + 1);
+    }
+    assert_starts(fx, 0, END + 1);
+    fixture_free(fx);
+}
+
 /* Source: Kafka 4.3.1, UnifiedLog.deleteSegments. */
 static void test_total_retention_applies_while_copying_is_disabled(void **state)
 {
@@ -668,6 +696,7 @@ int main(void)
         cmocka_unit_test(test_local_retention_stops_at_the_high_watermark_and_its_limits),
         cmocka_unit_test(test_expired_active_segment_is_rolled),
         cmocka_unit_test(test_leader_epochs_are_saved_before_their_batches_are_deleted),
+        cmocka_unit_test(test_leader_epochs_are_saved_on_a_full_disk),
         cmocka_unit_test(test_total_retention_applies_while_copying_is_disabled),
         cmocka_unit_test(test_disabling_advances_the_log_start),
         cmocka_unit_test(test_log_start_that_kafka_did_not_checkpoint),
