@@ -170,7 +170,10 @@ static void complete_acks(struct session *session, const struct share_exchange *
                           int16_t error)
 {
     struct simulation *run = run_of(session);
-    bool is_confirmed = succeeded(session->member, "an acknowledgement", error);
+    /* A leader that has reloaded the share partition may have acquired fewer records than before.
+     * Kafka 4.3.1 also returns INVALID_REQUEST then (SharePartition.acknowledge). */
+    bool is_confirmed =
+        error != KAFKA_INVALID_REQUEST && succeeded(session->member, "an acknowledgement", error);
     size_t kept = 0;
     for (size_t i = 0; i < session->held_count; i++) {
         struct held_record *held = &session->held[i];
