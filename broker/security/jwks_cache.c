@@ -87,11 +87,13 @@ static void install_keys(struct jwks_cache *cache)
 {
     size_t count = jwks_count(cache->loaded);
     if (cache->keys == NULL || cache->backoff_ms > 0 || !jwks_equal(cache->keys, cache->loaded)) {
-        logger_line(env_logger(cache->env), count > 0 ? LOGGER_INFO : LOGGER_ERROR,
-                    "listener %s: loaded %zu OAuth signing key%s%s", cache->listener, count,
-                    count == 1 ? "" : "s",
-                    count > 0 ? ""
-                              : ", so every token is refused; the key set needs RSA or EC keys");
+        logger_line(
+            env_logger(cache->env), count > 0 ? LOGGER_INFO : LOGGER_ERROR,
+            "listener %s: loaded %zu OAuth signing key%s%s", cache->listener, count,
+            count == 1 ? "" : "s",
+            count > 0
+                ? ""
+                : ", so every token is refused; the key set needs RSA, EC or OKP signing keys");
     }
     jwks_free(cache->keys);
     cache->keys = cache->loaded;

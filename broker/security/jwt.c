@@ -6,6 +6,7 @@
 
 #include <jose/jose.h>
 #include <openssl/err.h>
+#include <openssl/evp.h>
 
 #include "common/base/mem.h"
 
@@ -20,10 +21,13 @@ struct jwks {
 
 static const struct algorithm {
     const char *name;
-    const char *curve; /* NULL for RSA */
+    const char *key_type;
+    const char *curve; /* NULL if the algorithm does not imply one */
 } algorithms[] = {
-    {"RS256", NULL}, {"RS384", NULL},    {"RS512", NULL},    {"PS256", NULL},    {"PS384", NULL},
-    {"PS512", NULL}, {"ES256", "P-256"}, {"ES384", "P-384"}, {"ES512", "P-521"},
+    {"RS256", "RSA", NULL},   {"RS384", "RSA", NULL},   {"RS512", "RSA", NULL},
+    {"PS256", "RSA", NULL},   {"PS384", "RSA", NULL},   {"PS512", "RSA", NULL},
+    {"ES256", "EC", "P-256"}, {"ES384", "EC", "P-384"}, {"ES512", "EC", "P-521"},
+    {"EdDSA", "OKP", NULL},
 };
 
 /* Returns a string member, or "" if the member is absent or has another type. */
@@ -38,24 +42,49 @@ static bool has_text(const json_t *object, const char *name, const char *value)
     return strcmp(text_of(object, name), value) == 0;
 }
 
-static bool has_number(const json_t *key, const char *name)
+/* Copies a member as unpadded base64url. Some providers publish padding or the standard alphabet,
+ * which Kafka's jose4j accepts. Returns false if the member is missing or malformed. */
+static bool copy_number(json_t *copy, const json_t *key, const char *name)
 {
     const char *value = text_of(key, name);
-    size_t size = strlen(value);
-    return size > 1 && size <= SIGNATURE_MAX_BYTES && size % 4 != 1 &&
-           strspn(value, BASE64URL) == size;
+    size_t size = strspn(value, BASE64URL "+/");
+    if (size <= 1 || size > SIGNATURE_MAX_BYTES || size % 4 == 1 ||
+        value[size + strspn(value + size, "=")] != '\0') {
+        return false;
+    }
+    char number[SIGNATURE_MAX_BYTES];
+    for (size_t i = 0; i < size; i++) {
+        number[i] = (char)(value[i] == '+' ? '-' : value[i] == '/' ? '_' : value[i]);
+    }
+    return json_object_set_new(copy, name, json_stringn(number, size)) == 0;
+}
+
+static bool is_for_verification(const json_t *key)
+{
+    const json_t *operations = json_object_get(key, "key_ops");
+    bool found = !json_is_array(operations);
+    for (size_t i = 0; i < json_array_size(operations); i++) {
+        const char *name = json_string_value(json_array_get(operations, i));
+        found = found || (name != NULL && strcmp(name, "verify") == 0);
+    }
+    return found && (has_text(key, "use", "") || has_text(key, "use", "sig"));
 }
 
 /* Returns a new key with only the members that verification needs, or NULL if it is unusable. */
 static json_t *copy_public_key(const json_t *key)
 {
-    static const char *const members[] = {"kty", "kid", "alg", "n", "e", "crv", "x", "y"};
-    bool is_rsa = has_text(key, "kty", "RSA") && has_number(key, "n") && has_number(key, "e");
-    bool is_ec = has_text(key, "kty", "EC") && has_number(key, "x") && has_number(key, "y");
-    if (!(is_rsa || is_ec) || !jose_jwk_prm(NULL, key, false, "verify")) {
+    static const char *const members[] = {"kty", "kid", "alg", "crv"};
+    json_t *copy = json_object();
+    bool is_rsa =
+        has_text(key, "kty", "RSA") && copy_number(copy, key, "n") && copy_number(copy, key, "e");
+    bool is_ec =
+        has_text(key, "kty", "EC") && copy_number(copy, key, "x") && copy_number(copy, key, "y");
+    bool is_edwards = has_text(key, "kty", "OKP") && copy_number(copy, key, "x") &&
+                      (has_text(key, "crv", "Ed25519") || has_text(key, "crv", "Ed448"));
+    if (!(is_rsa || is_ec || is_edwards) || !is_for_verification(key)) {
+        json_decref(copy);
         return NULL;
     }
-    json_t *copy = json_object();
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
         if (!has_text(key, members[i], "")) {
             json_object_set(copy, members[i], json_object_get(key, members[i]));
@@ -149,7 +178,8 @@ static const struct algorithm *check_header(const json_t *header, struct err_tex
             return &algorithms[i];
         }
     }
-    err_set(why, "the token's algorithm is '%.20s', but tokens must be signed with RSA or ECDSA",
+    err_set(why,
+            "the token's algorithm is '%.20s', but tokens must be signed with RSA, ECDSA or EdDSA",
             text_of(header, "alg"));
     return NULL;
 }
@@ -157,21 +187,69 @@ static const struct algorithm *check_header(const json_t *header, struct err_tex
 static bool key_fits(const json_t *key, const char *id, const struct algorithm *algorithm)
 {
     return (id[0] == '\0' || has_text(key, "kid", id)) &&
-           (has_text(key, "alg", "") || has_text(key, "alg", algorithm->name)) &&
-           has_text(key, "kty", algorithm->curve != NULL ? "EC" : "RSA") &&
+           has_text(key, "kty", algorithm->key_type) &&
            (algorithm->curve == NULL || has_text(key, "crv", algorithm->curve));
+}
+
+/* Decodes a base64url member. Returns its size, or 0 if it is malformed or too long. */
+static size_t decode_member(const json_t *object, const char *name, uint8_t *out, size_t capacity)
+{
+    const char *text = text_of(object, name);
+    size_t size = jose_b64_dec_buf(text, strlen(text), out, capacity);
+    return size != SIZE_MAX ? size : 0;
+}
+
+static bool verify_edwards(const json_t *jws, const json_t *key)
+{
+    enum { ED448_KEY_BYTES = 57 };
+    uint8_t point[ED448_KEY_BYTES];
+    uint8_t signature[2 * ED448_KEY_BYTES];
+    size_t point_size = decode_member(key, "x", point, sizeof point);
+    size_t signature_size = decode_member(jws, "signature", signature, sizeof signature);
+    struct bytes input = {0};
+    bytes_printf(&input, "%s.%s", text_of(jws, "protected"), text_of(jws, "payload"));
+    EVP_PKEY *public_key =
+        EVP_PKEY_new_raw_public_key_ex(NULL, text_of(key, "crv"), NULL, point, point_size);
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    bool verified =
+        public_key != NULL && context != NULL &&
+        EVP_DigestVerifyInit(context, NULL, NULL, NULL, public_key) == 1 &&
+        EVP_DigestVerify(context, signature, signature_size, input.data, input.size) == 1;
+    EVP_MD_CTX_free(context);
+    EVP_PKEY_free(public_key);
+    bytes_free(&input);
+    return verified;
+}
+
+static bool verify(const json_t *jws, json_t *key)
+{
+    if (has_text(key, "kty", "OKP")) {
+        return verify_edwards(jws, key);
+    }
+    json_t *copy = json_copy(key);
+    json_object_del(copy, "alg"); /* libjose would require it to match. */
+    bool verified = jose_jws_ver(NULL, jws, NULL, copy, false);
+    json_decref(copy);
+    return verified;
 }
 
 static enum err check_signature(const json_t *jws, const char *id,
                                 const struct algorithm *algorithm, const struct jwks *keys,
                                 struct err_text *why)
 {
+    size_t count = keys != NULL ? jwks_count(keys) : 0;
+    size_t fitting = 0;
+    for (size_t i = 0; i < count; i++) {
+        fitting += key_fits(json_array_get(keys->keys, i), id, algorithm);
+    }
     int tried = 0;
-    for (size_t i = 0; keys != NULL && i < jwks_count(keys) && tried < KEYS_TRIED_MAX; i++) {
-        const json_t *key = json_array_get(keys->keys, i);
-        if (key_fits(key, id, algorithm)) {
+    for (size_t i = 0; i < count && tried < KEYS_TRIED_MAX; i++) {
+        json_t *key = json_array_get(keys->keys, i);
+        /* As in Kafka, a key's "alg" serves only to choose among several keys. */
+        if (key_fits(key, id, algorithm) &&
+            (fitting == 1 || has_text(key, "alg", "") || has_text(key, "alg", algorithm->name))) {
             tried++;
-            bool verified = jose_jws_ver(NULL, jws, NULL, key, false);
+            bool verified = verify(jws, key);
             ERR_clear_error(); /* TLS connections on this thread share OpenSSL's error queue. */
             if (verified) {
                 return ERR_NONE;
@@ -217,7 +295,7 @@ static enum err check_claims(const json_t *claims, const struct oauth_config *co
     const json_t *start = json_object_get(claims, "nbf");
     const char *subject = text_of(claims, config->subject_claim);
     int64_t lifetime_ms = date_ms(expiry) + config->clock_skew_ms - wall_ms;
-    if (subject[0] == '\0') {
+    if (subject[strspn(subject, " \t\r\n")] == '\0') {
         err_set(why, "the token has no '%s' claim (sasl.oauthbearer.sub.claim.name)",
                 config->subject_claim);
     } else if (!json_is_number(expiry) || (start != NULL && !json_is_number(start))) {

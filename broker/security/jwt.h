@@ -1,5 +1,6 @@
 /* Validates signed JSON Web Tokens (RFC 7519) against a JSON Web Key Set (RFC 7517), as KIP-768
- * describes. libjose verifies the signatures. Only public-key algorithms are accepted. */
+ * describes. libjose verifies RSA and ECDSA signatures, and OpenSSL those of EdDSA (RFC 8037).
+ * Only public-key algorithms are accepted. */
 #ifndef BROKER_SECURITY_JWT_H
 #define BROKER_SECURITY_JWT_H
 
@@ -7,7 +8,7 @@
 
 struct jwks;
 
-/* Parses a key set and keeps its RSA and EC signing keys, of which there may be none. Returns NULL,
+/* Parses a key set and keeps its public signing keys, of which there may be none. Returns NULL,
  * with the cause in `why`, if the document is not a key set. May run on a worker thread. */
 struct jwks *jwks_parse(const void *json, size_t size, struct err_text *why);
 size_t jwks_count(const struct jwks *keys);
