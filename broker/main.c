@@ -107,7 +107,11 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     struct broker_format_options format = {.voters = options->format_voters,
                                            .initial_controllers = options->initial_controllers,
                                            .scram = options->scram,
-                                           .scram_count = options->scram_count};
+                                           .scram_count = options->scram_count,
+                                           .release = options->release,
+                                           .features = options->features,
+                                           .feature_count = options->feature_count,
+                                           .ignores_formatted = options->ignore_formatted};
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
     struct metrics_endpoint *endpoint = NULL;
     struct err_text text = {""};

@@ -13,6 +13,7 @@ enum option_id {
     OPT_INITIAL_CONTROLLERS,
     OPT_NO_INITIAL_CONTROLLERS,
     OPT_ADD_SCRAM,
+    OPT_FEATURE,
     OPT_SET,
     OPT_FILES,
     OPT_DECODER,
@@ -30,6 +31,8 @@ static const struct option_row {
     const char *help;
     bool for_dump;             /* The option belongs to dump-log. */
     enum dump_decoder decoder; /* for OPT_DECODER */
+    bool for_format;           /* The option belongs to format. */
+    char letter;               /* The short form that kafka-storage has, or 0. */
 } rows[] = {
     {"format", NULL, STORE(format),
      .help = "format empty log directories and exit (a normal start also formats them)"},
@@ -81,26 +84,33 @@ static const struct option_row {
     {"--backup", "DIR", STORE(recovery.backup),
      .help =
          "when recovering, first copy the metadata log to this new directory, outside log.dirs"},
-    {"--cluster-id", "ID", STORE(cluster_id),
+    {"--cluster-id", "ID", STORE(cluster_id), .letter = 't',
      .help = "use this cluster id when formatting empty log directories; short for --set "
              "cluster.id=ID"},
-    {"--standalone", NULL, OPT_STANDALONE,
+    {"--standalone", NULL, OPT_STANDALONE, .for_format = true, .letter = 's',
      .help = "when formatting, make this controller the only initial voter of the metadata quorum"},
-    {"--initial-controllers", "LIST", OPT_INITIAL_CONTROLLERS,
+    {"--initial-controllers", "LIST", OPT_INITIAL_CONTROLLERS, .for_format = true, .letter = 'I',
      .help = "when formatting, set the initial quorum voters, as ID@HOST:PORT:DIRECTORY-ID,...; "
              "use the "
              "same list on every node"},
-    {"--no-initial-controllers", NULL, OPT_NO_INITIAL_CONTROLLERS,
+    {"--no-initial-controllers", NULL, OPT_NO_INITIAL_CONTROLLERS, .for_format = true,
+     .letter = 'N',
      .help = "when formatting, prepare this node to join an existing quorum; it can be added as a "
              "voter "
              "later"},
-    {"--add-scram", "CREDENTIAL", OPT_ADD_SCRAM,
+    {"--add-scram", "CREDENTIAL", OPT_ADD_SCRAM, .for_format = true, .letter = 'S',
      .help =
          "when formatting, create a user, as 'SCRAM-SHA-256=[name=NAME,password=PASSWORD]'; may be "
          "repeated; use the same users on every controller. @FILE reads the credential from a file "
          "or "
          "pipe, which hides the password from the process list"},
-    {"--config", "FILE", STORE(config),
+    {"--release-version", "VERSION", STORE(release), .for_format = true, .letter = 'r',
+     .help = "when formatting, use the feature levels of this Apache Kafka release, such as 4.1"},
+    {"--feature", "NAME=LEVEL", OPT_FEATURE, .for_format = true, .letter = 'f',
+     .help = "when formatting, set the level of one feature; may be repeated"},
+    {"--ignore-formatted", NULL, STORE(ignore_formatted), .for_format = true, .letter = 'g',
+     .help = "when formatting, skip the directories that are already formatted"},
+    {"--config", "FILE", STORE(config), .letter = 'c',
      .help = "read settings from an INI file, or from an Apache Kafka file whose name ends in "
              ".properties"},
     {"--data-dir", "DIR", STORE(data_dir),
@@ -182,6 +192,14 @@ static enum err apply(const struct option_row *row, const char *value, struct op
             return ERR_INVALID;
         }
         out->scram[out->scram_count++] = value;
+        break;
+    case OPT_FEATURE:
+        if (out->feature_count == OPTIONS_FEATURES_MAX) {
+            err_set(text, "at most %d --feature arguments are allowed: name each feature once",
+                    OPTIONS_FEATURES_MAX);
+            return ERR_INVALID;
+        }
+        out->features[out->feature_count++] = value;
         break;
     case OPT_SET:
         if (out->set_count == OPTIONS_SETS_MAX) {
@@ -266,18 +284,22 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     /* getopt_long returns POSITIONAL for a non-option, and FIRST_ROW + i for rows[i]. */
     enum { POSITIONAL = 1, FIRST_ROW = 256 };
     struct option long_options[ROWS] = {{0}};
+    char letters[2 * ROWS] = "-:";
     for (int i = COMMANDS; i < ROWS; i++) {
         int has_arg = rows[i].id == OPT_HELP     ? optional_argument
                       : rows[i].argument != NULL ? required_argument
                                                  : no_argument;
         long_options[i - COMMANDS] =
             (struct option){rows[i].name + 2, has_arg, NULL, FIRST_ROW + i};
+        if (rows[i].letter != 0) {
+            snprintf(letters + strlen(letters), 3, "%c%s", rows[i].letter, has_arg ? ":" : "");
+        }
     }
     bool used[ROWS] = {false};
     *out = (struct options){.dump.max_bytes = INT64_MAX, .paths = argv + 1};
     for (optind = 1; optind < argc;) {
         char *argument = argv[optind];
-        int code = getopt_long(argc, argv, "-:", long_options, NULL);
+        int code = getopt_long(argc, argv, letters, long_options, NULL);
         if (code == POSITIONAL && (out->dump_log || out->verify)) {
             out->paths[out->path_count++] = argument; /* This overwrites a parsed argument. */
             continue;
@@ -285,10 +307,12 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
         for (int i = 0; code == POSITIONAL && i < COMMANDS; i++) {
             code = strcmp(argument, rows[i].name) == 0 ? FIRST_ROW + i : code;
         }
-        if (code == ':') {
-            err_set(text, "option %s requires a value (%s)", argument,
-                    rows[optopt - FIRST_ROW].argument);
-            return ERR_INVALID;
+        for (int i = COMMANDS; i < ROWS; i++) {
+            if (code == ':' && (optopt == FIRST_ROW + i || optopt == rows[i].letter)) {
+                err_set(text, "option %s requires a value (%s)", argument, rows[i].argument);
+                return ERR_INVALID;
+            }
+            code = code == rows[i].letter ? FIRST_ROW + i : code;
         }
         if (code < FIRST_ROW) {
             /* The value is omitted, because it may contain a password. */
@@ -302,14 +326,11 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
             return ERR_INVALID;
         }
     }
-    if (out->scram_count > 0 && !out->format) {
-        err_set(text, "--add-scram requires the format command");
-        return ERR_INVALID;
-    }
-    if (out->format_voters != BROKER_FORMAT_FROM_CONFIG && !out->format) {
-        err_set(text, "--standalone, --initial-controllers and --no-initial-controllers require "
-                      "the format command");
-        return ERR_INVALID;
+    for (int i = 0; i < ROWS && !out->format; i++) {
+        if (used[i] && rows[i].for_format) {
+            err_set(text, "%s requires the format command", rows[i].name);
+            return ERR_INVALID;
+        }
     }
     return check_inspection(out, used, text) != ERR_NONE ? ERR_INVALID : check_recovery(out, text);
 }
@@ -344,6 +365,12 @@ static void option_text(const struct option_row *row, char out[60])
              row->argument == NULL ? "" : row->argument, optional ? "]" : "");
 }
 
+static const char *option_help(const struct option_row *row, char out[400])
+{
+    snprintf(out, 400, "%s (also -%c)", row->help, row->letter);
+    return row->letter != 0 ? out : row->help;
+}
+
 /* Prints `term` in a column of `width` characters, and `text` beside it, wrapped at 80 columns. */
 static void print_entry(const char *term, int width, const char *text)
 {
@@ -364,7 +391,7 @@ void options_help(void)
     printf("\n");
     for (int i = 0; i < ROWS; i++) {
         option_text(&rows[i], left);
-        print_entry(left, 27, rows[i].help);
+        print_entry(left, 27, option_help(&rows[i], (char[400]){""}));
     }
     printf("\nexit codes:\n");
     for (size_t i = 0; i < sizeof exits / sizeof exits[0]; i++) {
@@ -391,7 +418,7 @@ void options_man(struct bytes *to)
     man_heading(to, "OPTIONS");
     for (int i = 0; i < ROWS; i++) {
         option_text(&rows[i], left);
-        man_term(to, left, rows[i].help);
+        man_term(to, left, option_help(&rows[i], (char[400]){""}));
     }
     man_heading(to, "ENVIRONMENT");
     man_term(to, "KAFKA_NAME",

@@ -10,7 +10,7 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-enum { OPTIONS_SETS_MAX = 64, OPTIONS_SCRAM_MAX = 64 };
+enum { OPTIONS_SETS_MAX = 64, OPTIONS_SCRAM_MAX = 64, OPTIONS_FEATURES_MAX = 16 };
 
 struct options {
     bool dump_log;
@@ -31,6 +31,10 @@ struct options {
     int set_count;
     const char *scram[OPTIONS_SCRAM_MAX]; /* The arguments of --add-scram. */
     int scram_count;
+    const char *features[OPTIONS_FEATURES_MAX]; /* The arguments of --feature. */
+    int feature_count;
+    const char *release; /* The argument of --release-version, or NULL. */
+    bool ignore_formatted;
     bool check_config;
     bool print_config;
     bool version;

@@ -59,10 +59,14 @@ struct broker_format_options {
     const char *initial_controllers;
     const char *const *scram; /* The arguments of --add-scram, which must outlive the broker. */
     int scram_count;
+    const char *release;         /* The argument of --release-version, or NULL. */
+    const char *const *features; /* The NAME=LEVEL arguments of --feature. */
+    int feature_count;
+    bool ignores_formatted; /* Formatted directories are skipped. */
 };
 
 /* Formats the log directories and then calls `stopped`; `ready` is never called. Fails without
- * changing anything if any directory is already formatted. */
+ * changing anything if any directory is already formatted, unless `ignores_formatted`. */
 struct broker *broker_format(struct env *env, struct broker_settings *settings,
                              const struct broker_format_options *options,
                              const struct broker_callbacks *callbacks);

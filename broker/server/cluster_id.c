@@ -126,7 +126,7 @@ static bool is_storable(struct wire_str id, size_t capacity)
 {
     bool valid = id.size > 0 && (size_t)id.size < capacity;
     for (int32_t i = 0; valid && i < id.size; i++) {
-        valid = (unsigned char)id.data[i] > ' ' && strchr("=#!", id.data[i]) == NULL;
+        valid = (unsigned char)id.data[i] > ' ' && id.data[i] != '\\';
     }
     return valid;
 }

@@ -1,7 +1,7 @@
 /* Writes the initial voters for `barnabasd format`, as `kafka-storage format` does (KIP-853). The
  * voters go into a bootstrap snapshot in the metadata directory before meta.properties is written.
  * Without a voter option, the voters come from controller.quorum.voters or from the metadata
- * log. The users of --add-scram go into bootstrap.checkpoint (KIP-900). */
+ * log. The feature levels and the users of --add-scram go into bootstrap.checkpoint (KIP-900). */
 #include <string.h>
 
 #include "broker/metadata/record_serde.h"
@@ -15,7 +15,7 @@ struct node_format {
     struct env_queue *queue;
     char dir[1100];
     struct quorum_voter_set voters;
-    struct record_list records; /* The bootstrap records; empty without --add-scram. */
+    struct record_list records; /* The bootstrap records; empty if the defaults apply. */
     struct uuid directory_id;   /* The metadata directory's id, or zero for a random id. */
     int64_t now_ms;
     bool busy;
@@ -173,18 +173,16 @@ static struct node_format *format_of(struct broker *broker)
     return broker->format;
 }
 
-static bool plan_users(struct broker *broker)
+static bool plan_records(struct broker *broker)
 {
     const struct broker_format_options *options = &broker->format_options;
     struct record_list *records = &format_of(broker)->records;
-    size_t count = 0;
-    const struct controller_feature *features = controller_default_features(&count);
-    for (size_t i = 0; i < count; i++) {
-        if (features[i].bootstrap_level > 0) {
-            struct feature_level_record level = {wire_str(features[i].name),
-                                                 features[i].bootstrap_level};
-            record_list_add(records, RECORD_FEATURE_LEVEL, 0, &level);
-        }
+    struct err_text text = {""};
+    bool is_dynamic_quorum =
+        !broker->settings->voters_given &&
+        (options->voters != BROKER_FORMAT_FROM_CONFIG || broker->settings->voters.count == 0);
+    if (!format_add_features(options, is_dynamic_quorum, records, &text)) {
+        return fail_usage(broker, text.text);
     }
     for (int i = 0; i < options->scram_count; i++) {
         const char *problem = format_add_scram(broker->env, options->scram[i], records);
@@ -194,8 +192,8 @@ static bool plan_users(struct broker *broker)
             return false;
         }
     }
-    if (!(broker->settings->roles & BROKER_ROLE_CONTROLLER) ||
-        options->voters == BROKER_FORMAT_NO_INITIAL) {
+    if (options->scram_count > 0 && (!(broker->settings->roles & BROKER_ROLE_CONTROLLER) ||
+                                     options->voters == BROKER_FORMAT_NO_INITIAL)) {
         logger_warn(env_logger(broker->env),
                     "format: --add-scram creates users only if the cluster's initial controllers "
                     "are formatted with it too");
@@ -205,12 +203,18 @@ static bool plan_users(struct broker *broker)
 
 bool format_plan(struct broker *broker)
 {
-    if (broker->format_options.scram_count > 0 && !plan_users(broker)) {
+    const struct broker_format_options *options = &broker->format_options;
+    const struct broker_settings *settings = broker->settings;
+    if (options->ignores_formatted && broker->found[settings->metadata_dir_index].formatted) {
+        return true;
+    }
+    if ((options->scram_count > 0 || options->feature_count > 0 || options->release != NULL) &&
+        !plan_records(broker)) {
         return false;
     }
-    enum broker_format_voters mode = broker->format_options.voters;
-    const struct broker_settings *settings = broker->settings;
-    if (mode == BROKER_FORMAT_FROM_CONFIG) {
+    enum broker_format_voters mode = options->voters;
+    if (mode == BROKER_FORMAT_FROM_CONFIG ||
+        (mode == BROKER_FORMAT_NO_INITIAL && settings->voters_given)) {
         return plan_start(broker);
     }
     if (settings->voters_given) {

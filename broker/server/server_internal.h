@@ -227,6 +227,9 @@ void format_free(struct broker *broker);
 struct record_list;
 /* Appends the record for one --add-scram argument. Returns NULL, or else a static error message. */
 const char *format_add_scram(struct env *env, const char *argument, struct record_list *records);
+/* Adds the feature levels of a new cluster. Returns false, with `text` set, for invalid options. */
+bool format_add_features(const struct broker_format_options *options, bool is_dynamic_quorum,
+                         struct record_list *records, struct err_text *text);
 
 /* Begins shutdown. The phase must already be BROKER_STOPPING. */
 void stop_begin(struct broker *broker);

@@ -112,11 +112,11 @@ static bool may_format(struct broker *broker)
 {
     for (int i = 0; broker->format_only && i < broker->all_dir_count; i++) {
         const struct log_dir_meta *meta = &broker->found[i].meta;
-        if (broker->found[i].formatted) {
+        if (broker->found[i].formatted && !broker->format_options.ignores_formatted) {
             server_fail(
                 broker, BROKER_EXIT_REFUSED,
                 "%s is already formatted for node %d of cluster %s: nothing was changed; use "
-                "another directory, or start without `format`",
+                "another directory, add --ignore-formatted, or start without `format`",
                 log_dir_path(broker->dirs[i]), meta->node_id, meta->cluster_id);
             return false;
         }

@@ -45,6 +45,22 @@ class Format(unittest.TestCase):
         self.assertEqual((code, out), (3, ''))
         self.assertIn('already formatted for node 7 of cluster ' + ID, err)
 
+    def test_options_of_kafka_storage(self):
+        """Apache Kafka 4.4.0 gives the release 4.0 metadata.version 25, and escapes "=" in meta.properties."""
+        command = ('format', '-g', '-t', ID + '==', '-r', '4.0', '-f', 'group.version=0', '--data-dir', self.data)
+        self.assertEqual(run(*command)[0], 0)
+        meta = os.path.join(self.data, 'meta.properties')
+        escaped = read(meta).replace('==', r'\=\=')
+        with open(meta, 'w') as file:
+            file.write(escaped)
+        self.broker = Broker(data_dir=self.data).start()
+        self.assertEqual(re.findall(r'finalized (\S+) at level (\d+)', self.broker.log()),
+                         [('metadata.version', '25'), ('transaction.version', '2')])
+        self.broker.kill9()
+        code, _, err = run(*command)
+        self.assertEqual((code, read(meta)), (0, escaped), err)
+        self.assertIn('unclean shutdown', self.broker.start().log())
+
     def test_generates_a_cluster_id(self):
         code, out, err = run('format', '--data-dir', self.data)
         self.assertEqual(code, 0, err)

@@ -67,6 +67,14 @@ static char *value_of(char *line, const char *key, char separator)
     return at;
 }
 
+/* Java writes a backslash before each of "=:#!" in a value. */
+static void remove_backslashes(char *value)
+{
+    for (char *at = value; (at = strchr(at, '\\')) != NULL;) {
+        memmove(at, at + 1, strlen(at));
+    }
+}
+
 static bool number_parse(const char *text, int64_t min, int64_t max, int64_t *out)
 {
     if (*text == '\0' || *text == ' ' || *text == '+') {
@@ -105,6 +113,7 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
         if ((value = value_of(line, "version", '=')) != NULL) {
             good = number_parse(value, 0, 1, &version);
         } else if ((value = value_of(line, "cluster.id", '=')) != NULL) {
+            remove_backslashes(value);
             good = value[0] != '\0' && strlen(value) < sizeof meta->cluster_id;
             snprintf(meta->cluster_id, sizeof meta->cluster_id, "%.63s", value);
         } else if ((value = value_of(line, "node.id", '=')) != NULL ||
