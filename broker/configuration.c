@@ -48,6 +48,7 @@ static struct broker_settings *read_sources(struct os *os, const struct options 
         .cluster_id = options->cluster_id,
         .assignments = options->sets,
         .assignment_count = (size_t)options->set_count,
+        .is_formatting = options->format,
         .read_file = read_file,
         .found_secret = warn_if_exposed,
         .ctx = os_fs(os),

@@ -46,59 +46,55 @@ bool broker_settings_starts_early(const struct broker_settings *bs, const char *
     return false;
 }
 
-static bool check_super_users(const struct broker_settings *bs, struct err_text *text)
+static void check_super_users(const struct broker_settings *bs, struct config_report *report)
 {
+    const char *origin = settings_origin(bs->values, "super.users");
     struct arena arena = {0};
     struct setting_list users = broker_settings_super_users(bs, &arena);
-    bool is_valid = true;
-    for (size_t i = 0; is_valid && i < users.count; i++) {
-        /* Every principal has the type User, so any other entry could never match. */
-        if (strncmp(users.items[i], "User:", 5) != 0 || strstr(users.items[i], ",User:") != NULL ||
-            strstr(users.items[i], " User:") != NULL) {
-            err_set(text,
-                    "super.users contains \"%s\": write User:NAME and separate principals with "
-                    "semicolons, as in User:admin;User:broker",
-                    users.items[i]);
-            is_valid = false;
+    if (users.count > 0 && !broker_settings_has_authorizer(bs)) {
+        config_report_add(report, CONFIG_INSECURE,
+                          "%s: super.users is set, but without an authorizer every client has full "
+                          "access: set authorizer.class.name=" STANDARD_AUTHORIZER,
+                          origin);
+        users.count = 0;
+    }
+    for (size_t i = 0; i < users.count; i++) {
+        /* Every principal has the type User. Kafka refuses only an entry without a type. */
+        const char *user = users.items[i];
+        if (!starts_with(user, "User:") || strstr(user, ",User:") != NULL ||
+            strstr(user, " User:") != NULL) {
+            config_report_add(report, strchr(user, ':') == NULL ? CONFIG_ERROR : CONFIG_WARNING,
+                              "%s: super.users contains \"%s\", which matches no client: write "
+                              "User:NAME and separate principals with semicolons, as in "
+                              "User:admin;User:broker",
+                              origin, user);
         }
     }
     arena_free(&arena);
-    if (is_valid && users.count > 0 && !broker_settings_has_authorizer(bs)) {
-        err_set(text, "super.users is set, but without an authorizer every client has full access: "
-                      "set authorizer.class.name=" STANDARD_AUTHORIZER);
-        return false;
-    }
-    return is_valid;
 }
 
-static bool check_early_listeners(const struct broker_settings *bs, struct err_text *text)
+static void check_early_listeners(const struct broker_settings *bs, struct config_report *report)
 {
-    /* There are no listeners if they are invalid, which is reported separately. */
-    if (!settings_has_value(bs->values, "early.start.listeners") || bs->listeners.count == 0) {
-        return true;
-    }
     struct setting_list names = settings_list(bs->values, "early.start.listeners");
-    for (size_t i = 0; i < names.count; i++) {
+    /* There are no listeners if they are invalid, which is reported separately. */
+    for (size_t i = 0; bs->listeners.count > 0 && i < names.count; i++) {
         if (endpoints_find(&bs->listeners, names.items[i]) == NULL) {
-            err_set(text, "early.start.listeners contains %s, which is not in listeners",
-                    names.items[i]);
-            return false;
+            config_report_add(report, CONFIG_ERROR,
+                              "%s: early.start.listeners contains %s, which is not in listeners",
+                              settings_origin(bs->values, "early.start.listeners"), names.items[i]);
         }
     }
-    return true;
 }
 
-const char *broker_settings_check_authorizer(const struct broker_settings *bs,
-                                             struct err_text *text)
+void authorizer_check_settings(const struct broker_settings *bs, struct config_report *report)
 {
     if (broker_settings_has_authorizer(bs) &&
         strcmp(settings_string(bs->values, "authorizer.class.name"), STANDARD_AUTHORIZER) != 0) {
-        err_set(text, "this value of authorizer.class.name is not supported, because Java plug-ins "
-                      "cannot be loaded: use " STANDARD_AUTHORIZER);
-        return "authorizer.class.name";
+        config_report_add(report, CONFIG_ERROR,
+                          "%s: this value of authorizer.class.name is not supported, because Java "
+                          "plug-ins cannot be loaded: use " STANDARD_AUTHORIZER,
+                          settings_origin(bs->values, "authorizer.class.name"));
     }
-    if (!check_super_users(bs, text)) {
-        return "super.users";
-    }
-    return check_early_listeners(bs, text) ? NULL : "early.start.listeners";
+    check_super_users(bs, report);
+    check_early_listeners(bs, report);
 }

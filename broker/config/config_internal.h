@@ -6,6 +6,7 @@
 
 #include "broker/config/config_loader.h"
 #include "broker/config/group_config.h"
+#include "common/sasl/mechanism.h"
 
 #define JAAS_FILE_SETTING "java.security.auth.login.config"
 
@@ -29,15 +30,25 @@ struct topic_synonym {
     int64_t scale;
 };
 
+/* Parses a controller's address. As in Kafka, a prefix such as CONTROLLER:// is ignored. */
+bool peer_address_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t *port);
+/* Returns the mechanism in the name listener.name.LISTENER.MECHANISM.sasl.jaas.config. */
+enum sasl_mechanism sasl_mechanism_in_name(const char *name);
+
 /* Ends "KEY=VALUE" after the key and returns the value, or NULL with a message in `text`. */
 const char *split_assignment(char *assignment, struct err_text *text);
 
 /* Returns true if `error` is ERR_NONE. Otherwise adds `text` to the report, unless it is there. */
 bool config_report_check(struct config_report *report, enum err error, const struct err_text *text);
+/* If the node is only being formatted, turns the errors from index `first` on into warnings. */
+void config_report_defer(struct config_report *report, size_t first);
 /* Like broker_settings_check, but reports all errors that do not follow from another. The roles,
  * listeners and voters are checked only if `has_topology`. */
 enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology,
                                    struct config_report *report);
+/* Validates the static value of setting `def`, whose full name is `name`. */
+enum err broker_setting_check_static(const struct setting_def *def, const char *name,
+                                     const char *value, struct err_text *text);
 /* Validates each static value on its own, and returns the first error. */
 enum err broker_settings_check_values(const struct broker_settings *bs,
                                       struct config_report *report);
@@ -47,9 +58,8 @@ void sasl_check_settings(const struct broker_settings *bs, struct config_report 
 /* Checks the rsm.config.* settings, if this node uses them. The roles must have been parsed. */
 void remote_storage_check_settings(const struct broker_settings *bs, struct config_report *report);
 
-/* Returns the name of an invalid authorizer setting, with a message in `text`, or else NULL. */
-const char *broker_settings_check_authorizer(const struct broker_settings *bs,
-                                             struct err_text *text);
+/* Checks authorizer.class.name, super.users and early.start.listeners. */
+void authorizer_check_settings(const struct broker_settings *bs, struct config_report *report);
 
 /* Returns the name of an invalid group.* setting, with a message in `text`, or else NULL. */
 const char *broker_settings_check_groups(const struct broker_settings *bs, struct err_text *text);

@@ -40,6 +40,19 @@ bool config_report_check(struct config_report *report, enum err error, const str
     return error == ERR_NONE;
 }
 
+void config_report_defer(struct config_report *report, size_t first)
+{
+    for (size_t i = first; report->is_formatting && i < report->count; i++) {
+        struct config_problem *problem = &report->items[i];
+        if (problem->severity == CONFIG_ERROR) {
+            err_wrap(&problem->message, "correct this before the first start");
+            problem->severity = CONFIG_WARNING;
+            report->totals[CONFIG_ERROR]--;
+            report->totals[CONFIG_WARNING]++;
+        }
+    }
+}
+
 void config_report_free(struct config_report *report)
 {
     mem_free(report->items);
@@ -252,30 +265,59 @@ static const char *resolve_variables(struct config_loader *loader, const struct 
                                     text);
 }
 
+/* Returns false if the value was rejected. */
+static bool apply_entry(struct config_loader *loader, const struct config_entry *entry)
+{
+    const struct setting_def *def =
+        settings_table_resolve(loader->settings->broker_table, entry->name);
+    bool is_lenient = entry->source == SETTING_FROM_ENVIRONMENT ||
+                      (entry->source == SETTING_FROM_FILE && loader->is_properties);
+    if (is_lenient && (def == NULL || leniency_has_upper_case_prefix(entry->name))) {
+        loader_report_unknown(loader, entry);
+        return true;
+    }
+    struct err_text text = {""};
+    bool is_unused = is_lenient && leniency_is_unused(loader, entry->name);
+    const char *value = resolve_variables(loader, entry, &text);
+    if (value != NULL && is_lenient) {
+        value = leniency_adjust(loader, entry, def, value);
+    }
+    if (value != NULL && is_unused &&
+        broker_setting_check_static(def, entry->name, value, &text) != ERR_NONE) {
+        err_wrap(&text, "%s", entry->origin);
+        value = NULL;
+    }
+    if (value != NULL && settings_set(loader->settings->values, entry->name, value, entry->source,
+                                      entry->origin, &text) == ERR_NONE) {
+        if (ends_with(entry->name, "ssl.keystore.location")) {
+            loader_found_secret(loader, value, "a private key");
+        }
+        return true;
+    }
+    if (is_unused) {
+        config_report_add(loader->report, CONFIG_WARNING,
+                          "ignoring a setting that this node does not use: %s", text.text);
+        return true;
+    }
+    report_error(loader, &text);
+    if (loader->report->is_formatting && def != NULL && def->type == SETTING_PASSWORD) {
+        config_report_defer(loader->report, loader->report->count - 1);
+        return true;
+    }
+    return false;
+}
+
 /* Returns false if a value that affects the topology was rejected. */
 static bool apply_entries(struct config_loader *loader)
 {
     bool has_topology = true;
-    for (size_t i = 0; i < loader->count; i++) {
-        const struct config_entry *entry = &loader->entries[i];
-        bool may_be_unknown = entry->source == SETTING_FROM_ENVIRONMENT ||
-                              (entry->source == SETTING_FROM_FILE && loader->is_properties);
-        if (config_providers_is_option(entry->name)) {
-            continue;
-        }
-        if (may_be_unknown &&
-            settings_table_resolve(loader->settings->broker_table, entry->name) == NULL) {
-            loader_report_unknown(loader, entry);
-            continue;
-        }
-        struct err_text text = {""};
-        const char *value = resolve_variables(loader, entry, &text);
-        if (value == NULL || settings_set(loader->settings->values, entry->name, value,
-                                          entry->source, entry->origin, &text) != ERR_NONE) {
-            report_error(loader, &text);
-            has_topology = has_topology && !affects_topology(entry->name);
-        } else if (ends_with(entry->name, "ssl.keystore.location")) {
-            loader_found_secret(loader, value, "a private key");
+    for (int pass = 0; pass < LENIENCY_PASSES; pass++) {
+        for (size_t i = 0; i < loader->count; i++) {
+            const struct config_entry *entry = &loader->entries[i];
+            if (leniency_pass_of(entry->name) == pass && !config_providers_is_option(entry->name) &&
+                !apply_entry(loader, entry)) {
+                has_topology = has_topology && !affects_topology(entry->name);
+            }
         }
     }
     return has_topology;
@@ -342,26 +384,25 @@ static void choose_defaults(struct config_loader *loader)
     }
 }
 
-static bool read_jaas_file(struct config_loader *loader)
+/* As in Kafka, an unreadable file is an error only for a listener that needs it. */
+static void read_jaas_file(struct config_loader *loader)
 {
     struct broker_settings *bs = loader->settings;
     const char *path = settings_string(bs->values, JAAS_FILE_SETTING);
     if (path == NULL || path[0] == '\0') {
-        return true;
+        return;
     }
     struct err_text text = {""};
     const char *contents = loader_read_text(loader, path, &text);
     if (contents == NULL) {
-        err_wrap(&text, "%s: " JAAS_FILE_SETTING, settings_origin(bs->values, JAAS_FILE_SETTING));
-        report_error(loader, &text);
-        return false;
+        config_report_add(loader->report, CONFIG_WARNING, "%s: " JAAS_FILE_SETTING ": %s",
+                          settings_origin(bs->values, JAAS_FILE_SETTING), text.text);
+        return;
     }
     if (jaas_has_password(contents)) {
         loader_found_secret(loader, path, "passwords");
     }
-    const char *options = loader_getenv(loader, "KAFKA_OPTS");
-    bs->jaas_file = jaas_expand_properties(contents, options != NULL ? options : "");
-    return true;
+    bs->jaas_file = jaas_expand_properties(contents, loader_java_options(loader));
 }
 
 static enum err note_keytab(void *loader, const struct kerberos_login *login, struct err_text *text)
@@ -375,17 +416,20 @@ bool broker_settings_load(struct broker_settings *bs, const struct config_source
                           struct config_report *report)
 {
     struct config_loader loader = {.settings = bs, .sources = sources, .report = report};
+    report->is_formatting = sources->is_formatting;
     bool is_complete = sources->file == NULL || add_file(&loader);
     loader_add_environment(&loader);
     add_arguments(&loader);
     bool has_topology = apply_entries(&loader);
     if (is_complete) {
         choose_defaults(&loader);
-        has_topology = read_jaas_file(&loader) && has_topology;
+        read_jaas_file(&loader);
         if (broker_settings_check_all(bs, has_topology, report) == ERR_NONE && has_topology) {
             (void)sasl_each_keytab(bs, note_keytab, &loader, NULL);
         }
+        size_t first = report->count;
         loader_check_remote_storage_files(&loader);
+        config_report_defer(report, first);
     }
     mem_free(loader.entries);
     arena_free(&loader.arena);

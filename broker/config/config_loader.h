@@ -18,6 +18,8 @@ struct config_sources {
     const char *cluster_id;         /* --cluster-id, or NULL */
     const char *const *assignments; /* the "KEY=VALUE" arguments of --set */
     size_t assignment_count;
+    /* The node is only being formatted, so its security and tiering settings may be incomplete. */
+    bool is_formatting;
     /* Appends a file's contents to `out`. The error message names the path. */
     enum err (*read_file)(void *ctx, const char *path, struct bytes *out, struct err_text *text);
     /* Told about each file that holds a secret, which `what` describes. May be NULL. */
@@ -27,7 +29,7 @@ struct config_sources {
 
 enum config_severity {
     CONFIG_ERROR, /* The settings cannot be used. */
-    /* A security setting is probably misspelt. As in Kafka, the node can start without it. */
+    /* A security setting has no effect. As in Kafka, the node can start without it. */
     CONFIG_INSECURE,
     CONFIG_WARNING,
     CONFIG_SEVERITIES,
@@ -44,7 +46,8 @@ struct config_report {
     size_t count;
     size_t capacity;
     size_t totals[CONFIG_SEVERITIES];
-    bool has_topology; /* The roles, listeners and voters are valid, despite any other errors. */
+    bool has_topology;  /* The roles, listeners and voters are valid, despite any other errors. */
+    bool is_formatting; /* copied from the sources */
 };
 
 void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,

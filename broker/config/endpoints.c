@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "broker/config/config_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -29,16 +30,16 @@ static bool number_parse(const char *text, long max, long *out)
     return *out <= max;
 }
 
-static bool host_is_valid(const char *host, size_t size, bool bracketed)
+static bool host_is_valid(const char *host, size_t size, bool is_ipv6)
 {
     static const char valid[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._%";
     for (size_t i = 0; i < size; i++) {
-        if (strchr(valid, host[i]) == NULL && !(bracketed && host[i] == ':')) {
+        if (strchr(valid, host[i]) == NULL && !(is_ipv6 && host[i] == ':')) {
             return false;
         }
     }
-    return !bracketed || size > 0;
+    return !is_ipv6 || size > 0;
 }
 
 bool host_port_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t *port)
@@ -55,8 +56,11 @@ bool host_port_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t 
         end--;
     }
     size_t size = (size_t)(end - start);
+    /* As in Kafka, the brackets are optional. An IPv6 address has at least two colons. */
+    const char *first = memchr(start, ':', size);
+    bool is_ipv6 = bracketed || (first != NULL && strchr(first + 1, ':') < colon);
     long number;
-    if (size >= ENDPOINT_HOST_BYTES || !host_is_valid(start, size, bracketed) ||
+    if (size >= ENDPOINT_HOST_BYTES || !host_is_valid(start, size, is_ipv6) ||
         !number_parse(colon + 1, UINT16_MAX, &number)) {
         return false;
     }
@@ -64,6 +68,13 @@ bool host_port_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t 
     host[size] = '\0';
     *port = (uint16_t)number;
     return true;
+}
+
+bool peer_address_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t *port)
+{
+    const char *sign = strstr(text, "://");
+    return host_port_parse(sign != NULL ? sign + 3 : text, host, port) && host[0] != '\0' &&
+           *port != 0;
 }
 
 static bool name_parse(const char *text, size_t size, char to[ENDPOINT_NAME_BYTES])
@@ -86,40 +97,43 @@ static bool name_parse(const char *text, size_t size, char to[ENDPOINT_NAME_BYTE
     return true;
 }
 
+#define BLANKS " \t\r\n"
+
 enum err listener_protocol_find(const char *map, const char *name, enum security_protocol *out,
                                 struct err_text *text)
 {
     size_t name_size = strlen(name);
-    for (const char *at = map; *at != '\0';) {
-        at += strspn(at, " ,");
+    const char *word = NULL; /* As in Kafka, the last entry of a name counts. */
+    for (const char *at = map + strspn(map, "," BLANKS); *at != '\0';
+         at += strspn(at, "," BLANKS)) {
         size_t size = strcspn(at, ",");
         const char *colon = memchr(at, ':', size);
-        if (size > 0 && colon == NULL) {
+        if (colon == NULL) {
             err_set(text, "'%.*s' is not in the format NAME:PROTOCOL", (int)(size < 80 ? size : 80),
                     at);
             return ERR_INVALID;
         }
-        if (size > 0 && (size_t)(colon - at) == name_size &&
-            strncasecmp(at, name, name_size) == 0) {
-            const char *word = colon + 1;
-            word += strspn(word, " ");
-            size_t word_size = strcspn(word, ", ");
-            for (int i = 0; i < PROTOCOL_COUNT; i++) {
-                if (strlen(PROTOCOLS[i]) == word_size &&
-                    strncasecmp(PROTOCOLS[i], word, word_size) == 0) {
-                    *out = (enum security_protocol)i;
-                    return ERR_NONE;
-                }
-            }
-            err_set(text,
-                    "'%.*s' is not a security protocol (expected PLAINTEXT, SSL, SASL_PLAINTEXT or "
-                    "SASL_SSL)",
-                    (int)(word_size < 80 ? word_size : 80), word);
-            return ERR_INVALID;
+        if (strncasecmp(at, name, name_size) == 0 &&
+            at + name_size + strspn(at + name_size, BLANKS) == colon) {
+            word = colon + 1 + strspn(colon + 1, BLANKS);
         }
         at += size;
     }
-    return ERR_NOT_FOUND;
+    if (word == NULL) {
+        return ERR_NOT_FOUND;
+    }
+    size_t word_size = strcspn(word, "," BLANKS);
+    for (int i = 0; i < PROTOCOL_COUNT; i++) {
+        if (strlen(PROTOCOLS[i]) == word_size && strncasecmp(PROTOCOLS[i], word, word_size) == 0) {
+            *out = (enum security_protocol)i;
+            return ERR_NONE;
+        }
+    }
+    err_set(text,
+            "'%.*s' is not a security protocol (expected PLAINTEXT, SSL, SASL_PLAINTEXT or "
+            "SASL_SSL)",
+            (int)(word_size < 80 ? word_size : 80), word);
+    return ERR_INVALID;
 }
 
 static enum err endpoint_parse(const char *item, const char *map, struct endpoint *out,
@@ -191,11 +205,12 @@ static bool voter_parse(const char *item, struct voter *out)
     memcpy(digits, item, (size_t)(at - item));
     digits[at - item] = '\0';
     long id;
-    if (!number_parse(digits, INT32_MAX, &id) || !host_port_parse(at + 1, out->host, &out->port)) {
+    if (!number_parse(digits, INT32_MAX, &id) ||
+        !peer_address_parse(at + 1, out->host, &out->port)) {
         return false;
     }
     out->id = (int32_t)id;
-    return out->host[0] != '\0' && out->port != 0;
+    return true;
 }
 
 static int by_id(const void *a, const void *b)

@@ -1,11 +1,14 @@
 /* Reads settings from environment variables, by the conventions of the apache/kafka container image
- * (KIP-975). Bitnami's prefix KAFKA_CFG_ is accepted too. */
+ * (KIP-975). Bitnami's prefix KAFKA_CFG_ is accepted too.
+ * Source: the image's `configure` script, and KafkaDockerWrapper in Apache Kafka 4.4.0. */
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
 
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
+#include "common/base/properties.h"
+#include "common/sasl/jaas_variables.h"
 
 #define SECRETS_DIR "/etc/kafka/secrets"
 
@@ -73,52 +76,128 @@ static void put(struct config_loader *loader, const char *name, const char *valu
     loader_put(loader, (struct config_entry){name, value, origin, SETTING_FROM_ENVIRONMENT});
 }
 
-static void add_secret_files(struct config_loader *loader)
+struct assignment {
+    struct config_loader *loader;
+    const char *name;
+    const char *variable;
+};
+
+static enum err put_line(void *ctx, int line, const char *key, const char *value,
+                         struct err_text *text)
 {
-    for (size_t i = 0; i < sizeof SECRET_FILES / sizeof SECRET_FILES[0]; i++) {
-        const char *variable = SECRET_FILES[i].variable;
-        const char *file = loader_getenv(loader, variable);
-        if (file == NULL || file[0] == '\0') {
-            continue;
-        }
-        struct err_text text = {""};
-        const char *value = arena_printf(&loader->arena, SECRETS_DIR "/%s", file);
-        if (ends_with(variable, "_CREDENTIALS")) {
-            if (strstr(variable, "TRUSTSTORE") == NULL) {
-                loader_found_secret(loader, value, SECRET_FILES[i].setting);
-            }
-            value = loader_read_secret(loader, value, &text);
-        }
-        if (value != NULL) {
-            put(loader, SECRET_FILES[i].setting, value, variable);
-        } else {
-            config_report_add(loader->report, CONFIG_ERROR, "$%s: %s", variable, text.text);
-        }
+    (void)text;
+    const struct assignment *assignment = ctx;
+    struct config_loader *loader = assignment->loader;
+    if (line == 1 || settings_table_resolve(loader->settings->broker_table, key) != NULL) {
+        put(loader, line == 1 ? assignment->name : key, value, assignment->variable);
+    } else {
+        /* The line is not quoted, because it may be part of a password. */
+        config_report_add(loader->report, CONFIG_WARNING,
+                          "$%.200s: ignoring line %d of the value; if it continues the previous "
+                          "line, end that line with a backslash",
+                          assignment->variable, line);
     }
+    return ERR_NONE;
+}
+
+/* The image copies each value into a properties file, so escapes and continuation lines apply. A
+ * PEM text of several lines, which Kafka could not use, is taken as it is. */
+static void put_as_property(struct config_loader *loader, const char *name, const char *value,
+                            const char *variable)
+{
+    if (starts_with(value, "-----BEGIN") && strchr(value, '\\') == NULL) {
+        put(loader, name, value, variable);
+        return;
+    }
+    struct assignment assignment = {loader, name, variable};
+    struct err_text text = {""};
+    const char *line = arena_printf(&loader->arena, "key=%s", value);
+    if (properties_read_utf8(variable, line, strlen(line), put_line, &assignment, &text) !=
+        ERR_NONE) {
+        config_report_add(loader->report, CONFIG_ERROR, "$%s; write a backslash as \\\\",
+                          text.text);
+    }
+}
+
+static bool variable_contains(const struct config_loader *loader, const char *name,
+                              const char *part)
+{
+    const char *value = loader_getenv(loader, name);
+    return value != NULL && strstr(value, part) != NULL;
+}
+
+static bool is_readable(const struct config_loader *loader, const char *path, struct err_text *text)
+{
+    struct bytes contents = {0};
+    enum err error = loader->sources->read_file(loader->sources->ctx, path, &contents, text);
+    bytes_free(&contents);
+    return error == ERR_NONE;
+}
+
+/* The image uses these variables only if an advertised listener's name ends in SSL, and those of
+ * the truststore only with KAFKA_SSL_CLIENT_AUTH. Otherwise they only fill in missing settings. */
+static void add_secret_file(struct config_loader *loader, const char *variable, const char *setting)
+{
+    const char *file = loader_getenv(loader, variable);
+    bool is_truststore = strstr(variable, "TRUSTSTORE") != NULL;
+    bool is_required =
+        variable_contains(loader, "KAFKA_ADVERTISED_LISTENERS", "SSL://") &&
+        (!is_truststore || variable_contains(loader, "KAFKA_SSL_CLIENT_AUTH", "req"));
+    if (file == NULL || file[0] == '\0' || (!is_required && loader_find(loader, setting) != NULL)) {
+        return;
+    }
+    struct err_text text = {""};
+    const char *value = arena_printf(&loader->arena, SECRETS_DIR "/%s", file);
+    if (ends_with(variable, "_CREDENTIALS")) {
+        if (!is_truststore) {
+            loader_found_secret(loader, value, setting);
+        }
+        value = loader_read_secret(loader, value, &text);
+    } else if (!is_required && !is_readable(loader, value, &text)) {
+        value = NULL;
+    }
+    if (value != NULL) {
+        put_as_property(loader, setting, value, variable);
+    } else {
+        config_report_add(loader->report, is_required ? CONFIG_ERROR : CONFIG_WARNING, "$%s: %s",
+                          variable, text.text);
+        config_report_defer(loader->report, loader->report->count - 1);
+    }
+}
+
+const char *loader_java_options(struct config_loader *loader)
+{
+    /* In the order in which the JVM gets them, so that the last definition of a property wins. */
+    static const char *const VARIABLES[] = {
+        "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS",
+        "KAFKA_JMX_OPTS",    "KAFKA_LOG4J_OPTS", "KAFKA_OPTS",      "EXTRA_ARGS",
+        "_JAVA_OPTIONS"};
+    const char *options = "";
+    for (size_t i = 0; i < sizeof VARIABLES / sizeof VARIABLES[0]; i++) {
+        const char *value = loader_getenv(loader, VARIABLES[i]);
+        options = value != NULL ? arena_printf(&loader->arena, "%s %s", options, value) : options;
+    }
+    return options;
 }
 
 static void add_jaas_option(struct config_loader *loader)
 {
-    static const char option[] = "-D" JAAS_FILE_SETTING "=";
-    const char *options = loader_getenv(loader, "KAFKA_OPTS");
-    char *rest = options != NULL ? arena_strdup(&loader->arena, options) : NULL;
-    while (rest != NULL) {
-        const char *word = strsep(&rest, " \t\n");
-        if (starts_with(word, option)) {
-            put(loader, JAAS_FILE_SETTING, word + strlen(option), "KAFKA_OPTS");
-        }
+    const char *path = jaas_find_file(&loader->arena, loader_java_options(loader));
+    if (path != NULL && loader_find(loader, JAAS_FILE_SETTING) == NULL) {
+        put(loader, JAAS_FILE_SETTING, path, "KAFKA_OPTS");
     }
 }
 
 /* Without `listeners`, the image binds each advertised port on all interfaces. */
 static void add_implied_listeners(struct config_loader *loader)
 {
-    const char *advertised = loader_getenv(loader, "KAFKA_ADVERTISED_LISTENERS");
-    if (advertised == NULL || loader_find(loader, "listeners") != NULL) {
+    const struct config_entry *advertised = loader_find(loader, "advertised.listeners");
+    if (advertised == NULL || strcmp(advertised->origin, "$KAFKA_ADVERTISED_LISTENERS") != 0 ||
+        loader_find(loader, "listeners") != NULL) {
         return;
     }
     struct bytes listeners = {0};
-    for (char *rest = arena_strdup(&loader->arena, advertised); rest != NULL;) {
+    for (char *rest = arena_strdup(&loader->arena, advertised->value); rest != NULL;) {
         const char *item = strsep(&rest, ",");
         const char *port = strrchr(item, ':');
         if (port != NULL) {
@@ -132,30 +211,43 @@ static void add_implied_listeners(struct config_loader *loader)
     bytes_free(&listeners);
 }
 
-void loader_add_environment(struct config_loader *loader)
+/* Adds the variables with Bitnami's prefix, or the others. Returns true if one is a setting. */
+static bool add_variables(struct config_loader *loader, bool is_bitnami)
 {
     bool has_settings = false;
-    if (loader_find(loader, JAAS_FILE_SETTING) == NULL) {
-        add_jaas_option(loader);
-    }
     for (const char *const *at = loader->sources->environment; at != NULL && *at != NULL; at++) {
         const char *equals = strchr(*at, '=');
-        if (!starts_with(*at, "KAFKA_") || equals == NULL) {
+        if (!starts_with(*at, "KAFKA_") || equals == NULL ||
+            starts_with(*at, "KAFKA_CFG_") != is_bitnami || strcmp(*at, "KAFKA_LISTENERS=") == 0 ||
+            strcmp(*at, "KAFKA_ADVERTISED_LISTENERS=") == 0) {
             continue;
         }
         const char *variable = arena_printf(&loader->arena, "%.*s", (int)(equals - *at), *at);
         const char *name = setting_name_of(variable, &loader->arena);
         bool is_known = settings_table_resolve(loader->settings->broker_table, name) != NULL;
         if (is_known || !has_other_purpose(variable)) {
-            put(loader, name, equals + 1, variable);
+            put_as_property(loader, name, equals + 1, variable);
         }
         has_settings = has_settings || is_known;
     }
-    add_secret_files(loader);
+    return has_settings;
+}
+
+void loader_add_environment(struct config_loader *loader)
+{
+    add_jaas_option(loader);
+    bool has_settings = add_variables(loader, true);
+    has_settings = add_variables(loader, false) || has_settings;
+    for (size_t i = 0; i < sizeof SECRET_FILES / sizeof SECRET_FILES[0]; i++) {
+        add_secret_file(loader, SECRET_FILES[i].variable, SECRET_FILES[i].setting);
+    }
     add_implied_listeners(loader);
-    /* Other software also uses the name CLUSTER_ID, so it counts only beside KAFKA_* settings. */
+    /* Other software also uses the name CLUSTER_ID, so it counts only beside KAFKA_* settings. It
+     * replaces KAFKA_CLUSTER_ID, which the image ignores. */
     const char *cluster_id = loader_getenv(loader, "CLUSTER_ID");
-    if (has_settings && cluster_id != NULL && loader_find(loader, "cluster.id") == NULL) {
+    const struct config_entry *given = loader_find(loader, "cluster.id");
+    if (has_settings && cluster_id != NULL && cluster_id[0] != '\0' &&
+        (given == NULL || given->source == SETTING_FROM_ENVIRONMENT)) {
         put(loader, "cluster.id", cluster_id, "CLUSTER_ID");
     }
 }

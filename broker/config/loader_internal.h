@@ -38,6 +38,19 @@ void loader_found_secret(const struct config_loader *loader, const char *path, c
 /* Returns the value of an environment variable, or NULL. */
 const char *loader_getenv(const struct config_loader *loader, const char *name);
 void loader_add_environment(struct config_loader *loader);
+/* Returns the JVM options that Kafka would get from the environment, separated by spaces. */
+const char *loader_java_options(struct config_loader *loader);
+
+/* Entries are applied in passes, because leniency_is_unused() reads the earlier passes' values. */
+enum { LENIENCY_PASSES = 3 };
+int leniency_pass_of(const char *name);
+/* Returns true if this node does not use the setting, so that its value may be invalid. */
+bool leniency_is_unused(struct config_loader *loader, const char *name);
+/* Kafka looks up the settings of a listener only in lower case, and ignores other spellings. */
+bool leniency_has_upper_case_prefix(const char *name);
+/* Returns `value`, or the valid value that has the effect which `value` has in Kafka. */
+const char *leniency_adjust(struct config_loader *loader, const struct config_entry *entry,
+                            const struct setting_def *def, const char *value);
 
 /* Reports that an entry from a properties file or the environment is not a setting. */
 void loader_report_unknown(struct config_loader *loader, const struct config_entry *entry);

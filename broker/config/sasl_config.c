@@ -35,31 +35,47 @@ static enum err read_static_jaas(const struct broker_settings *bs, const char *l
     if (error == ERR_NOT_FOUND) {
         error = jaas_read_section(bs->jaas_file, "KafkaServer", module, out, text);
     }
-    return error == ERR_NOT_FOUND ? ERR_NONE : error;
+    return error;
 }
 
+static const char *jaas_of_setting(const struct broker_settings *bs, const char *listener,
+                                   enum sasl_mechanism mechanism)
+{
+    const char *config = settings_string(
+        bs->values,
+        listener_setting_key(bs, listener, sasl_mechanism_name(mechanism), jaas_setting));
+    return is_blank(config) ? NULL : config;
+}
+
+/* Returns ERR_NOT_FOUND if there is no JAAS file or it has no section for the listener. */
 static enum err check_static_jaas(const struct broker_settings *bs, const char *listener,
                                   struct err_text *text)
 {
+    const char *path = settings_string(bs->values, JAAS_FILE_SETTING);
+    if (bs->jaas_file == NULL && !is_blank(path)) {
+        err_set(text, "listener %s needs the JAAS file %s, which cannot be read: correct %s",
+                listener, path, JAAS_FILE_SETTING);
+        return ERR_INVALID;
+    }
+    enum err error = ERR_NOT_FOUND;
     for (enum jaas_module module = 0; bs->jaas_file != NULL && module < JAAS_MODULES; module++) {
         struct jaas jaas;
-        if (read_static_jaas(bs, listener, module, &jaas, text) != ERR_NONE) {
-            err_wrap(text, "%s", settings_string(bs->values, JAAS_FILE_SETTING));
-            return ERR_INVALID;
+        error = read_static_jaas(bs, listener, module, &jaas, text);
+        if (error == ERR_INVALID) {
+            err_wrap(text, "%s", path);
+            break;
         }
         jaas_free(&jaas);
     }
-    return ERR_NONE;
+    return error;
 }
 
 struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *listener,
                                enum sasl_mechanism mechanism)
 {
-    const char *key =
-        listener_setting_key(bs, listener, sasl_mechanism_name(mechanism), jaas_setting);
-    const char *config = settings_string(bs->values, key);
+    const char *config = jaas_of_setting(bs, listener, mechanism);
     struct jaas jaas = {0};
-    if (!is_blank(config)) {
+    if (config != NULL) {
         (void)jaas_read(config, &jaas, NULL); /* sasl_check_value() has reported any error. */
     } else if (bs->jaas_file != NULL) {
         (void)read_static_jaas(bs, listener, sasl_mechanisms[mechanism].module, &jaas, NULL);
@@ -227,7 +243,7 @@ const char *sasl_token_secret_key(const struct broker_settings *bs)
 #define OAUTH(getter, name)                                                                        \
     getter(bs->values, listener_setting_key(bs, listener, "OAUTHBEARER", name))
 
-struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const char *listener)
+static struct oauth_config read_oauth_config(const struct broker_settings *bs, const char *listener)
 {
     const char *url = OAUTH(settings_string, "sasl.oauthbearer.jwks.endpoint.url");
     const char *issuer = OAUTH(settings_string, "sasl.oauthbearer.expected.issuer");
@@ -248,15 +264,14 @@ struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const ch
     return config;
 }
 
-/* A listener with a JWKS is checked even if OAUTHBEARER is off, since it can be enabled later. */
-static enum err check_oauth(const struct broker_settings *bs, const char *listener, bool enabled,
+static enum err check_oauth(const struct broker_settings *bs, const char *listener,
                             struct err_text *text)
 {
-    struct oauth_config config = sasl_oauth_config(bs, listener);
+    struct oauth_config config = read_oauth_config(bs, listener);
     const char *url = config.jwks_url;
     const char *missing = NULL;
     if (url == NULL) {
-        missing = enabled ? "jwks.endpoint.url, because unsigned tokens are never accepted" : NULL;
+        missing = "jwks.endpoint.url, because unsigned tokens are never accepted";
     } else if (config.jwks_path == NULL && !starts_with(url, "https://") &&
                !starts_with(url, "http://")) {
         missing = "jwks.endpoint.url to start with https://, http:// or file:";
@@ -273,6 +288,16 @@ static enum err check_oauth(const struct broker_settings *bs, const char *listen
     return missing != NULL ? ERR_INVALID : ERR_NONE;
 }
 
+/* OAUTHBEARER can be enabled dynamically, when nothing has checked these settings. */
+struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const char *listener)
+{
+    struct oauth_config config = read_oauth_config(bs, listener);
+    if (check_oauth(bs, listener, NULL) != ERR_NONE) {
+        config.jwks_url = config.jwks_path = NULL;
+    }
+    return config;
+}
+
 static enum err check_mechanisms(struct setting_list names, struct err_text *text)
 {
     const char *invalid = names.count == 0 ? "an empty list" : NULL;
@@ -286,8 +311,7 @@ static enum err check_mechanisms(struct setting_list names, struct err_text *tex
     return invalid != NULL ? ERR_INVALID : ERR_NONE;
 }
 
-/* As in Kafka, the name of a broker's JAAS setting must include a listener and a mechanism. */
-static enum sasl_mechanism mechanism_in_name(const char *name)
+enum sasl_mechanism sasl_mechanism_in_name(const char *name)
 {
     for (enum sasl_mechanism mechanism = 1; mechanism < SASL_MECHANISMS; mechanism++) {
         char suffix[40];
@@ -301,17 +325,18 @@ static enum sasl_mechanism mechanism_in_name(const char *name)
     return SASL_UNSUPPORTED;
 }
 
-static enum err check_jaas(const char *name, const char *config, struct err_text *text)
+static enum err check_jaas(const char *name, const char *config, bool dynamic,
+                           struct err_text *text)
 {
     struct jaas jaas;
     if (jaas_read(config, &jaas, text) != ERR_NONE) {
         return ERR_INVALID;
     }
     const char *problem = NULL;
-    enum sasl_mechanism mechanism = mechanism_in_name(name);
+    enum sasl_mechanism mechanism = sasl_mechanism_in_name(name);
     if (mechanism == SASL_UNSUPPORTED) {
         problem = "name the setting listener.name.LISTENER.MECHANISM.sasl.jaas.config";
-    } else if (jaas.module != sasl_mechanisms[mechanism].module) {
+    } else if (dynamic && jaas.module != sasl_mechanisms[mechanism].module) {
         problem = "the login module does not belong to the mechanism in the setting's name";
     }
     for (size_t i = 0; i < jaas.count; i++) {
@@ -335,9 +360,11 @@ enum err sasl_check_value(const struct setting_def *def, const char *name,
 {
     static const char validator[] =
         "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
+    static const char plain[] =
+        "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler";
     enum err error = ERR_NONE;
     if (strcmp(def->name, jaas_setting) == 0 && !is_blank(value->string)) {
-        error = check_jaas(name, value->string, text);
+        error = check_jaas(name, value->string, dynamic, text);
     } else if (dynamic && strcmp(def->name, mechanisms_setting) == 0) {
         /* A static value is checked only if a listener uses it. */
         error = check_mechanisms(value->list, text);
@@ -346,7 +373,8 @@ enum err sasl_check_value(const struct setting_def *def, const char *name,
     } else if (dynamic && starts_with(def->name, "sasl.mechanism.")) {
         error = check_node_mechanism(value->string, text);
     } else if (strcmp(def->name, "sasl.server.callback.handler.class") == 0 &&
-               !is_blank(value->string) && strcmp(value->string, validator) != 0) {
+               !is_blank(value->string) && strcmp(value->string, validator) != 0 &&
+               strcmp(value->string, plain) != 0) {
         err_set(text, "Java plug-ins cannot be loaded: remove the setting, or use %s", validator);
         error = ERR_UNSUPPORTED;
     }
@@ -368,54 +396,77 @@ bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
     return false;
 }
 
-static enum err check_plain(const struct broker_settings *bs, const char *listener, bool enabled,
+static enum err check_plain(const struct broker_settings *bs, const char *listener,
                             struct err_text *text)
 {
     struct jaas jaas = sasl_listener_jaas(bs, listener, SASL_PLAIN);
-    bool has_jaas = jaas.strings != NULL;
+    bool has_users = jaas.strings != NULL && jaas.module == JAAS_PLAIN;
     jaas_free(&jaas);
-    return enabled && !has_jaas
-               ? report_missing_jaas(listener, SASL_PLAIN, "user_NAME=\"PASSWORD\"", text)
-               : ERR_NONE;
+    return has_users ? ERR_NONE
+                     : report_missing_jaas(listener, SASL_PLAIN, "user_NAME=\"PASSWORD\"", text);
 }
 
-static enum err check_kerberos(const struct broker_settings *bs, const char *listener, bool enabled,
+static enum err check_kerberos(const struct broker_settings *bs, const char *listener,
                                struct err_text *text)
 {
     struct sasl_login login = {0};
-    enum err error = enabled ? sasl_listener_keytab(bs, listener, &login, text) : ERR_NONE;
+    enum err error = sasl_listener_keytab(bs, listener, &login, text);
     jaas_free(&login.jaas);
     return error;
 }
 
 /* What each mechanism needs in order to authenticate a listener's clients. */
 static enum err (*const listener_checks[SASL_MECHANISMS])(const struct broker_settings *bs,
-                                                          const char *listener, bool enabled,
+                                                          const char *listener,
                                                           struct err_text *text) = {
     [SASL_PLAIN] = check_plain,
     [SASL_OAUTHBEARER] = check_oauth,
     [SASL_GSSAPI] = check_kerberos,
 };
 
-static enum err check_listener(const struct broker_settings *bs, const char *listener,
-                               struct err_text *text)
+/* Kafka requires a JAAS entry for each mechanism, but of any login module. A mechanism whose own
+ * module is missing admits nobody, and does not prevent the start. */
+static void check_mechanism(const struct broker_settings *bs, const char *listener,
+                            enum sasl_mechanism mechanism, struct config_report *report)
 {
-    if (check_mechanisms(sasl_enabled_mechanisms(bs, listener), text) != ERR_NONE) {
-        err_wrap(text, "listener %s", listener);
-        return ERR_INVALID;
+    struct err_text text = {""};
+    enum err source = jaas_of_setting(bs, listener, mechanism) != NULL
+                          ? ERR_NONE
+                          : check_static_jaas(bs, listener, &text);
+    if (source == ERR_INVALID) {
+        config_report_check(report, source, &text);
+        return;
     }
-    if (check_static_jaas(bs, listener, text) != ERR_NONE) {
-        return ERR_INVALID;
+    if (listener_checks[mechanism] == NULL ||
+        listener_checks[mechanism](bs, listener, &text) == ERR_NONE) {
+        return;
     }
-    enum err error = ERR_NONE;
-    for (enum sasl_mechanism mechanism = 1; error == ERR_NONE && mechanism < SASL_MECHANISMS;
-         mechanism++) {
-        if (listener_checks[mechanism] != NULL) {
-            error = listener_checks[mechanism](bs, listener,
-                                               sasl_is_enabled(bs, listener, mechanism), text);
+    struct jaas jaas = sasl_listener_jaas(bs, listener, mechanism);
+    bool has_module = jaas.strings != NULL && jaas.module == sasl_mechanisms[mechanism].module;
+    jaas_free(&jaas);
+    if (source == ERR_NOT_FOUND || has_module || mechanism == SASL_OAUTHBEARER) {
+        config_report_check(report, ERR_INVALID, &text);
+    } else {
+        config_report_add(report, CONFIG_WARNING, "no client can log in with %s: %s",
+                          sasl_mechanism_name(mechanism), text.text);
+    }
+}
+
+static void check_listener(const struct broker_settings *bs, const char *listener,
+                           struct config_report *report)
+{
+    bool has_mechanism = false;
+    for (enum sasl_mechanism mechanism = 1; mechanism < SASL_MECHANISMS; mechanism++) {
+        if (sasl_is_enabled(bs, listener, mechanism)) {
+            has_mechanism = true;
+            check_mechanism(bs, listener, mechanism, report);
         }
     }
-    return error;
+    struct err_text text = {""};
+    if (check_mechanisms(sasl_enabled_mechanisms(bs, listener), &text) != ERR_NONE) {
+        config_report_add(report, has_mechanism ? CONFIG_WARNING : CONFIG_ERROR, "listener %s: %s",
+                          listener, text.text);
+    }
 }
 
 static enum err check_channel(const struct channel_config *channel, struct err_text *text)
@@ -424,8 +475,9 @@ static enum err check_channel(const struct channel_config *channel, struct err_t
     if (!security_protocol_uses_sasl(channel->protocol)) {
         return ERR_NONE;
     }
-    if (check_static_jaas(channel->settings, channel->listener, text) != ERR_NONE ||
-        sasl_channel_login(channel, &login, text) != ERR_NONE) {
+    if (sasl_channel_login(channel, &login, text) != ERR_NONE) {
+        /* A mistake in the JAAS file replaces the message, because it is the likely cause. */
+        (void)check_static_jaas(channel->settings, channel->listener, text);
         return ERR_INVALID;
     }
     jaas_free(&login.jaas);
@@ -444,7 +496,7 @@ void sasl_check_settings(const struct broker_settings *bs, struct config_report 
     for (size_t i = 0; i < bs->listeners.count; i++) {
         const struct endpoint *listener = &bs->listeners.items[i];
         if (security_protocol_uses_sasl(listener->protocol)) {
-            config_report_check(report, check_listener(bs, listener->name, &text), &text);
+            check_listener(bs, listener->name, report);
         }
     }
     config_report_check(report, check_channel(&bs->inter_broker_channel, &text), &text);

@@ -10,7 +10,8 @@ struct setting_list sasl_enabled_mechanisms(const struct broker_settings *bs, co
 bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
                      enum sasl_mechanism mechanism);
 /* Parses listener.name.LISTENER.MECHANISM.sasl.jaas.config, or else the entry in the JAAS file. The
- * result has no options if both are absent. The caller frees it with jaas_free(). */
+ * result has no options if both are absent, and may be of another login module. The caller frees it
+ * with jaas_free(). */
 struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *listener,
                                enum sasl_mechanism mechanism);
 
@@ -41,7 +42,7 @@ const char *sasl_token_secret_key(const struct broker_settings *bs);
 /* A listener's sasl.oauthbearer.* settings (KIP-768). They are static, so the strings stay valid.
  */
 struct oauth_config {
-    const char *jwks_url;          /* NULL if it is not set */
+    const char *jwks_url;          /* NULL if it or a required setting is missing */
     const char *jwks_path;         /* the path of a file: URL, or NULL */
     const char *issuer;            /* NULL if the issuer is not checked */
     struct setting_list audiences; /* empty if the audience is not checked */

@@ -76,10 +76,10 @@ static enum err check_node(struct broker_settings *bs, struct err_text *text)
     }
     const char *cluster_id = settings_string(bs->values, "cluster.id");
     bs->cluster_id = cluster_id != NULL ? cluster_id : "";
-    if (strlen(bs->cluster_id) > 63 || strpbrk(bs->cluster_id, " \t=#!") != NULL) {
+    if (strlen(bs->cluster_id) > 63 || strpbrk(bs->cluster_id, " \t\r\n\\") != NULL) {
         err_set(text,
-                "'%.100s' is not a valid id (expected up to 63 characters without blanks, '=', "
-                "'#' and '!')",
+                "'%.100s' is not a valid id (expected up to 63 characters without blanks and "
+                "backslashes)",
                 bs->cluster_id);
         return at(bs, "cluster.id", text);
     }
@@ -288,7 +288,7 @@ static enum err advertise_own(struct broker_settings *bs, const struct endpoint 
     const struct voter *voter = voters_find(&bs->voters, bs->node_id);
     if (every_interface(e) && controller && voter != NULL) {
         memcpy(advertised.host, voter->host, sizeof advertised.host);
-    } else if (every_interface(e) && !controller && e->host[0] != '\0') {
+    } else if (!controller && strcmp(e->host, "0.0.0.0") == 0) {
         err_set(text,
                 "%s listens on every interface, so it needs an advertised address: set "
                 "advertised.listeners=%s://HOST:%d",
@@ -311,11 +311,15 @@ static enum err check_advertised(struct broker_settings *bs, const char *map, st
     enum err error = ERR_NONE;
     for (size_t i = 0; i < given.count && error == ERR_NONE; i++) {
         const struct endpoint *e = &given.items[i];
+        bool is_controller = broker_settings_is_controller_listener(bs, e->name);
+        if (!(bs->roles & (is_controller ? BROKER_ROLE_CONTROLLER : BROKER_ROLE_BROKER))) {
+            continue; /* Nodes of both roles may share the setting. */
+        }
         if (endpoints_find(&bs->listeners, e->name) == NULL) {
             err_set(text, "listener %s is advertised but is not defined in the listeners setting",
                     e->name);
             error = at(bs, "advertised.listeners", text);
-        } else if (every_interface(e) && e->host[0] != '\0') {
+        } else if (strcmp(e->host, "0.0.0.0") == 0) {
             err_set(text, "%s: '%s' is a wildcard address: specify a host that clients can reach",
                     e->name, e->host);
             error = at(bs, "advertised.listeners", text);
@@ -397,8 +401,7 @@ static enum err check_bootstrap_servers(struct broker_settings *bs, struct err_t
     endpoints_free(&bs->bootstrap_servers);
     for (size_t i = 0; i < list.count; i++) {
         struct endpoint server = {.name = ""};
-        if (!host_port_parse(list.items[i], server.host, &server.port) || server.host[0] == '\0' ||
-            server.port == 0) {
+        if (!peer_address_parse(list.items[i], server.host, &server.port)) {
             err_set(text, "'%.100s' is not in the format HOST:PORT", list.items[i]);
             return at(bs, key, text);
         }
@@ -503,17 +506,18 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
 }
 
 /* Pairs of settings whose values constrain each other: the value of `low`, multiplied by
- * `low_times`, must not exceed the value of `high`. */
+ * `low_times`, must not exceed the value of `high`. Only what Kafka refuses is an error. */
 static const struct {
     const char *low;
     const char *high;
     int64_t low_times;
+    enum config_severity severity;
 } ORDERED[] = {
-    {"broker.heartbeat.interval.ms", "broker.session.timeout.ms", 2},
-    {"group.min.session.timeout.ms", "group.max.session.timeout.ms", 1},
-    {"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", 1},
-    {"replica.fetch.wait.max.ms", "replica.socket.timeout.ms", 1},
-    {"replica.fetch.wait.max.ms", "replica.lag.time.max.ms", 1},
+    {"broker.heartbeat.interval.ms", "broker.session.timeout.ms", 2, CONFIG_WARNING},
+    {"group.min.session.timeout.ms", "group.max.session.timeout.ms", 1, CONFIG_WARNING},
+    {"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", 1, CONFIG_ERROR},
+    {"replica.fetch.wait.max.ms", "replica.socket.timeout.ms", 1, CONFIG_ERROR},
+    {"replica.fetch.wait.max.ms", "replica.lag.time.max.ms", 1, CONFIG_ERROR},
 };
 
 static void check_numbers(const struct broker_settings *bs, struct config_report *report)
@@ -527,7 +531,8 @@ static void check_numbers(const struct broker_settings *bs, struct config_report
                     "%" PRId64 " is more than %s%s (%" PRId64
                     "): decrease the first setting or increase the second",
                     low, ORDERED[i].low_times == 2 ? "half of " : "", ORDERED[i].high, high);
-            config_report_check(report, at(bs, ORDERED[i].low, text), text);
+            (void)at(bs, ORDERED[i].low, text);
+            config_report_add(report, ORDERED[i].severity, "%s", text->text);
         }
     }
     if (settings_int(bs->values, "max.connections.per.ip") == 0 &&
@@ -557,7 +562,9 @@ static bool check_topology(struct broker_settings *bs, struct config_report *rep
                     config_report_check(report, check_inter_broker(bs, &text), &text);
     bytes_free(&buffer);
     if (has_listeners) {
+        size_t first = report->count;
         sasl_check_settings(bs, report);
+        config_report_defer(report, first);
     }
     if (has_listeners && has_voters) {
         add_lone_voter(bs);
@@ -569,19 +576,20 @@ enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology
                                    struct config_report *report)
 {
     struct err_text text = {""};
+    size_t first = report->count;
     enum err error = broker_settings_check_values(bs, report);
+    config_report_defer(report, first);
     report->has_topology = has_topology && check_topology(bs, report);
     config_report_check(report, check_dirs(bs, &text), &text);
-    const char *invalid = broker_settings_check_authorizer(bs, &text);
-    if (invalid != NULL) {
-        config_report_check(report, at(bs, invalid, &text), &text);
-    }
-    invalid = broker_settings_check_groups(bs, &text);
+    const char *invalid = broker_settings_check_groups(bs, &text);
     if (invalid != NULL) {
         config_report_check(report, at(bs, invalid, &text), &text);
     }
     check_numbers(bs, report);
+    first = report->count;
+    authorizer_check_settings(bs, report);
     remote_storage_check_settings(bs, report);
+    config_report_defer(report, first);
     if (report->totals[CONFIG_ERROR] > 0) {
         return error != ERR_NONE ? error : ERR_INVALID;
     }
@@ -595,8 +603,10 @@ enum err broker_settings_check(struct broker_settings *bs, struct err_text *text
 {
     struct config_report report = {0};
     enum err error = broker_settings_check_all(bs, true, &report);
-    if (report.count > 0) {
-        err_set(text, "%s", report.items[0].message.text);
+    for (size_t i = report.count; i-- > 0;) {
+        if (report.items[i].severity == CONFIG_ERROR) {
+            err_set(text, "%s", report.items[i].message.text);
+        }
     }
     config_report_free(&report);
     return error;

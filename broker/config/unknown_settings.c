@@ -43,12 +43,18 @@ static const char *find_intended(const struct settings_table *table, const char 
 void loader_report_unknown(struct config_loader *loader, const struct config_entry *entry)
 {
     const char *intended = find_intended(loader->settings->broker_table, entry->name);
-    if (intended != NULL && is_security_setting(intended)) {
-        /* Kafka ignores the same line of a file. A container image, however, may have acted on a
-         * variable, as Bitnami's does on KAFKA_TLS_CLIENT_AUTH. */
-        config_report_add(loader->report,
-                          entry->source == SETTING_FROM_ENVIRONMENT ? CONFIG_ERROR
-                                                                    : CONFIG_INSECURE,
+    if (leniency_has_upper_case_prefix(entry->name) && strpbrk(entry->name, " \t") == NULL) {
+        bool is_security = is_security_setting(entry->name);
+        config_report_add(loader->report, is_security ? CONFIG_INSECURE : CONFIG_WARNING,
+                          "%s: %s: Apache Kafka ignores '%.150s' too: write the name in lower case",
+                          entry->origin,
+                          is_security ? "SECURITY SETTING NOT APPLIED" : "setting not applied",
+                          entry->name);
+    } else if (intended != NULL && is_security_setting(intended)) {
+        /* Kafka ignores the same name, but Bitnami's image acts on KAFKA_TLS_CLIENT_AUTH. */
+        bool is_bitnami =
+            entry->source == SETTING_FROM_ENVIRONMENT && starts_with(entry->name, "tls.");
+        config_report_add(loader->report, is_bitnami ? CONFIG_ERROR : CONFIG_INSECURE,
                           "%s: SECURITY SETTING NOT APPLIED: '%.150s' is unknown, so this node may "
                           "be less protected than intended: did you mean '%s%s'?",
                           entry->origin, entry->name,

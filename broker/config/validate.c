@@ -123,14 +123,38 @@ static const struct {
     {"streams.rack.aware.assignment.tags", has_distinct_items, DISTINCT_ITEMS},
 };
 
-/* Returns true if `value` is the setting's default or is empty. Unsupported settings may be empty,
- * because an empty value enables nothing and configuration templates often produce one. */
-static bool is_default_or_empty(const struct setting_def *def, const char *value)
+#define KAFKA_SECURITY "org.apache.kafka.common.security."
+
+/* Besides the defaults, the parts of Kafka and of the JDK whose behaviour is built in. */
+static const struct {
+    const char *name;
+    const char *value;
+} BUILT_IN[] = {
+    {"sasl.client.callback.handler.class",
+     KAFKA_SECURITY "authenticator.SaslClientCallbackHandler"},
+    {"sasl.login.class", KAFKA_SECURITY "authenticator.DefaultLogin"},
+    {"sasl.login.class", KAFKA_SECURITY "kerberos.KerberosLogin"},
+    {"sasl.oauthbearer.jwt.validator.class", KAFKA_SECURITY "oauthbearer.BrokerJwtValidator"},
+    {"ssl.engine.factory.class", KAFKA_SECURITY "ssl.DefaultSslEngineFactory"},
+    {"ssl.provider", "SunJSSE"},
+    {"ssl.trustmanager.algorithm", "SunX509"},
+    {"ssl.trustmanager.algorithm", "SunPKIX"},
+    {"ssl.trustmanager.algorithm", "X509"},
+};
+
+/* Returns true if `value` is the setting's default, is built in or is empty. Unsupported settings
+ * may be empty, because an empty value enables nothing and configuration templates often produce
+ * one. */
+static bool is_built_in(const struct setting_def *def, const char *value)
 {
     struct arena arena = {0};
     const char *canonical = setting_canonical(def, value, &arena);
     bool result = canonical[0] == '\0' ||
                   (def->default_text != NULL && strcmp(canonical, def->default_text) == 0);
+    for (size_t i = 0; i < sizeof BUILT_IN / sizeof BUILT_IN[0]; i++) {
+        result = result || (strcmp(def->name, BUILT_IN[i].name) == 0 &&
+                            strcmp(canonical, BUILT_IN[i].value) == 0);
+    }
     arena_free(&arena);
     return result;
 }
@@ -166,8 +190,7 @@ static enum err check_value(const struct setting_def *def, const char *name, con
         error = sasl_check_value(def, name, &parsed, dynamic, text);
     }
     setting_value_free(&parsed);
-    if (error == ERR_NONE && def->effect == EFFECT_UNSUPPORTED &&
-        !is_default_or_empty(def, value)) {
+    if (error == ERR_NONE && def->effect == EFFECT_UNSUPPORTED && !is_built_in(def, value)) {
         err_set(text,
                 "%.150s is not supported by this version of Barnabas: %s; remove the setting to "
                 "run without it",
@@ -175,6 +198,12 @@ static enum err check_value(const struct setting_def *def, const char *name, con
         return ERR_UNSUPPORTED;
     }
     return error;
+}
+
+enum err broker_setting_check_static(const struct setting_def *def, const char *name,
+                                     const char *value, struct err_text *text)
+{
+    return check_value(def, name, value, false, text);
 }
 
 static enum err check_in_table(const struct settings_table *table, const char *kind,

@@ -30,7 +30,8 @@ static enum sasl_outcome oauthbearer_step(struct sasl_exchange *exchange,
     (void)size;
     if (config.jwks_url == NULL) {
         return sasl_reject_message(exchange,
-                                   "the listener has no sasl.oauthbearer.jwks.endpoint.url");
+                                   "the listener lacks sasl.oauthbearer.jwks.endpoint.url, "
+                                   "expected.issuer or expected.audience");
     }
     const char *authorization_id = sasl_take_gs2_header(&message);
     const char *token = authorization_id != NULL ? take_bearer_token(message) : NULL;

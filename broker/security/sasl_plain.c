@@ -39,7 +39,8 @@ static enum sasl_outcome plain_step(struct sasl_exchange *exchange,
     struct bytes option = {0};
     bytes_printf(&option, "user_%s", user);
     struct jaas users = sasl_listener_jaas(context->settings, context->listener, SASL_PLAIN);
-    const char *expected = jaas_option(&users, (const char *)option.data);
+    const char *expected =
+        users.module == JAAS_PLAIN ? jaas_option(&users, (const char *)option.data) : NULL;
     bytes_free(&option);
     bool matches = passwords_equal(password, expected != NULL ? expected : "");
     bool is_known = expected != NULL;

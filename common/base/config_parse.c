@@ -149,6 +149,7 @@ static enum err parse_double(const struct setting_def *def, const char *input,
 {
     char *end;
     double real = strtod(input, &end);
+    end += end > input && *end != '\0' && strchr("dDfF", *end) != NULL; /* Java's type suffix */
     if (*input == '\0' || *end != '\0' || isnan(real)) {
         return reject_value(def, input, "is not a number", text);
     }

@@ -49,7 +49,7 @@ static char peek(struct parser *p)
         const char *end = strncmp(p->at, "/*", 2) == 0 ? strstr(p->at + 2, "*/") : NULL;
         if (end != NULL) {
             p->at = end + 2;
-        } else if (strncmp(p->at, "//", 2) == 0) {
+        } else if (p->at[0] == '/' && p->at[1] != '*') { /* Java needs only one slash. */
             p->at += strcspn(p->at, "\n");
         } else {
             return *p->at;
@@ -83,21 +83,39 @@ static bool read_escape(struct parser *p)
     return code != 0;
 }
 
-/* Reads a word or a quoted string. Returns NULL if there is none or if it is malformed. */
+/* Returns the length of an unquoted word, which may be a URL but ends at a comment. */
+static size_t word_size(const char *word)
+{
+    size_t size = strcspn(word, SPACES "=;");
+    for (size_t i = 0; i < size && word[i] != ':'; i++) {
+        if (word[i] == '/' && (word[i + 1] == '/' || word[i + 1] == '*')) {
+            return i;
+        }
+    }
+    return size;
+}
+
+static bool ends_string(char c, char quote)
+{
+    return c == quote || c == '\n' || c == '\r';
+}
+
+/* Reads a word or a quoted string, which ends with its line at the latest. Returns NULL if there is
+ * none or if it is malformed. */
 static const char *read_token(struct parser *p)
 {
     const char *token = p->out;
     char quote = peek(p);
     if (quote != '"' && quote != '\'') {
-        size_t size = strcspn(p->at, SPACES "=;");
-        if (size == 0 || quote == '/') {
+        size_t size = word_size(p->at);
+        if (size == 0) {
             return NULL;
         }
         memcpy(p->out, p->at, size);
         p->out += size;
         p->at += size;
     } else {
-        for (p->at++; *p->at != quote;) {
+        for (p->at++; !ends_string(*p->at, quote);) {
             char c = *p->at++;
             if (c == '\0' || (c == '\\' && !read_escape(p))) {
                 return NULL;
@@ -106,7 +124,7 @@ static const char *read_token(struct parser *p)
                 *p->out++ = c;
             }
         }
-        p->at++;
+        p->at += *p->at == quote;
     }
     *p->out++ = '\0';
     return token;
@@ -270,12 +288,23 @@ const char *jaas_find_property(struct arena *arena, const char *java_options, co
     return value == NULL ? NULL : arena_printf(arena, "%.*s", (int)strcspn(value, SPACES), value);
 }
 
+const char *jaas_find_file(struct arena *arena, const char *java_options)
+{
+    const char *path = jaas_find_property(arena, java_options, "java.security.auth.login.config");
+    if (path == NULL) {
+        return NULL;
+    }
+    path += *path == '='; /* "==PATH" tells Java to read no other file. */
+    path += strncmp(path, "file:", strlen("file:")) == 0 ? strlen("file:") : 0;
+    return strncmp(path, "///", 3) == 0 ? path + 2 : path;
+}
+
 /* Copies the quoted string at `at` with its properties replaced, and returns its end. */
 static const char *expand_string(const char *at, const char *options, struct bytes *out)
 {
     char quote = *at;
     bytes_append(out, at++, 1);
-    while (*at != '\0' && *at != quote) {
+    while (*at != '\0' && !ends_string(*at, quote)) {
         size_t size = strncmp(at, "${", 2) == 0 ? strcspn(at + 2, "}\"'") : 0;
         const char *value =
             size > 0 && at[2 + size] == '}' ? find_property(options, at + 2, size) : NULL;
@@ -302,7 +331,7 @@ char *jaas_expand_properties(const char *file, const char *java_options)
         char next = peek(&p);
         bool is_quote = next == '"' || next == '\'';
         if (!is_quote && next != '\0') {
-            size_t size = strcspn(p.at, SPACES "=;");
+            size_t size = word_size(p.at);
             p.at += size > 0 ? size : 1;
         }
         bytes_append(&out, start, (size_t)(p.at - start));
@@ -315,7 +344,26 @@ char *jaas_expand_properties(const char *file, const char *java_options)
     return expanded;
 }
 
-/* Parses the entry in [start, end), and stores it in `out` if it is for `module`. */
+/* Adds the options of `later` to `entry`, whose own options take precedence. */
+static void merge_entry(struct jaas *entry, const struct jaas *later)
+{
+    size_t size = entry->strings != NULL ? entry->strings->capacity : 0;
+    struct jaas merged = {.module = later->module,
+                          .strings = buf_new(size + later->strings->capacity)};
+    char *at = (char *)merged.strings->data;
+    size_t capacity = 0;
+    for (size_t i = 0; i < later->count + entry->count; i++) {
+        struct jaas_option from =
+            i < later->count ? later->options[i] : entry->options[i - later->count];
+        char *value = stpcpy(at, from.name) + 1;
+        *MEM_PUSH(merged.options, merged.count, capacity) = (struct jaas_option){at, value};
+        at = stpcpy(value, from.value) + 1;
+    }
+    jaas_free(entry);
+    *entry = merged;
+}
+
+/* Parses the entry in [start, end), and adds it to `out` if it is for `module`. */
 static enum err select_entry(const char *start, const char *end, enum jaas_module module,
                              struct jaas *out, struct err_text *text)
 {
@@ -327,23 +375,21 @@ static enum err select_entry(const char *start, const char *end, enum jaas_modul
     explicit_bzero(config, size);
     mem_free(config);
     if (error == ERR_NONE && entry.module == module) {
-        if (out->strings == NULL) {
-            *out = entry;
-            return ERR_NONE;
-        }
-        err_set(text, "the section has two entries for this login module: merge them");
-        error = ERR_INVALID;
+        merge_entry(out, &entry);
     }
     jaas_free(&entry);
     return error;
 }
 
-/* Parses `{ ENTRY; ... };`. The entries are only skipped if `out` is NULL. */
+/* Parses `{ ENTRY; ... };`. The entries are only skipped if `out` is NULL. Returns
+ * ERR_NOT_FOUND if there are none. */
 static enum err read_section_body(struct parser *p, enum jaas_module module, struct jaas *out,
                                   struct err_text *text)
 {
     bool is_valid = peek(p) == '{';
-    for (p->at += is_valid; is_valid && peek(p) != '}';) {
+    p->at += is_valid;
+    bool is_empty = peek(p) == '}';
+    while (is_valid && peek(p) != '}') {
         const char *start = p->at;
         is_valid = skip_entry(p);
         if (is_valid && out != NULL && select_entry(start, p->at, module, out, text) != ERR_NONE) {
@@ -358,11 +404,11 @@ static enum err read_section_body(struct parser *p, enum jaas_module module, str
     if (peek(p) == ';') {
         p->at++;
     }
-    return ERR_NONE;
+    return is_empty ? ERR_NOT_FOUND : ERR_NONE;
 }
 
-enum err jaas_read_section(const char *file, const char *section, enum jaas_module module,
-                           struct jaas *out, struct err_text *text)
+static enum err read_section(const char *file, const char *section, enum jaas_module module,
+                             struct jaas *out, struct err_text *text)
 {
     struct jaas skipped = {.strings = buf_new(2 * strlen(file) + 1)};
     struct parser p = {file, (char *)skipped.strings->data};
@@ -374,8 +420,14 @@ enum err jaas_read_section(const char *file, const char *section, enum jaas_modu
         size_t size = strcspn(p.at, SPACES "{\"/");
         bool is_wanted = size == strlen(section) && strncmp(p.at, section, size) == 0;
         p.at += size + (p.at[size] == '"');
-        found = found || is_wanted;
+        if (found && is_wanted) {
+            err_set(text, "the section %s is given twice: merge the two", section);
+            error = ERR_INVALID;
+            break;
+        }
         error = read_section_body(&p, module, is_wanted ? out : NULL, text);
+        found = found || (is_wanted && error == ERR_NONE);
+        error = error == ERR_NOT_FOUND ? ERR_NONE : error;
     }
     jaas_free(&skipped);
     if (error != ERR_NONE) {
@@ -387,4 +439,15 @@ enum err jaas_read_section(const char *file, const char *section, enum jaas_modu
         jaas_free(out);
     }
     return error == ERR_NONE && !found ? ERR_NOT_FOUND : error;
+}
+
+enum err jaas_read_section(const char *file, const char *section, enum jaas_module module,
+                           struct jaas *out, struct err_text *text)
+{
+    enum err error = read_section(file, section, module, out, text);
+    if (error == ERR_NONE && out->strings == NULL && jaas_module_has_password(module)) {
+        return read_section(file, section, module == JAAS_PLAIN ? JAAS_SCRAM : JAAS_PLAIN, out,
+                            text);
+    }
+    return error;
 }

@@ -33,7 +33,9 @@ struct jaas {
  * config. */
 enum err jaas_read(const char *config, struct jaas *out, struct err_text *text);
 /* Parses the entry for `module` in one section of a JAAS file, `NAME { ENTRY; ... }; ...`. `out` is
- * empty if the section has no such entry. Returns ERR_NOT_FOUND if the section is absent, and
+ * empty if the section has no such entry, except that the PLAIN and SCRAM modules stand in for each
+ * other, because either supplies a name and a password. Several entries for the module are merged,
+ * and the first takes precedence. Returns ERR_NOT_FOUND if the section is absent or empty, and
  * otherwise fails like jaas_read(). Other sections may use any login module. */
 enum err jaas_read_section(const char *file, const char *section, enum jaas_module module,
                            struct jaas *out, struct err_text *text);

@@ -178,7 +178,7 @@ class ClientIsolation(unittest.TestCase):
                                             ('ssl.key.password a-secret=', [], "expected '='"),
                                             ('', ['--set', 'ssl.key.password:a-secret'], 'expected KEY=VALUE'),
                                             ('', ['--scram=[password=a-secret]'], 'unknown argument'),
-                                            (AUTHORIZER + '\nsuper.users=user:admin', [], 'write User:NAME')):
+                                            (AUTHORIZER + '\nsuper.users=admin', [], 'write User:NAME')):
             with open(path, 'w') as file:
                 file.write(content)
             done = subprocess.run([cluster_fixture.BARNABASD, '--config', path, '--check-config'] + arguments, capture_output=True, text=True)

@@ -99,11 +99,6 @@ static enum err read_jaas_file(const char *path, enum jaas_module module, struct
     }
     char *expanded = jaas_expand_properties(data, getenv("KAFKA_OPTS"));
     e = jaas_read_section(expanded, "KafkaClient", module, out, text);
-    if (e == ERR_NONE && out->strings == NULL && jaas_module_has_password(module)) {
-        /* Both modules only supply a name and a password, so either serves both mechanisms. */
-        e = jaas_read_section(expanded, "KafkaClient",
-                              module == JAAS_PLAIN ? JAAS_SCRAM : JAAS_PLAIN, out, text);
-    }
     if (e == ERR_NOT_FOUND) {
         err_set(text, "there is no KafkaClient section; add one, or set sasl.jaas.config");
     }
@@ -122,7 +117,7 @@ static enum err read_login(const struct settings *s, enum sasl_mechanism mechani
 {
     struct arena arena = {0};
     const char *config = settings_string(s, "sasl.jaas.config");
-    const char *path = jaas_find_property(&arena, getenv("KAFKA_OPTS"), JAAS_FILE_PROPERTY);
+    const char *path = jaas_find_file(&arena, getenv("KAFKA_OPTS"));
     enum err e = ERR_NONE;
     *out = (struct jaas){0};
     if (config != NULL && config[0] != '\0') {
@@ -131,8 +126,6 @@ static enum err read_login(const struct settings *s, enum sasl_mechanism mechani
             err_wrap(text, "%s: sasl.jaas.config", settings_origin(s, "sasl.jaas.config"));
         }
     } else if (path != NULL) {
-        path += *path == '='; /* "==PATH" tells Java to read no other file. */
-        path += strncmp(path, "file:", strlen("file:")) == 0 ? strlen("file:") : 0;
         e = read_jaas_file(path, sasl_mechanisms[mechanism].module, out, text);
         if (e != ERR_NONE) {
             err_wrap(text, JAAS_FILE_PROPERTY " in KAFKA_OPTS");

@@ -139,7 +139,7 @@ static const struct {
     {{"node.id=2", "broker.id=3"}, "--set: broker.id: 3 differs from node.id 2: remove broker.id"},
     {{"cluster.id=a b"},
      "--set: cluster.id: 'a b' is not a valid id (expected up to 63 characters "
-     "without blanks, '=', '#' and '!')"},
+     "without blanks and backslashes)"},
     {{"listeners=PLAINTEXT://0.0.0.0:9092"},
      "--set: listeners: PLAINTEXT listens on every interface, so it needs an advertised address: "
      "set advertised.listeners=PLAINTEXT://HOST:9092"},
@@ -186,9 +186,9 @@ static const struct {
      "inter.broker.listener.name to an existing listener"},
     {{"log.dirs=/a,/a"}, "--set: log.dirs: /a is given twice"},
     {{"log.dir="}, "--set: log.dir: no data directory is given"},
-    {{"broker.session.timeout.ms=3000"},
-     "default: broker.heartbeat.interval.ms: 2000 is more than half of broker.session.timeout.ms "
-     "(3000): decrease the first setting or increase the second"},
+    {{"replica.lag.time.max.ms=300"},
+     "default: replica.fetch.wait.max.ms: 500 is more than replica.lag.time.max.ms (300): "
+     "decrease the first setting or increase the second"},
     {{"default.replication.factor=0"},
      "--set: default.replication.factor: '0' is out of range (expected 1..32767)"},
     {{"log.retention.ms=0"},

@@ -16,6 +16,7 @@
 
 static struct broker_settings *bs;
 static struct config_report report;
+static bool is_formatting;
 
 static int reset(void **state)
 {
@@ -41,6 +42,7 @@ static bool load(const char **files, const char **environment, const char *assig
                                            .environment = environment,
                                            .assignments = &assignment,
                                            .assignment_count = assignment != NULL,
+                                           .is_formatting = is_formatting,
                                            .read_file = read_fake_file,
                                            .ctx = files};
     return broker_settings_load(bs, &sources, &report);
@@ -244,6 +246,78 @@ static void jaas_file_expands_system_properties(void **state)
     }
 }
 
+/* Source: ConfigFile in Java 17, and PlainServerCallbackHandler in Apache Kafka 4.4.0. */
+static void jaas_entries_are_merged_in_order(void **state)
+{
+    (void)state;
+    assert_true(load_with_jaas("/ comment\na.KafkaServer {};\nKafkaServer { " PLAIN
+                               "user_u=first//comment\n; " PLAIN "user_u=hush user_v=\"v\n; };"));
+    struct jaas jaas = sasl_listener_jaas(bs, "A", SASL_PLAIN);
+    assert_string_equal(jaas_option(&jaas, "user_u"), "first");
+    assert_string_equal(jaas_option(&jaas, "user_v"), "v");
+    jaas_free(&jaas);
+    assert_true(load_with_jaas("KafkaServer { a.ScramLoginModule required user_u=hush; };"));
+    assert_problems(LIST("no client can log in with PLAIN: listener A", "PLAIN: listener B"));
+    assert_false(load_with_jaas("KafkaServer { " PLAIN "; }; KafkaServer { " PLAIN "; };"));
+    assert_problems(LIST("given twice"));
+}
+
+/* The start-up comparison shows that Apache Kafka 4.4.0 starts with each of these. */
+static void harmless_mistakes_cause_only_a_warning(void **state)
+{
+    (void)state;
+    static const char *const CASES[][2] = {
+        {BASE "sasl.jaas.config=" PLAIN "user_u=hush;", "does not use"},
+        {BASE "listener.name.other.ssl.client.auth=maybe", "does not use"},
+        {BASE "listener.name.plaintext.plain.sasl.jaas.config=${hush}", "does not use"},
+        {BASE "listener.name.PLAINTEXT.ssl.client.auth=none", "lower case"},
+        {BASE "log.retention.hours=0\nlog.retention.ms=1", "does not use"},
+        {BASE "remote.log.storage.manager.impl.prefix=a.", "does not use"},
+        {BASE "java.security.auth.login.config=/missing", "does not exist"},
+        {BASE "group.initial.rebalance.delay.ms=-1", "using 0"},
+        {BASE "super.users=User:a", "without an authorizer"},
+        {BASE "broker.session.timeout.ms=3000", "more than half"},
+        {BASE "process.roles=broker,controller,broker\nssl.provider=SunJSSE", NULL},
+    };
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        assert_true(load(LIST("s.properties", CASES[i][0]), NULL, NULL));
+        assert_problems(LIST(CASES[i][1]));
+    }
+    assert_false(
+        load(LIST("s.properties", BASE "listener.name.plaintext.ssl.client.auth=a"), NULL, NULL));
+    assert_false(load(LIST("b.ini", "listener.name.other.ssl.client.auth=a"), NULL, NULL));
+}
+
+/* Source: KafkaDockerWrapper in Apache Kafka 4.4.0, which writes them into a properties file. */
+static void variables_have_the_syntax_of_properties(void **state)
+{
+    (void)state;
+    assert_true(
+        load(LIST(NULL),
+             LIST("KAFKA_BROKER_RACK=a\\\n  b\\\\\\u0063\nhush\n", "KAFKA_CFG_BROKER_RACK=x",
+                  "KAFKA_SSL_KEYSTORE_KEY=-----BEGIN\nhush",
+                  "KAFKA_LISTENERS=", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://h:\\\n 7",
+                  "CLUSTER_ID=a==", "KAFKA_CLUSTER_ID=b", "KAFKA_SSL_KEY_CREDENTIALS=missing"),
+             NULL));
+    assert_problems(LIST("ignoring line 3", "missing does not exist"));
+    assert_printed(LIST("broker.rack=ab\\c ", "\nlisteners=PLAINTEXT://:7 ", "cluster.id=a== "));
+    assert_string_equal(settings_string(bs->values, "ssl.keystore.key"), "-----BEGIN\nhush");
+}
+
+/* Source: StorageTool in Apache Kafka 4.4.0, which checks only what KafkaConfig checks. */
+static void formatting_needs_no_security_settings(void **state)
+{
+    (void)state;
+    static const char file[] = "log.dirs=/d\nlisteners=SASL_PLAINTEXT://:1\n"
+                               "ssl.key.password=${env:UNSET}\nauthorizer.class.name=a";
+    assert_false(load(LIST("s.properties", file), NULL, NULL));
+    is_formatting = true;
+    assert_true(load(LIST("s.properties", file), NULL, NULL));
+    assert_problems(LIST("UNSET is not set", "GSSAPI", "GSSAPI", "before the first start"));
+    assert_false(load(LIST("s.properties", file), NULL, "listeners=a"));
+    is_formatting = false;
+}
+
 static void different_defaults_are_explained(void **state)
 {
     (void)state;
@@ -276,6 +350,10 @@ int main(void)
         cmocka_unit_test(placeholder_is_never_a_password),
         cmocka_unit_test(jaas_file_expands_system_properties),
         cmocka_unit_test(jaas_file_applies_to_listeners_without_a_setting),
+        cmocka_unit_test(jaas_entries_are_merged_in_order),
+        cmocka_unit_test(harmless_mistakes_cause_only_a_warning),
+        cmocka_unit_test(variables_have_the_syntax_of_properties),
+        cmocka_unit_test(formatting_needs_no_security_settings),
         cmocka_unit_test(different_defaults_are_explained),
     };
     return cmocka_run_group_tests(tests, NULL, reset);

@@ -23,7 +23,7 @@ static void host_and_port(void **state)
     assert_string_equal(host, "::1");
     assert_int_equal(port, 65535);
     static const char *const wrong[] = {"",           "host",     "host:",   "host:65536",
-                                        "host:-1",    "::1:9092", "[]:9092", "ho st:9092",
+                                        "host:-1",    "a:1:9092", "[]:9092", "ho st:9092",
                                         "host:9092x", "h/:1"};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         assert_false(host_port_parse(wrong[i], host, &port));

@@ -83,7 +83,6 @@ static void incomplete_settings_stop_the_start(void **state)
          "needs sasl.kerberos.service.name"},
         {ENABLE "PLAIN", "set listener.name.sasl_plaintext.plain.sasl.jaas.config"},
         {"sasl.jaas.config=" PLAIN "user_a=hush;", "listener.name.LISTENER.MECHANISM"},
-        {JAAS "x.ScramLoginModule required password=hush;", "does not belong"},
         {ENABLE "OAUTHBEARER", "unsigned tokens are never accepted"},
         {JWKS "ftp://a", "to start with https://"},
         {JWKS "file:/a", "expected.issuer"},

@@ -66,9 +66,7 @@ static void authorizer_settings_are_checked(void **state)
 #define STANDARD "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
     static const char *const CASES[][2] = {
         {"authorizer.class.name=example.Authorizer\n", "StandardAuthorizer"},
-        {"super.users=User:admin\n", "without an authorizer"},
         {STANDARD "super.users=User:a;admin\n", "\"admin\""},
-        {STANDARD "super.users=User:a,User:b\n", "semicolons"},
         {STANDARD "early.start.listeners=OTHER\n", "not in listeners"},
     };
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
