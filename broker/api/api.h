@@ -183,13 +183,17 @@ struct request {
     struct list jobs;
     /* Private to large_request.c. */
     bool (*step)(struct request *request);
-    struct image *image;    /* NULL unless the request is large. */
-    bool is_borrowed;       /* A job reads the request's memory. */
-    bool is_released;       /* request_free() has been called. */
-    int64_t dispatched_us;  /* On the clock of env_stopwatch_us(). */
+    struct image *image;   /* NULL unless the request is large. */
+    bool is_borrowed;      /* A job reads the request's memory. */
+    bool is_released;      /* request_free() has been called. */
+    int64_t queued_us;     /* How long the request has waited for a turn. */
+    int64_t dispatched_us; /* These three are on the clock of env_stopwatch_us(). */
+    int64_t delayed_us;    /* When the handler returned without a response, or 0. */
+    int64_t completed_us;
     int64_t arrived_ms;     /* When the earlier requests of the connection let this one start. */
     int64_t session_end_ms; /* When the SASL session expires, or INT64_MAX. */
     int64_t throttled_until_ms;   /* 0 unless the client has exceeded a quota. */
+    unsigned throttled_kinds;     /* A bit for each enum quota_kind that has delayed the client. */
     uint64_t quota_ticket;        /* The order among requests that have waited for a quota, or 0. */
     const char *quota_client_id;  /* The client id as a C string, once a quota has needed it. */
     void *conn;                   /* Private to broker/connections. NULL if `local` is set. */
@@ -206,6 +210,7 @@ struct request {
     bool is_own; /* A local request that acts for no client: no ACL or quota applies. */
     bool close_after_response;
     bool ends_connection; /* The connection closes in place of a response; private to the server. */
+    bool is_response_queued; /* It waits for an earlier response; private to the server. */
     bool completed;
 };
 

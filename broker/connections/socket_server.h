@@ -16,6 +16,14 @@ struct listener_sasl {
     struct jwks_cache *keys; /* The OAuth signing keys, or NULL if the listener has none. */
 };
 
+/* The connections whose ApiVersions named one client library (KIP-511). */
+struct software_count {
+    struct client_software software;
+    int conn_count; /* 0 if the entry is free. */
+};
+
+enum { LISTENER_SOFTWARE_MAX = 32 };
+
 struct node_listener {
     struct token_bucket connection_rate;
     struct socket_server *server;
@@ -33,7 +41,9 @@ struct node_listener {
     struct logger_limit failures;
     struct logger_limit rejections;
     int64_t failed_authentications;
+    int64_t accepted_count;
     int conn_count;
+    struct software_count software[LISTENER_SOFTWARE_MAX];
     struct warning_limit full_warning;
     bool listening;
 };
@@ -52,6 +62,8 @@ struct socket_server {
     struct image *startup_credentials;
     struct node_listener listeners[NODE_LISTENERS_MAX]; /* Read-only. */
     int listener_count;
+    int queued_requests;  /* Read-only: the requests that wait only for a turn. */
+    int queued_responses; /* Read-only: the responses that wait for an earlier one. */
     /* Private to the module. */
     bool tls_loaded; /* Every TLS listener has its certificates. */
     struct list conns;

@@ -242,6 +242,11 @@ int32_t quorum_epoch(const struct quorum *quorum)
     return quorum->election.epoch;
 }
 
+int32_t quorum_voted_id(const struct quorum *quorum)
+{
+    return quorum->election.voted_id;
+}
+
 int32_t quorum_leader(const struct quorum *quorum)
 {
     return quorum->election.leader_id;

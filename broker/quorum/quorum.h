@@ -303,6 +303,7 @@ enum err quorum_format_records(struct env_fs *fs, const char *dir,
 
 enum quorum_role quorum_role(const struct quorum *quorum);
 int32_t quorum_epoch(const struct quorum *quorum);
+int32_t quorum_voted_id(const struct quorum *quorum);       /* -1 without a vote in this epoch */
 int32_t quorum_leader(const struct quorum *quorum);         /* -1 if unknown */
 int64_t quorum_high_watermark(const struct quorum *quorum); /* -1 if unknown */
 /* Lets the server apply delivered batches over several turns. While it is paused, the quorum

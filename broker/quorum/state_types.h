@@ -134,6 +134,7 @@ struct quorum_cached_batch {
     struct buf *buf;
     int64_t base_offset;
     int64_t last_offset;
+    int64_t appended_us; /* env.callback_start_us, for the metrics */
 };
 
 enum quorum_ballot { BALLOT_PENDING, BALLOT_GRANTED, BALLOT_REJECTED };
@@ -235,6 +236,9 @@ struct quorum_candidate {
     int64_t unanimous_until_ms;
     /* True after a restart, when that wait includes the voters that refuse connections. */
     bool awaits_offline_voters;
+    /* For the metrics: the node has stood for election at started_us, and knows no leader since. */
+    bool is_timed;
+    int64_t started_us;
 };
 
 /* State of the leader role. The voters' progress is in the peer table. */

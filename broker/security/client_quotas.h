@@ -19,6 +19,8 @@ struct token_bucket {
      * reserved_until_ms, because that request's connection may have closed. */
     uint64_t first_ticket;
     int64_t reserved_until_ms;
+    /* Set by client_quotas_bucket(): the names that share the bucket, or "" for any name. */
+    const char *names[IMAGE_QUOTA_TYPES];
 };
 
 /* Adds the tokens earned since the last call, up to `window_ms` worth of them. */
