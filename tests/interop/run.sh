@@ -157,6 +157,7 @@ java_client() {
     exec {TOOLS[1]}>&-
     try java-client "${JAVA[@]}" Interop "$ADDRESS"
     try settings-table "${JAVA[@]}" SettingsTable "$BARNABASD"
+    try uniform-assignor cmp tests/unit/coordinator/uniform_assignments.txt <("${JAVA[@]}" UniformAssignments 150)
     [ ! -f $HERE/compare_schemas.py ] || try schemas python3 -B $HERE/compare_schemas.py "$CACHE"/java/jars/kafka-*.jar
 }
 

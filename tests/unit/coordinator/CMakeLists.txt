@@ -12,3 +12,4 @@ unit_test(test_group_txn_offsets SOURCES test_group_txn_offsets.c ${fixture} USE
 unit_test(test_group_memory SOURCES test_group_memory.c ${fixture} USES ${uses})
 unit_test(test_task_assignor SOURCES test_task_assignor.c USES group_coordinator)
 unit_test(test_assignors SOURCES test_assignors.c USES group_coordinator)
+target_compile_definitions(test_assignors PRIVATE KAFKA_RESULTS="${CMAKE_CURRENT_SOURCE_DIR}/uniform_assignments.txt")

@@ -1,7 +1,8 @@
-/* Properties of the server-side assignors (KIP-848), on random groups. */
+/* The server-side assignors (KIP-848): their properties on random groups, and Kafka's results. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/coordinator/group/consumer/assignor.h"
@@ -72,7 +73,7 @@ static void check_complete(struct sample *s)
 static void run_uniform(struct sample *s, bool homogeneous)
 {
     generate(s, homogeneous);
-    assign_uniform(s->topics, TOPICS, s->member_count);
+    assign_uniform(s->topics, TOPICS, s->member_count, homogeneous);
     check_complete(s);
     for (int t = 0; t < TOPICS; t++) {
         for (int32_t p = 0; p < s->topics[t].partition_count; p++) {
@@ -83,7 +84,7 @@ static void run_uniform(struct sample *s, bool homogeneous)
     }
     /* Nothing moves in a balanced group. */
     memcpy(s->previous, s->owners, sizeof s->owners);
-    assign_uniform(s->topics, TOPICS, s->member_count);
+    assign_uniform(s->topics, TOPICS, s->member_count, homogeneous);
     assert_memory_equal(s->previous, s->owners, sizeof s->owners);
 }
 
@@ -122,6 +123,55 @@ static void test_uniform_with_unequal_subscriptions(void **state)
     assert_in_range(kept * 100 / upper_bound, 85, 100);
 }
 
+/* Reads the next topic of a line, and returns the owners that Kafka chose. */
+static const char *read_topic(struct sample *s, int t, char *text, char **rest)
+{
+    struct assignor_topic *topic = &s->topics[t];
+    *topic = (struct assignor_topic){s->subscribers[t], 0, s->owners[t], 0};
+    for (; *text != ':'; text++) {
+        topic->subscribers[topic->subscriber_count++] = *text - 'a';
+    }
+    for (const char *c = strtok_r(NULL, " ", rest); *c != '\0'; c++) {
+        topic->owners[topic->partition_count++] = *c == '-' ? NO_OWNER : *c - 'a';
+    }
+    return strtok_r(NULL, " \n", rest);
+}
+
+/* tests/interop/java/src/UniformAssignments.java wrote the file with Kafka 4.4.0, and describes its
+ * format. */
+static void test_uniform_matches_kafka(void **state)
+{
+    FILE *file = fopen(*state, "r");
+    assert_non_null(file);
+    char line[1024];
+    int number = 0;
+    while (fgets(line, sizeof line, file) != NULL) {
+        struct sample s;
+        const char *expected[TOPICS];
+        char *rest = NULL;
+        int32_t member_count = (int32_t)strlen(strtok_r(line, " ", &rest));
+        bool are_equal = true;
+        int count = 0;
+        number++;
+        for (char *text; (text = strtok_r(NULL, " \n", &rest)) != NULL; count++) {
+            expected[count] = read_topic(&s, count, text, &rest);
+            are_equal &= s.topics[count].subscriber_count == member_count;
+        }
+        assign_uniform(s.topics, (size_t)count, member_count, are_equal);
+        for (int t = 0; t < count; t++) {
+            char owners[PARTITIONS + 1] = "";
+            for (int32_t p = 0; p < s.topics[t].partition_count; p++) {
+                owners[p] = (char)('a' + s.owners[t][p]);
+            }
+            if (strcmp(owners, expected[t]) != 0) {
+                fail_msg("line %d, topic %d: %s instead of %s", number, t, owners, expected[t]);
+            }
+        }
+    }
+    assert_true(number >= 100);
+    fclose(file);
+}
+
 static void test_range(void **state)
 {
     (void)state;
@@ -145,11 +195,14 @@ static void test_range(void **state)
     }
 }
 
-int main(void)
+/* An argument names another file of Kafka's results. */
+int main(int argc, char **argv)
 {
+    char recorded[] = KAFKA_RESULTS;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_uniform_moves_the_minimum),
         cmocka_unit_test(test_uniform_with_unequal_subscriptions),
+        cmocka_unit_test_prestate(test_uniform_matches_kafka, argc > 1 ? argv[1] : recorded),
         cmocka_unit_test(test_range),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

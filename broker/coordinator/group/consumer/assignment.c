@@ -72,7 +72,7 @@ static void assign(struct subscriptions *s)
     if (strcmp(plan->assignor, "range") == 0) {
         assign_range(topics, (size_t)plan->topic_count);
     } else {
-        assign_uniform(topics, (size_t)plan->topic_count, plan->member_count);
+        assign_uniform(topics, (size_t)plan->topic_count, plan->member_count, s->are_equal);
     }
     for (const struct subscribed_topic *t = s->topics; t != NULL; t = t->hh.next) {
         for (int32_t i = 0; i < t->topic->partition_count; i++) {

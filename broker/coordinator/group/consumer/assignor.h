@@ -3,6 +3,7 @@
 #ifndef BROKER_COORDINATOR_CONSUMER_ASSIGNOR_H
 #define BROKER_COORDINATOR_CONSUMER_ASSIGNOR_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -22,7 +23,12 @@ struct assignor_topic {
 void assign_range(struct assignor_topic *topics, size_t topic_count);
 /* Evens out the members' partition counts, and otherwise keeps the previous owners. With equal
  * subscriptions, the counts differ by at most one and as few partitions as possible move. With
- * unequal ones, partitions move while a subscriber has at least two fewer than the owner. */
-void assign_uniform(struct assignor_topic *topics, size_t topic_count, int32_t member_count);
+ * unequal ones, partitions move while a subscriber has at least two fewer than the owner. A
+ * member keeps its lowest partitions.
+ *
+ * The result is that of Kafka's UniformAssignor when it visits the members, the topics and the
+ * partitions in the order of their numbers here. Kafka visits them in the order of hash tables. */
+void assign_uniform(struct assignor_topic *topics, size_t topic_count, int32_t member_count,
+                    bool subscriptions_are_equal);
 
 #endif

@@ -1,7 +1,7 @@
 """Groups of the consumer protocol (KIP-848), with static and classic members.
 
-Members request the range assignor, because the uniform one may choose among equally good results. Regular expressions are
-only validated here, because Kafka resolves them in the background.
+Members request the range assignor, because the result of Kafka's uniform one depends on the random topic ids. Regular expressions
+are only validated here, because Kafka resolves them in the background.
 """
 import struct
 
