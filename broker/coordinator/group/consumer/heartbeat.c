@@ -178,13 +178,6 @@ static int16_t execute(struct heartbeat *h)
     return error == KAFKA_NONE ? advance(h) : error;
 }
 
-static void fail(struct coordinator_call *call, int16_t error)
-{
-    struct consumer_group_heartbeat_response *response = call->response;
-    wire_defaults(&wire_consumer_group_heartbeat_response, response);
-    response->error_code = error;
-}
-
 void consumer_group_heartbeat(struct groups *service, struct coordinator_call *call)
 {
     const struct consumer_group_heartbeat_request *request = call->request;
@@ -213,13 +206,5 @@ void consumer_group_heartbeat(struct groups *service, struct coordinator_call *c
         return;
     }
     consumer_regex_finish(call);
-    if (error != KAFKA_NONE) {
-        fail(call, error);
-        h.response->error_message = modern_heartbeat_message(&h.base, error);
-    }
-    if (h.base.shard != NULL) {
-        coordinator_respond(call, &h.base.shard->base, fail);
-    } else {
-        coordinator_call_done(call);
-    }
+    modern_heartbeat_respond(&h.base, error);
 }

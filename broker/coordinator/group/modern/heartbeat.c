@@ -1,5 +1,6 @@
 /* The steps and fields that the heartbeats of all protocols share. */
 #include "broker/coordinator/group/modern/modern_group.h"
+#include "common/wire/reflection.h"
 
 enum { JOB_POLL_INTERVAL_MS = 500 };
 
@@ -124,12 +125,34 @@ struct wire_str *modern_heartbeat_names(struct coordinator_call *call, const str
     return sorted;
 }
 
-struct wire_str modern_heartbeat_message(const struct modern_heartbeat *h, int16_t error)
+/* Turns the response into an error response, and returns it. */
+static struct wire_value reset_response(struct coordinator_call *call, int16_t error)
 {
-    if (h->message == NULL && h->shard != NULL && error == GROUP_NO_MEMORY_FOR_MEMBER) {
-        return wire_str(GROUP_NO_MEMORY_MESSAGE);
+    const struct wire_message *schema = wire_api_of(call->api_key)->response;
+    struct wire_value response = wire_value_of(schema, call->api_version, call->response);
+    wire_defaults(schema, call->response);
+    *(int16_t *)wire_value_field(response, "error_code").at = error;
+    return response;
+}
+
+static void fail(struct coordinator_call *call, int16_t error)
+{
+    reset_response(call, error);
+}
+
+void modern_heartbeat_respond(const struct modern_heartbeat *h, int16_t error)
+{
+    if (error != KAFKA_NONE) {
+        bool lacks_memory =
+            h->message == NULL && h->shard != NULL && error == GROUP_NO_MEMORY_FOR_MEMBER;
+        *(struct wire_str *)wire_value_field(reset_response(h->call, error), "error_message").at =
+            wire_str(lacks_memory ? GROUP_NO_MEMORY_MESSAGE : h->message);
     }
-    return wire_str(h->message);
+    if (h->shard != NULL) {
+        coordinator_respond(h->call, &h->shard->base, fail);
+    } else {
+        coordinator_call_done(h->call);
+    }
 }
 
 int32_t modern_heartbeat_interval_ms(const struct modern_group *group)

@@ -320,8 +320,9 @@ int16_t modern_heartbeat_reject(struct modern_heartbeat *h, int16_t error, const
 /* Returns the sorted, unique names of a request's array, in the call's arena, and their number. */
 struct wire_str *modern_heartbeat_names(struct coordinator_call *call, const struct wire_str *names,
                                         int32_t *count);
-/* Returns the message for a failed heartbeat's response, which may be null. */
-struct wire_str modern_heartbeat_message(const struct modern_heartbeat *h, int16_t error);
+/* Completes the call, once the state that the response reflects is committed. After an error, the
+ * response holds only the error and `message`. */
+void modern_heartbeat_respond(const struct modern_heartbeat *h, int16_t error);
 /* Returns the interval for a response, which is shorter while a new target is imminent. */
 int32_t modern_heartbeat_interval_ms(const struct modern_group *group);
 /* These return the caller's client ID and host as a member's record stores them. */

@@ -130,17 +130,9 @@ static int16_t execute(struct modern_heartbeat *h)
     return error == KAFKA_NONE ? advance(h) : error;
 }
 
-static void fail(struct coordinator_call *call, int16_t error)
-{
-    struct share_group_heartbeat_response *response = call->response;
-    wire_defaults(&wire_share_group_heartbeat_response, response);
-    response->error_code = error;
-}
-
 void share_group_heartbeat(struct groups *service, struct coordinator_call *call)
 {
     const struct share_group_heartbeat_request *request = call->request;
-    struct share_group_heartbeat_response *response = call->response;
     /* The member owns nothing, so its previous epoch is always accepted. */
     const struct partition_set owned = {0};
     struct modern_heartbeat h = {.protocol = &share_protocol,
@@ -151,7 +143,7 @@ void share_group_heartbeat(struct groups *service, struct coordinator_call *call
                                  .member_epoch = request->member_epoch,
                                  .owned = &owned,
                                  .message = share_protocol_disabled_reason(service)};
-    wire_defaults(&wire_share_group_heartbeat_response, response);
+    wire_defaults(&wire_share_group_heartbeat_response, call->response);
     int16_t error = KAFKA_UNSUPPORTED_VERSION;
     if (h.message == NULL) {
         h.message = find_malformed_field(request);
@@ -161,13 +153,5 @@ void share_group_heartbeat(struct groups *service, struct coordinator_call *call
     if (h.shard != NULL) {
         error = execute(&h);
     }
-    if (error != KAFKA_NONE) {
-        fail(call, error);
-        response->error_message = modern_heartbeat_message(&h, error);
-    }
-    if (h.shard != NULL) {
-        coordinator_respond(call, &h.shard->base, fail);
-    } else {
-        coordinator_call_done(call);
-    }
+    modern_heartbeat_respond(&h, error);
 }

@@ -460,13 +460,6 @@ static int16_t execute(struct heartbeat *h)
     return advance(h);
 }
 
-static void fail(struct coordinator_call *call, int16_t error)
-{
-    struct streams_group_heartbeat_response *response = call->response;
-    wire_defaults(&wire_streams_group_heartbeat_response, response);
-    response->error_code = error;
-}
-
 void streams_group_heartbeat(struct groups *service, struct coordinator_call *call)
 {
     const heartbeat_request *r = call->request;
@@ -492,13 +485,5 @@ void streams_group_heartbeat(struct groups *service, struct coordinator_call *ca
         partition_set_free(&owned);
     }
     topology_free(h.sent_topology);
-    if (error != KAFKA_NONE) {
-        fail(call, error);
-        h.response->error_message = modern_heartbeat_message(&h.base, error);
-    }
-    if (h.base.shard != NULL) {
-        coordinator_respond(call, &h.base.shard->base, fail);
-    } else {
-        coordinator_call_done(call);
-    }
+    modern_heartbeat_respond(&h.base, error);
 }
