@@ -551,13 +551,17 @@ static void test_shutdown_request(void **state)
     request_t *leave = request_of(f, "c", -1, NO_LIST);
     leave->shutdown_application = true;
     assert_int_equal(send_request(f, leave)->error_code, KAFKA_UNKNOWN_MEMBER_ID);
-    assert_int_equal(statuses_of(beat(f, "b", 3, NO_LIST)), 0); /* Kafka obeys a stranger. */
+    /* Kafka 4.4.0 also obeys a member that is not in the group. */
+    assert_int_equal(statuses_of(beat(f, "b", 3, NO_LIST)), STATUS(SHUTDOWN_APPLICATION));
     leave->member_id = wire_str("a");
     EXPECT_TASKS(send_request(f, leave), -1, NO_LIST);
     assert_int_equal(statuses_of(beat(f, "b", 3, NO_LIST)), STATUS(SHUTDOWN_APPLICATION));
     assert_int_equal(statuses_of(beat(f, "b", 4, NO_LIST)), STATUS(SHUTDOWN_APPLICATION));
     beat(f, "b", -1, NO_LIST);
     assert_int_equal(statuses_of(send_request(f, join_of(f, "c"))), 0);
+    send_request(f, join_of(f, "a"));
+    EXPECT_TASKS(send_request(f, leave), -1, NO_LIST);
+    assert_int_equal(statuses_of(send_request(f, join_of(f, "c"))), STATUS(SHUTDOWN_APPLICATION));
     group_fixture_free(f);
 }
 

@@ -292,13 +292,14 @@ static void start_group(struct heartbeat *h)
 static void note_shutdown_request(struct heartbeat *h)
 {
     struct streams_group *group = h->group;
-    const char *id = h->base.member->id;
-    if (h->request->shutdown_application && group->shutdown_requester == NULL) {
+    if (h->request->shutdown_application && group != NULL && group->shutdown_requester == NULL) {
+        const char *id = h->request->member_id.size <= 255
+                             ? wire_str_dup(h->arena, h->request->member_id)
+                             : "with a long id";
         logger_info(env_logger(h->service->env),
                     "group %s: member %s requested the shutdown of the application",
                     group->modern.base->id, id);
-        streams_group_set_string(group, &group->shutdown_requester,
-                                 strlen(id) <= 255 ? id : "with a long id");
+        streams_group_set_string(group, &group->shutdown_requester, id);
         modern_group_recharge(&group->modern);
     }
 }
@@ -441,9 +442,9 @@ static int16_t execute(struct heartbeat *h)
     h->response->member_id = r->member_id;
     h->response->member_epoch = r->member_epoch;
     int16_t error = modern_heartbeat_identify(&h->base);
-    if (error == KAFKA_NONE && r->member_epoch < 0) {
-        note_shutdown_request(h);
-        return modern_heartbeat_leave(&h->base);
+    if (r->member_epoch < 0) {
+        note_shutdown_request(h); /* The session of a failing member may already have expired. */
+        return error == KAFKA_NONE ? modern_heartbeat_leave(&h->base) : error;
     }
     error = error == KAFKA_NONE ? check_topology(h) : error;
     if (error != KAFKA_NONE) {
