@@ -100,6 +100,9 @@ static void on_loaded(struct group *base)
     LIST_FOREACH(node, &group->members) {
         member_renew_session(CONTAINER_OF(node, struct member, node));
     }
+    if (group->member_count > group->shard->service->config.max_size) {
+        group_rebalance(group, "the group has more members than group.max.size");
+    }
 }
 
 static void free_membership(struct group *base, int16_t error)

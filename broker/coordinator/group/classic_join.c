@@ -554,14 +554,30 @@ static int16_t check_metadata_size(struct group_shard *shard, const struct coord
     return fits ? KAFKA_NONE : KAFKA_MESSAGE_TOO_LARGE;
 }
 
+/* Returns true if a group that is larger than a lowered limit has no place left for the member. */
+static bool is_surplus(const struct member *member)
+{
+    const struct classic_group *group = member->group;
+    int32_t places = group->shard->service->config.max_size;
+    if (group->member_count <= places || group->state != GROUP_PREPARING_REBALANCE ||
+        member->joining) {
+        return false;
+    }
+    LIST_FOREACH(node, &group->members) {
+        places -= CONTAINER_OF(node, struct member, node)->joining;
+    }
+    return places <= 0;
+}
+
 /* As in Kafka, a pending member ID reserves no place. Their number has the same limit, however. */
 static bool is_full(struct classic_group *group, const struct coordinator_call *call)
 {
     const struct join_group_request *request = call->request;
+    const struct member *member = member_find(group, request->member_id);
     int32_t max_size = group->shard->service->config.max_size;
     bool needs_id = call->api_version >= 4 && request->member_id.size <= 0 &&
                     request->group_instance_id.size < 0;
-    return (group->member_count >= max_size && member_find(group, request->member_id) == NULL) ||
+    return (member != NULL ? is_surplus(member) : group->member_count >= max_size) ||
            (needs_id && HASH_COUNT(group->pending_members) >= (unsigned)max_size);
 }
 
@@ -650,6 +666,10 @@ void group_join(struct groups *service, struct coordinator_call *call)
         return;
     }
     if (group != NULL && is_full(group, call)) {
+        struct member *surplus = member_find(group, request->member_id);
+        if (surplus != NULL) {
+            group_remove_member(group, surplus, "a member exceeded group.max.size");
+        }
         reject_new_member(group, call, KAFKA_GROUP_MAX_SIZE_REACHED);
         return;
     }

@@ -1,4 +1,5 @@
 /* Membership, leader choice and rebalances of classic groups. */
+#include "broker/coordinator/group/group_internal.h"
 #include "common/base/mem.h"
 #include "tests/unit/coordinator/request_helpers.h"
 
@@ -136,6 +137,27 @@ static void test_does_not_rejoin(void **state)
     assert_int_equal(heartbeat(f, "g", a, generation + 1), KAFKA_UNKNOWN_MEMBER_ID);
     call_free(third);
     call_free(again);
+    fixture_free(f);
+}
+
+/* Source: GroupMetadataManager.onLoaded and acceptJoiningMember of Kafka 4.3.1. */
+static void test_lowered_max_size(void **state)
+{
+    (void)state;
+    struct fixture *f = group_fixture_new(5, NULL);
+    char a[ID_MAX];
+    char b[ID_MAX];
+    int32_t generation = form_stable_group(f, "g", a, b);
+    f->groups->config.max_size = 1;
+    reload_coordinator(f);
+    assert_int_equal(heartbeat(f, "g", a, generation), KAFKA_REBALANCE_IN_PROGRESS);
+    struct test_call *first = join(f, (struct member_spec){.group = "g", .member = b});
+    struct test_call *last = join(f, (struct member_spec){.group = "g", .member = a});
+    assert_int_equal(await_join(last)->error_code, KAFKA_GROUP_MAX_SIZE_REACHED);
+    assert_int_equal(await_join(first)->generation_id, generation + 1);
+    assert_int_equal(await_join(first)->members.count, 1);
+    call_free(first);
+    call_free(last);
     fixture_free(f);
 }
 
@@ -571,6 +593,7 @@ int main(void)
         cmocka_unit_test(test_initial_delay),
         cmocka_unit_test(test_session_ends),
         cmocka_unit_test(test_does_not_rejoin),
+        cmocka_unit_test(test_lowered_max_size),
         cmocka_unit_test(test_rejected_requests),
         cmocka_unit_test(test_maximum_length_names),
         cmocka_unit_test(test_described_in_rebalance),
