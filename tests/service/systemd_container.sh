@@ -2,33 +2,12 @@
 # Tests the Debian packages under systemd. This script packages the release build, checks the packages with lintian,
 # boots a debootstrap tree with systemd-nspawn, runs container_checks.sh there and checks the shutdown at power-off.
 #
-# The tree is cached in ${BARNABAS_SERVICE_CACHE:-~/.cache/barnabas-service}. The test needs root, namespaces,
-# lintian, systemd-container and debootstrap, and is skipped (exit code 77) without them.
+# The test needs root and namespaces, and is skipped (exit code 77) without them. debian_tree.sh lists its environment variables.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
-. conf/debian_packages.sh
+. tests/service/debian_tree.sh
 
-CACHE=${BARNABAS_SERVICE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-service}
-WORK=
 BOOT_SECONDS=400
-
-cleanup() {
-    trap - EXIT INT TERM
-    [ -z "$WORK" ] || rm -rf "$WORK"
-}
-trap cleanup EXIT
-trap 'exit 130' INT
-trap 'exit 143' TERM
-
-skip() {
-    printf 'SKIP: %s\n' "$*"
-    exit 77
-}
-
-fail() {
-    printf 'nspawn: %s\n' "$*"
-    exit 1
-}
 
 # Removes the two cgroups that systemd-nspawn leaves behind.
 remove_groups() {
@@ -41,37 +20,6 @@ remove_groups() {
         esac
         find "$root$path/payload" "$root$path/supervisor" -depth -type d -exec rmdir {} \; 2>/dev/null
     done </proc/self/cgroup
-}
-
-check_prerequisites() {
-    local program
-    [ "$(id -u)" -eq 0 ] || skip 'systemd-nspawn and debootstrap need root'
-    for program in debootstrap systemd-nspawn journalctl lintian; do
-        command -v "$program" >/dev/null ||
-            skip "$program is not installed: apt-get install debootstrap systemd-container systemd lintian"
-    done
-    unshare --mount --pid --net --ipc --uts --fork true 2>/dev/null || skip 'cannot create namespaces on this machine'
-}
-
-# Builds and caches a tar file of a minimal Debian with systemd and the runtime dependencies.
-make_tree() {
-    local suite mirror packages name
-    suite=$(. /etc/os-release && printf '%s' "${VERSION_CODENAME:-}")
-    packages=$(printf 'systemd,systemd-sysv,dbus'; printf ',%s' $PACKAGES_RUN)
-    name=$CACHE/tree-$suite-$(printf '%s' "$packages" | cksum | cut -d ' ' -f 1).tar
-    TREE=$name
-    [ ! -f "$name" ] || return 0
-    mirror=$(apt-get indextargets --format '$(CODENAME) $(REPO_URI)' 'Created-By: Packages' 2>/dev/null |
-        sed -n "s/^$suite //p" | head -n 1)
-    [ -n "$mirror" ] || skip "apt's sources name no mirror of '$suite'"
-    printf 'Making a Debian %s tree (once; kept as %s)\n' "$suite" "$name"
-    if ! debootstrap --variant=minbase --include="$packages" "$suite" "$WORK/base" "$mirror" >"$WORK/debootstrap.log" 2>&1; then
-        tail -n 3 "$WORK/debootstrap.log"
-        skip "debootstrap could not create the container file system"
-    fi
-    rm -rf "$WORK/base/var/cache/apt/archives" "$WORK/base/var/lib/apt/lists" "$WORK/base/usr/share/doc"
-    mkdir -p "$CACHE" && tar --numeric-owner -C "$WORK/base" -cf "$name.new" . && mv "$name.new" "$name" || exit 1
-    rm -rf "$WORK/base"
 }
 
 # The packages are made from build/release, so nothing is compiled if an earlier stage has built it.
@@ -95,7 +43,7 @@ INI
 prepare_container() {
     local node unit=$WORK/tree/etc/systemd/system
     mkdir -p "$WORK/tree" "$WORK/result"
-    tar -C "$WORK/tree" -xf "$TREE" || exit 1
+    tar -C "$WORK/tree" -xf "$ARCHIVE" || exit 1
     cp -r build/packages "$WORK/tree/packages" || exit 1
     mkdir -p "$WORK/tree/etc/barnabas" "$WORK/tree/var/log/journal"
     for node in 1 2 3; do write_settings "$node"; done
@@ -149,10 +97,9 @@ check_power_off() {
     printf 'power-off: clean\n'
 }
 
-WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-nspawn.XXXXXX") || exit 1
-check_prerequisites
+begin_test systemd systemd-container lintian
 build
-make_tree
+make_archive "$(. /etc/os-release && printf '%s' "$VERSION_CODENAME")" systemd systemd-sysv dbus $PACKAGES_RUN
 prepare_container
 boot
 grep -q '^inside: passed$' "$WORK/result/log" || fail 'the checks in container_checks.sh failed'
