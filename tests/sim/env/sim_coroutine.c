@@ -36,7 +36,8 @@
 #include <sanitizer/tsan_interface.h>
 #endif
 
-enum { GUARD_BYTES = 4096, STACK_BYTES = 512 * 1024 };
+/* The guard is a whole number of pages also on arm64, whose pages may have 64 KiB. */
+enum { GUARD_BYTES = 64 * 1024, STACK_BYTES = 512 * 1024 };
 
 struct fiber_context {
     ucontext_t context;
