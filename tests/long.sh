@@ -18,6 +18,9 @@
 #   kafka-tests  Apache Kafka's own clients and Streams integration tests
 #   full         full and hung disks
 #   overload     20 CPU hogs and busy disks, which must cause no failover
+#   image        the container image, built from source, alone and from its compose file (needs root)
+#   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root)
+#   arm64        the unit tests, cross-built for arm64, under qemu-user (needs root)
 #   soak         mixed load with random faults, checking for resource leaks
 #
 # Environment variables, with their defaults:
@@ -216,8 +219,14 @@ run_full() {
     integration hung_disk
 }
 
+# service SCRIPT [ARG...]: runs a test that builds in a Debian tree of its own.
+service() {
+    "tests/service/$1.sh" "${@:2}"
+    record_result $? "$*"
+}
+
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-[ $# -gt 0 ] || set -- fuzz sim exhaustive power power-cuts damage namespaces kills restarts maintenance upgrade interop kafka-tests full overload soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive power power-cuts damage namespaces kills restarts maintenance upgrade interop kafka-tests full overload image debian arm64 soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
@@ -236,8 +245,10 @@ for suite in "$@"; do
     kafka-tests) run_kafka_tests ;;
     full) run_full ;;
     namespaces) run_namespaces ;;
+    image | arm64) service "$suite" ;;
+    debian) for release in bookworm trixie; do service fresh_debian "$release"; done ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, power-cuts, damage, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, overload, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, power-cuts, damage, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, overload, image, debian, arm64, soak" >&2
         exit 2
         ;;
     esac
