@@ -8,20 +8,80 @@ on:
 permissions:
   contents: read
 
+concurrency:
+  group: tests-${{ github.ref }}
+  cancel-in-progress: true
+
+defaults:
+  run:
+    shell: bash
+
 jobs:
   debian-12:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: Quick tests
+            command: tests/run.sh
+          - name: Compiler warnings and clang-tidy
+            command: tests/lint/compiler_warnings.sh && tests/lint/clang_tidy.sh
+          - name: AddressSanitizer and UndefinedBehaviorSanitizer
+            command: >-
+              . tests/exhaustive_tests.sh && cmake --preset asan && cmake --build --preset asan &&
+              ctest --test-dir build/asan --output-on-failure --no-tests=error -j "$(nproc)" -E "$EXHAUSTIVE_PATTERN"
+          - name: ThreadSanitizer
+            command: tests/integration/tsan.sh
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
     container:
       image: debian:12
       # Some tests create their own network and mount namespaces.
       options: --privileged --init --shm-size=1g
     steps:
       - uses: actions/checkout@v4
-      - name: Build and test
-        run: tests/run.sh
-      - name: Compiler warnings and clang-tidy
+      - name: Install the packages
         run: |
-          apt-get install -y --no-install-recommends clang-14 clang-tidy-14
-          tests/lint/compiler_warnings.sh
-          tests/lint/clang_tidy.sh
+          . conf/debian_packages.sh
+          # shellcheck disable=SC2086
+          packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL
+          packages_unpack_kerberos
+      - name: Narrow the address randomization to what the sanitizers of Debian 12 support
+        run: echo 28 >/proc/sys/vm/mmap_rnd_bits
+      - run: ${{ matrix.command }}
+
+  platforms:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: The README on Debian 12
+            script: fresh_debian.sh bookworm
+          - name: The README on Debian 13
+            script: fresh_debian.sh trixie
+          - name: Unit tests on arm64
+            script: arm64.sh
+          - name: The image under Podman
+            script: image.sh
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - name: Let ordinary users create namespaces, as Debian does
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo tests/service/${{ matrix.script }}
+
+  docker:
+    name: The image under Docker
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    env:
+      COMPOSE_FILE: conf/container/compose.yaml
+    steps:
+      - uses: actions/checkout@v4
+      - run: docker compose up --wait --wait-timeout 120
+      - run: docker compose exec -T node-1 barnabas cluster check --wait --timeout 60
+      - if: failure()
+        run: docker compose logs

@@ -1,0 +1,78 @@
+name: weekly
+
+on:
+  schedule:
+    - cron: "17 3 * * 0"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  kafka:
+    name: Comparison with Apache Kafka
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: debian:12
+      options: --privileged --init --shm-size=1g
+    steps:
+      - uses: actions/checkout@v4
+      - name: Install the toolchains of the clients
+        run: |
+          . conf/debian_packages.sh
+          packages_need openjdk-17-jdk-headless maven npm python3-venv bzip2 ca-certificates curl git
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Narrow the address randomization to what the sanitizers of Debian 12 support
+        run: echo 28 >/proc/sys/vm/mmap_rnd_bits
+      - run: tests/long.sh interop
+
+  mutants:
+    name: Mutants
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1, 2, 3, 4]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: debian:12
+      options: --privileged --init --shm-size=1g
+    steps:
+      - uses: actions/checkout@v4
+      - name: Install the packages
+        run: |
+          . conf/debian_packages.sh
+          # shellcheck disable=SC2086
+          packages_need $PACKAGES_BUILD $PACKAGES_TEST
+      - run: basename -s .mutant tests/mutants/*.mutant | sed -n '${{ matrix.part }}~4p' | xargs tests/mutants/run.py
+
+  fuzzers:
+    name: Fuzzers
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    container:
+      image: debian:12
+      options: --privileged --init
+    env:
+      FUZZ_SECONDS: 300
+    steps:
+      - uses: actions/checkout@v4
+      - name: Narrow the address randomization to what the sanitizers of Debian 12 support
+        run: echo 28 >/proc/sys/vm/mmap_rnd_bits
+      - run: tests/long.sh fuzz
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: fuzzer-failures
+          path: |
+            build/fuzz/found
+            build/fuzz/*.log
