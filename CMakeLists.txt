@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(barnabas VERSION 0.1.0 LANGUAGES C)
+project(barnabas VERSION 0.9.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -11,6 +11,7 @@ option(BARNABAS_TESTS "Build the tests (most need the broker, cmocka and librdka
 option(BARNABAS_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(BARNABAS_WERROR "Treat warnings as errors" OFF)
 set(BARNABAS_SANITIZE "" CACHE STRING "Comma-separated sanitizers to pass to -fsanitize=")
+set(BARNABAS_COMMIT "" CACHE STRING "The commit that --version shows, for sources that are neither a checkout nor an archive")
 
 include(common/modules.cmake)
 

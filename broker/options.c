@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/manpage_generator.h"
+#include "common/base/version.h"
 
 enum option_id {
     OPT_STORE, /* Stores the argument, or true if there is none, at field_offset in the options. */
@@ -402,7 +403,7 @@ void options_help(void)
 void options_man(struct bytes *to)
 {
     char left[60];
-    man_begin(to, "barnabasd", 8, BARNABAS_VERSION, summary);
+    man_begin(to, "barnabasd", 8, version_release(), summary);
     man_heading(to, "SYNOPSIS");
     for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
         man_command(to, usages[i]);

@@ -6,8 +6,8 @@ endforeach()
 
 set(build_version_source ${PROJECT_BINARY_DIR}/generated/build_version.c)
 add_custom_target(build_version_source BYPRODUCTS ${build_version_source} COMMENT "Reading the commit id"
-  COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DOUTPUT=${build_version_source}
-    -P ${CMAKE_CURRENT_SOURCE_DIR}/build_version.cmake)
+  COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DRELEASE=${PROJECT_VERSION}
+    -DCOMMIT=${BARNABAS_COMMIT} -DOUTPUT=${build_version_source} -P ${CMAKE_CURRENT_SOURCE_DIR}/build_version.cmake)
 add_library(build_version OBJECT ${build_version_source})
 target_link_libraries(build_version PRIVATE barnabas_flags)
 add_dependencies(build_version build_version_source)

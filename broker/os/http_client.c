@@ -10,6 +10,7 @@
 
 #include "broker/env/http.h"
 #include "broker/os/os_internal.h"
+#include "common/base/version.h"
 
 enum { CONNECT_TIMEOUT_MS = 10000, STALL_BYTES_PER_SECOND = 100, BUFFER_BYTES = 256 * 1024 };
 enum { IDLE_CONNECTIONS_MAX = 2 }; /* To the object store and to the source of its credentials. */
@@ -86,7 +87,9 @@ static void set_options(struct transfer *transfer)
     curl_easy_setopt(curl, CURLOPT_URL, request->url);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    curl_easy_setopt(curl, CURLOPT_USERAGENT, "barnabasd/" BARNABAS_VERSION);
+    char agent[64]; /* libcurl copies it. */
+    snprintf(agent, sizeof agent, "barnabasd/%s", version_release());
+    curl_easy_setopt(curl, CURLOPT_USERAGENT, agent);
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* Do not wait for a name lookup that hangs. */
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS,

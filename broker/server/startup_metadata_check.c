@@ -16,6 +16,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/rpc/query_all_voters.h"
 #include "common/base/mem.h"
+#include "common/base/version.h"
 
 struct node_preflight {
     struct broker *broker;
@@ -160,7 +161,7 @@ static void on_directory_read(struct env_job *job)
     }
     wire_defaults(&wire_api_versions_request, &check->request);
     check->request.client_software_name = wire_str("barnabasd");
-    check->request.client_software_version = wire_str(BARNABAS_VERSION);
+    check->request.client_software_version = wire_str(version_release());
     check->query = voter_query_new(broker->env, broker->settings, WIRE_API_VERSIONS,
                                    &check->request, &events, check);
 }

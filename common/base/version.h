@@ -1,10 +1,12 @@
-/* The version of the running program. */
+/* The version of the running program. Both strings are static. */
 #ifndef COMMON_BASE_VERSION_H
 #define COMMON_BASE_VERSION_H
 
-/* Returns the release and the commit that the program was built from, such as "0.1.0+1d3f678c".
- * Outside a Git checkout, and in tests and the simulator, it is only the release. The string is
- * static. */
+/* Returns the release, such as "0.9.0". It is a valid client software version (KIP-511). */
+const char *version_release(void);
+
+/* Returns the release and the commit that the program was built from, such as "0.9.0+1d3f678c".
+ * If the commit is unknown, and in tests and the simulator, it is only the release. */
 const char *version_string(void);
 
 #endif

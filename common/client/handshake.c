@@ -10,6 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/version.h"
 #include "common/client/conn_internal.h"
 #include "common/wire/kafka_error.h"
 
@@ -47,7 +48,7 @@ static void send_api_versions(struct client_conn *c, int16_t version, int64_t no
     struct api_versions_request body;
     wire_defaults(&wire_api_versions_request, &body);
     body.client_software_name = wire_str("barnabas");
-    body.client_software_version = wire_str(BARNABAS_VERSION);
+    body.client_software_version = wire_str(version_release());
     send_request(c, WIRE_API_VERSIONS, version, &body, now_ms);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/manpage_generator.h"
+#include "common/base/version.h"
 #include "console/app/command_table.h"
 #include "console/cluster/config/client_config.h"
 #include "console/term/key_bindings.h"
@@ -309,7 +310,7 @@ static void man_files(struct bytes *to)
 
 void help_append_manual(struct bytes *to)
 {
-    man_begin(to, "barnabas", 1, BARNABAS_VERSION, summary);
+    man_begin(to, "barnabas", 1, version_release(), summary);
     man_heading(to, "SYNOPSIS");
     man_command(to, "barnabas [OPTIONS]");
     man_command(to, "barnabas NOUN VERB [ARGUMENTS] [OPTIONS]");

@@ -2,6 +2,7 @@
  * metadata and offsets. */
 #include <stdio.h>
 
+#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
@@ -221,7 +222,7 @@ static void send_features(struct poll *p)
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_API_VERSIONS, MODEL_SETTINGS, on_features);
     struct api_versions_request *r = c->request;
     r->client_software_name = wire_str("barnabas");
-    r->client_software_version = wire_str(BARNABAS_VERSION);
+    r->client_software_version = wire_str(version_release());
     poll_call_send(c, 3);
 }
 

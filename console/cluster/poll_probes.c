@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "common/base/mem.h"
+#include "common/base/version.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
@@ -69,7 +70,7 @@ static void send_versions(struct probe *probe)
     wire_defaults(&wire_api_versions_request, &probe->versions);
     /* A broker remembers the name that the latest request on a connection gave. */
     probe->versions.client_software_name = wire_str("barnabas");
-    probe->versions.client_software_version = wire_str(BARNABAS_VERSION);
+    probe->versions.client_software_version = wire_str(version_release());
     struct client_request r =
         client_request_of(WIRE_API_VERSIONS, &probe->versions, p->request_ms, on_versions, probe);
     probe->sent_ms = clock_ms();

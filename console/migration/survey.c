@@ -11,6 +11,7 @@
 #include <uv.h>
 
 #include "common/acl/acl.h"
+#include "common/base/version.h"
 #include "console/migration/survey_internal.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, QUOTA_MATCH_ANY = 2 };
@@ -237,7 +238,7 @@ static void check_cluster(const struct survey *s)
     struct api_versions_response versions;
     wire_defaults(&wire_api_versions_request, &hello);
     hello.client_software_name = wire_str("barnabas");
-    hello.client_software_version = wire_str(BARNABAS_VERSION);
+    hello.client_software_version = wire_str(version_release());
     struct survey_request r = {"cluster", "feature levels", -1,
                                API(API_VERSIONS, api_versions, &hello)};
     if (!survey_call(s, &r, &versions) || !survey_succeeded(s, &r, versions.error_code)) {

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "common/wire/statistics.h"
@@ -160,7 +161,7 @@ enum err node_watch_new(const struct target *target, const struct restart_node *
         .poll_error = w->poll_error, .node_error = w->node_error, .version = w->version};
     wire_defaults(&wire_api_versions_request, &w->versions);
     w->versions.client_software_name = wire_str("barnabas");
-    w->versions.client_software_version = wire_str(BARNABAS_VERSION);
+    w->versions.client_software_version = wire_str(version_release());
     wire_defaults(&wire_describe_statistics_request, &w->statistics);
     w->statistics.sections = STATISTICS_BROKER;
     uv_timer_init(&w->loop, &w->timer);
