@@ -85,6 +85,8 @@ check_installation() {
     [ "$(stat -c '%U:%G %a' /etc/barnabas/broker.ini)" = 'root:barnabas 640' ] || fail 'broker.ini has the wrong owner or mode'
     run ls /usr/share/{man/man1/barnabas.1.gz,man/man8/barnabasd.8.gz,doc/barnabas/guide.md,barnabas/monitoring/alerts.yml} \
         /usr/share/{bash-completion/completions/,zsh/vendor-completions/_}barnabas{,d}
+    run zgrep -q 'first release' /usr/share/doc/barnabasd/changelog.gz
+    [ "$(dpkg-query -W -f '${Maintainer}' barnabasd)" = 'Package Test <builder@example.org>' ] || fail 'the package has the wrong maintainer'
     run perl -e 'do "/etc/needrestart/conf.d/barnabasd.conf"; ($unit) = keys %{$nrconf{override_rc}}; exit !($unit && q(barnabasd@1) =~ $unit)'
     run systemctl enable --now barnabasd
     run barnabas topic create kept 1
@@ -214,6 +216,27 @@ END
 
 restarted() { [ "$(property 2 NRestarts)" = "$1" ] && [ "$(property 2 MainPID)" != 0 ]; }
 
+is_waiting() { [ "$(property 2 SubState)" = start-pre ] && logged barnabasd@2 "delayed by $1 s"; }
+
+check_restarts() {
+    local crashes killed
+    # By default, systemd 252 gives up after five starts in ten seconds.
+    [ "$(property 2 StartLimitIntervalUSec)" = 0 ] || fail 'the number of restarts is limited'
+    for crashes in 1 2 3; do
+        killed=$SECONDS
+        systemctl kill -s KILL barnabasd@2
+        until_true restarted "$crashes"
+    done
+    [ $((SECONDS - killed)) -ge 4 ] || fail 'the third restart came after less than four seconds'
+    until_true all_active
+    systemctl kill -s KILL barnabasd@2
+    until_true is_waiting 8
+    run systemctl restart barnabasd@2
+    [ "$(cat /run/barnabas/2/delay 2>/dev/null || echo 0)" = 0 ] || fail 'systemctl restart did not reset the delay'
+    until_true one_cluster 1
+    log 'the killed broker was restarted with a growing delay'
+}
+
 stop_in_order() {
     local node started
     for node in 1 2 3; do
@@ -240,14 +263,7 @@ start_all
 [ "$(stat -c '%U %a' /var/lib/barnabas/1)" = 'barnabas 700' ] || fail 'the data directory has the wrong owner or mode'
 [ "$(stat -c %U "/proc/$(property 1 MainPID)")" = barnabas ] || fail 'the broker does not run as its user'
 
-# By default, systemd 252 gives up after five starts in ten seconds.
-for crashes in 1 2 3 4 5 6; do
-    systemctl kill -s KILL barnabasd@2
-    until_true restarted "$crashes"
-done
-until_true all_active
-until_true one_cluster 1
-log 'the killed broker was restarted'
+check_restarts
 
 systemctl start barnabasd@wrong 2>/dev/null && fail 'the service started with an invalid config'
 [ "$(property wrong ActiveState)/$(property wrong NRestarts)/$(property wrong ExecMainStatus)" = failed/0/2 ] ||
