@@ -25,6 +25,12 @@ packages_missing() {
     done
 }
 
+# packages_step LABEL COMMAND...: runs an apt command, and shows only its errors. The demo also shows its progress.
+packages_step() {
+    shift
+    "$@" </dev/null >/dev/null
+}
+
 # packages_need NAME...: installs the missing packages with apt. On failure, lists them and returns 2.
 packages_need() {
     local missing as_root=''
@@ -43,9 +49,9 @@ packages_need() {
         fi
     fi
     # Wait for the dpkg lock, which an unattended upgrade may hold.
-    if ! $as_root env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 -qq update ||
-        ! $as_root env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 -qq -y \
-            --no-install-recommends install $missing </dev/null >/dev/null; then
+    local apt="$as_root env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 -o APT::Status-Fd=1 -qq"
+    if ! packages_step 'Updating the package lists' $apt update ||
+        ! packages_step 'Installing packages' $apt -y --no-install-recommends install $missing; then
         printf 'apt could not install: %s\n' "$missing" >&2
         return 2
     fi

@@ -16,6 +16,7 @@
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
+. conf/demo/progress.sh
 . conf/demo/secure.sh
 
 BROKERS='1 2 3'
@@ -177,12 +178,8 @@ cleanup() {
 }
 
 build() {
-    print_line "Building the release preset (the first time takes a minute or two)"
-    if ! cmake --preset release >"$WORK/configure.log" 2>&1; then
-        cat "$WORK/configure.log" >&2
-        exit 1
-    fi
-    cmake --build --preset release --target barnabasd barnabas || exit 1
+    with_progress 'Configuring the build' cmake --preset release || exit 1
+    with_progress 'Building Barnabas' cmake --build --preset release --target barnabasd barnabas || exit 1
 }
 
 # Prints the process that listens on a port as "name (pid N)", or nothing if the port is free.
@@ -307,8 +304,8 @@ demo() {
     trap 'exit 130' INT
     trap 'exit 143' TERM
     trap 'exit 129' HUP
-    packages_need $PACKAGES_BUILD $PACKAGES_DEMO || exit 2
     WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-demo.XXXXXX") || exit 1
+    packages_need $PACKAGES_BUILD $PACKAGES_DEMO || exit 2
     build
     choose_ports
     cat conf/demo/broker.ini >"$WORK/broker.ini"
