@@ -2,7 +2,9 @@
 # Builds the Debian packages of the broker and the console into build/packages, replacing any older ones.
 # Missing build dependencies are installed with apt.
 #
-#   conf/build_packages.sh [CMAKE_OPTION...]    for example, -DBARNABAS_MAINTAINER='Name <address>'
+#   conf/build_packages.sh [CMAKE_OPTION...]
+#
+# The packages' maintainer is taken from DEBFULLNAME and DEBEMAIL, or else from Git's identity or your account.
 set -eu
 cd "$(dirname "$0")/.."
 case ${1:-} in
@@ -21,6 +23,7 @@ if [ -e .git ] && commit=$(TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --
     version+=+git$commit
 fi
 rm -f build/packages/*.deb
-cpack --config build/release/CPackConfig.cmake -R "$version" -B "$PWD/build/packages"
+maintainer=$(conf/debian/maintainer.sh)
+cpack --config build/release/CPackConfig.cmake -D "CPACK_PACKAGE_CONTACT=$maintainer" -R "$version" -B "$PWD/build/packages"
 rm -r build/packages/_CPack_Packages
 echo "To install the packages, run: sudo apt install $PWD/build/packages/*.deb"

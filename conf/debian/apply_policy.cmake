@@ -1,11 +1,10 @@
 # CPack runs this script on the staged files, to make the changes that only Debian Policy requires.
-string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 foreach(package ${CPACK_COMPONENTS_ALL})
   set(root ${CPACK_TEMPORARY_DIRECTORY}/${package})
   set(docs ${root}/usr/share/doc/${package})
   file(COPY ${CMAKE_CURRENT_LIST_DIR}/copyright DESTINATION ${docs} NO_SOURCE_PERMISSIONS)
-  file(WRITE ${docs}/changelog "${package} (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
-    "  * Built from the source repository, whose log lists the changes.\n\n -- ${CPACK_PACKAGE_CONTACT}  ${date}\n")
+  execute_process(COMMAND ${CMAKE_CURRENT_LIST_DIR}/changelog.py ${package} ${CPACK_PACKAGE_VERSION} "${CPACK_PACKAGE_CONTACT}"
+    OUTPUT_FILE ${docs}/changelog COMMAND_ERROR_IS_FATAL ANY)
   file(GLOB pages ${root}/usr/share/man/*/*)
   execute_process(COMMAND gzip -9n ${pages} ${docs}/changelog COMMAND_ERROR_IS_FATAL ANY)
   file(RENAME ${root}/usr/share/zsh/site-functions ${root}/usr/share/zsh/vendor-completions)

@@ -1,8 +1,5 @@
-# CPack settings for the two Debian packages. conf/build_packages.sh builds them.
-set(BARNABAS_MAINTAINER "Barnabas maintainers <maintainers@example.org>" CACHE STRING "The Maintainer field of the packages")
-
+# CPack settings for the two Debian packages. conf/build_packages.sh builds them, and supplies the maintainer.
 set(CPACK_GENERATOR DEB)
-set(CPACK_PACKAGE_CONTACT "${BARNABAS_MAINTAINER}")
 # With DESTDIR, the units name /usr/bin/barnabasd and not a path in the staging directory.
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)

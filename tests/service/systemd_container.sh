@@ -24,7 +24,7 @@ remove_groups() {
 
 # The packages are made from build/release, so nothing is compiled if an earlier stage has built it.
 build() {
-    conf/build_packages.sh >"$WORK/build.log" 2>&1 || fail "$(tail -n 20 "$WORK/build.log")"
+    DEBFULLNAME='Package Test' DEBEMAIL=builder@example.org conf/build_packages.sh >"$WORK/build.log" 2>&1 || fail "$(tail -n 20 "$WORK/build.log")"
     lintian --allow-root --fail-on error,warning build/packages/*.deb || fail 'lintian rejected the packages'
     echo 'lintian: no errors or warnings'
 }
