@@ -5,11 +5,12 @@
 
 A commit is built in build/upgrade. BUILD (default build/release) must have been built with -DBARNABAS_TESTS=ON.
 
-Two idempotent acks=all producers and a group of two consumers run throughout. After the upgrade, the test raises the
-feature levels, commits a transaction and restarts every node again. Each record must be stored and consumed once.
+The cluster uses TLS, SCRAM, ACLs and a quota. Two idempotent producers, a transactional producer and a group of two
+consumers run throughout. After the upgrade, the test raises the feature levels and restarts every node again. Each record
+must be stored and consumed once, and the users, ACLs, quotas and the offsets of an idle group must be kept.
 """
+import json
 import os
-import struct
 import subprocess
 import sys
 import unittest
@@ -17,11 +18,11 @@ from pathlib import Path
 
 import cluster_fixture
 import test_rolling_restart
-from kafka_client import Conn
+from secure_cluster_fixture import SecureCluster
 
 ROOT = Path(__file__).resolve().parents[2]
-# The levels of Apache Kafka 4.4.0, which the operations guide recommends.
-FEATURES = {'metadata.version': 33, 'transaction.version': 2, 'group.version': 1}
+RECORDS_PER_TRANSACTION = 5  # See transaction_producer.c.
+test_rolling_restart.PER_SECOND = 50
 
 
 def build_commit(name):
@@ -36,68 +37,89 @@ def build_commit(name):
     return source / 'build/release/broker/barnabasd'
 
 
-def compact(text):
-    return bytes([len(text) + 1]) + text.encode()
-
-
-def upgrade_feature(broker, name, level):
-    """Sends UpdateFeatures v1, and returns true if it had no top-level error."""
-    with Conn(broker.address) as conn:
-        body = struct.pack('>xib', 30000, 2) + compact(name) + struct.pack('>hbx?x', level, 1, False)
-        return conn.request(57, 1, body).take('bih')[2] == 0
-
-
-def is_finalized(broker, name, level):
-    """Searches an ApiVersions v3 response for the feature. Only a finalized feature has equal bounds."""
-    with Conn(broker.address) as conn:
-        response = conn.request(18, 3, b'\0' + compact('tests') + compact('1') + b'\0')
-    return compact(name) + struct.pack('>hh', level, level) in response.data
-
-
 class Upgrade(test_rolling_restart.Rolling):
     """setUp() starts the cluster and the clients, with the program in cluster_fixture.BARNABASD."""
-    new_program = None
+    cluster_type = SecureCluster
+    new_program = transaction_producer = None
+
+    def create_topics(self):
+        self.servers.console_options += ['--timeout', '60']
+        for command in ('acl allow app all topic:h topic:ledger topic:notes group:* transactional-id:*', 'quota set user=app produce=10MB',
+                        'topic create h %d 3' % test_rolling_restart.PARTITIONS, 'topic create ledger 1 3', 'topic create notes 1 3',
+                        'topic create private 1 3'):
+            self.servers.command(*command.split())
+
+    def listing(self, *command):
+        return json.loads(self.servers.command(*command, '--format', 'json'))
+
+    def security(self):
+        self.assertNotIn(b'private', self.servers.kcat('-L'))
+        return [self.listing(noun, 'list') for noun in ('user', 'acl', 'quota')]
+
+    def pass_note(self, note):
+        """Writes a record. A group that is idle otherwise must read that record, and no earlier one."""
+        self.servers.kcat('-P', '-t', 'notes', data=note)
+        self.assertEqual(self.servers.kcat('-X', 'auto.offset.reset=earliest', '-e', '-q', '-G', 'idle', 'notes'), note)
+
+    def wait_more(self):
+        super().wait_more()
+        before = len(self.lines('ledger'))
+        self.servers.until('transactions continue', lambda: len(self.lines('ledger')) > before + 3 or self.ledger.poll() is not None)
+        self.assertIsNone(self.ledger.poll(), self.lines('ledger.stderr')[-5:])
 
     def restart_each_node(self):
         for broker in self.servers.brokers:
             self.assertEqual(broker.stop(), 0, broker.log()[-3000:])
             self.wait_more()
             self.restart(broker)
-            with Conn(broker.address) as conn:
-                conn.elect_preferred()
+            self.servers.wait_in_sync('ledger', 1)
+            self.servers.wait_in_sync('__transaction_state', 3)
+            self.servers.command('partition', 'elect')
             self.wait_more()
             print('node %d runs %s' % (broker.node_id, os.readlink('/proc/%d/exe' % broker.process.pid)), flush=True)
 
-    def wait_finalized(self, name, level):
-        self.servers.until('%s is %d' % (name, level), lambda: all(is_finalized(node, name, level) for node in self.servers.brokers))
+    def lower_features(self):
+        return [feature for feature in self.listing('cluster', 'list-features')
+                if feature['level'] < feature['max_level'] and feature['name'] != 'kraft.version']  # The quorum is static.
+
+    def check_transactions(self):
+        self.ledger.terminate()
+        self.assertEqual(self.ledger.wait(90), 0, self.lines('ledger.stderr')[-5:])
+        committed = [line.split()[1] for line in self.lines('ledger') if line.startswith('committed')]
+        expected = ['%s:%d' % (number, i) for number in committed for i in range(RECORDS_PER_TRANSACTION)]
+        self.servers.until('exactly the committed transactions are visible',
+                           lambda: self.servers.kcat('-C', '-e', '-q', '-t', 'ledger').decode().split() == expected)
+        print('%d of %d transactions were committed, and only those are visible' % (len(committed), len(self.lines('ledger'))))
 
     def test_upgrade(self):
+        self.ledger = self.run_client('ledger', self.transaction_producer, self.servers.bootstrap, 'ledger', '1',
+                                      'reconnect.backoff.max.ms=100', *self.servers.client_settings)
         self.wait_more()
+        self.pass_note(b'before\n')
+        security = self.security()
         cluster_fixture.BARNABASD = self.new_program
         self.restart_each_node()
-        first = self.servers.broker(1)
-        for name, level in FEATURES.items():
-            outcome = 'was already' if is_finalized(first, name, level) else 'was raised to'
-            self.servers.until('the controller upgrades ' + name, lambda: upgrade_feature(first, name, level))
-            self.wait_finalized(name, level)
-            print(name, outcome, level, flush=True)
-            self.wait_more()
-        self.servers.kcat('-P', '-t', 'transactional', '-m', '60', '-X', 'transactional.id=upgrade', data=b'committed\n')
+        levels = ['%(name)s=%(max_level)d' % feature for feature in self.lower_features()]
+        if levels:
+            self.servers.command('cluster', 'upgrade-feature', *levels, '--confirm', 'cluster')
+        print('raised features:', ' '.join(levels) or 'none', flush=True)
         self.restart_each_node()
-        for name, level in FEATURES.items():
-            self.wait_finalized(name, level)
-        self.assertEqual(self.servers.kcat('-C', '-e', '-q', '-t', 'transactional'), b'committed\n')
+        self.assertEqual(self.lower_features(), [])
+        self.assertEqual(self.security(), security)
+        self.pass_note(b'after\n')
+        self.check_transactions()
         consumed, stored, _ = self.verify()
         self.assertEqual(sorted(consumed), sorted(stored), 'each record must be consumed once')
 
 
 def main(old, build=ROOT / 'build/release'):
-    cluster_fixture.need('kcat')
-    programs = [os.path.join(build, path) for path in ('broker/barnabasd', 'console/barnabas', 'tests/integration/history_producer')]
+    cluster_fixture.need('kcat', 'openssl')
+    programs = [os.path.join(build, path) for path in ('broker/barnabasd', 'console/barnabas', 'tests/integration/history_producer',
+                                                       'tests/integration/transaction_producer')]
     for program in programs:
         if not os.path.isfile(program):
             sys.exit('%s is missing: build with -DBARNABAS_TESTS=ON' % program)
-    Upgrade.new_program, cluster_fixture.BARNABAS, test_rolling_restart.HISTORY_PRODUCER = programs
+    Upgrade.new_program, cluster_fixture.BARNABAS, test_rolling_restart.HISTORY_PRODUCER, Upgrade.transaction_producer = programs
     cluster_fixture.BARNABASD = os.path.abspath(old if os.path.isfile(old) else build_commit(old))
     unittest.main(argv=[sys.argv[0], 'Upgrade.test_upgrade'])
 

@@ -19,13 +19,27 @@ def format_node(node, *options):
     assert done.returncode == 0, done.stderr
 
 
+def format_with_users(node):
+    format_node(node, *('--add-scram=%s=[name=%s,password=%s]' % (MECHANISM, user, PASSWORD) for user in ('node', 'admin', 'app')))
+
+
+def scram_settings(*listeners):
+    """Returns the settings with which the nodes log in to each other as "node"."""
+    return (['sasl.%s=%s' % (key, MECHANISM) for key in ('enabled.mechanisms', 'mechanism.controller.protocol', 'mechanism.inter.broker.protocol')] +
+            ['listener.name.%s.scram-sha-512.sasl.jaas.config=%s' % (name, jaas('node')) for name in listeners])
+
+
+def java_settings(authority, user):
+    return ['security.protocol=SASL_SSL', 'sasl.mechanism=' + MECHANISM, *authority.settings(), 'sasl.jaas.config=' + jaas(user)]
+
+
 def log_in(cluster, authority, user):
     """Makes the cluster's librdkafka clients log in as `user`, and its console as "admin"."""
     common = ['security.protocol=SASL_SSL', 'sasl.mechanism=' + MECHANISM]
     cluster.client_settings = common + ['ssl.ca.location=' + authority.certificate, 'sasl.username=' + user, 'sasl.password=' + PASSWORD]
     path = os.path.join(cluster.root, 'admin.properties')
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), 'w') as file:
-        file.write('\n'.join(common + authority.settings() + ['sasl.jaas.config=' + jaas('admin')]))
+        file.write('\n'.join(java_settings(authority, 'admin')))
     cluster.console_options = ['--command-config', path]
 
 
@@ -37,8 +51,7 @@ class SecureCluster(Cluster):
         super().__init__(
             count, 'listener.security.protocol.map=PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL', 'inter.broker.listener.name=PLAINTEXT',
             *self.authority.settings(self.authority.issue()), AUTHORIZER, 'super.users=User:node;User:admin',
-            *('sasl.%s=%s' % (key, MECHANISM) for key in ('enabled.mechanisms', 'mechanism.controller.protocol', 'mechanism.inter.broker.protocol')),
-            *('listener.name.%s.scram-sha-512.sasl.jaas.config=%s' % (name, jaas('node')) for name in ('plaintext', 'controller')), *settings)
+            *scram_settings('plaintext', 'controller'), *settings)
         for broker in self.brokers:
-            format_node(broker, *('--add-scram=%s=[name=%s,password=%s]' % (MECHANISM, user, PASSWORD) for user in ('node', 'admin', 'app')))
+            format_with_users(broker)
         log_in(self, self.authority, 'app')

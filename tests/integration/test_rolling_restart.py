@@ -23,19 +23,26 @@ PARTITIONS = 4
 
 
 class Rolling(unittest.TestCase):
-    def setUp(self):
-        self.servers = Cluster(3, 'min.insync.replicas=2', 'default.replication.factor=3', 'offsets.topic.num.partitions=3',
-                               'group.initial.rebalance.delay.ms=500')
-        self.addCleanup(self.servers.close)
-        self.servers.start()
+    cluster_type = Cluster
+
+    def create_topics(self):
         with Conn(self.servers.brokers[0].address) as conn:
             self.assertEqual(conn.create_topic('h', PARTITIONS, 3), 0)
+
+    def setUp(self):
+        self.servers = self.cluster_type(3, 'min.insync.replicas=2', 'default.replication.factor=3', 'offsets.topic.num.partitions=3',
+                                         'transaction.state.log.num.partitions=3', 'group.initial.rebalance.delay.ms=500')
+        self.addCleanup(self.servers.close)
+        self.servers.start()
+        self.create_topics()
+        login = self.servers.client_settings
         self.servers.wait_in_sync('h', PARTITIONS)
         # Lower librdkafka's 10 s maximum reconnect backoff, because restarted brokers become leaders immediately.
         self.writers = {name: self.run_client(name, HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name,
-                                              'enable.idempotence=true', 'reconnect.backoff.max.ms=100') for name in 'ab'}
+                                              'enable.idempotence=true', 'reconnect.backoff.max.ms=100', *login) for name in 'ab'}
         self.readers = {name: self.run_client(name, 'kcat', '-E', '-u', '-b', self.servers.bootstrap, '-f', '%p %o %s\n', '-X',
-                                              'auto.offset.reset=earliest', '-G', 'readers', 'h') for name in ('r0', 'r1')}
+                                              'auto.offset.reset=earliest', *('-X' + setting for setting in login), '-G', 'readers', 'h')
+                        for name in ('r0', 'r1')}
         self.acked = {name: cluster_fixture.LineCounter(os.path.join(self.servers.root, name), b'ok ') for name in self.writers}
         self.servers.until('two consumers share the partitions', self.balanced_group)
         self.servers.wait_in_sync('__consumer_offsets', 3)

@@ -1,14 +1,15 @@
 /* A transactional producer (librdkafka) that aborts every third transaction.
  *
- *   transaction_producer BROKERS TOPIC PARTITIONS
+ *   transaction_producer BROKERS TOPIC PARTITIONS [KEY=VALUE...]
  *
  * Until SIGTERM, transaction N writes the values N:0 to N:4 to each partition, and the program then
  * prints "committed N" or "aborted N". Any error that reaches the application ends it with status
- * 1. */
+ * 1. KEY=VALUE sets a librdkafka config. */
 #include <librdkafka/rdkafka.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { RECORDS = 5, ABORT_EVERY = 3, PAUSE_MS = 20, TIMEOUT_MS = 120000 };
 
@@ -47,18 +48,28 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *message, void 
     check_code("delivery", message->err);
 }
 
-static rd_kafka_t *producer_new(const char *brokers)
+static void set(rd_kafka_conf_t *conf, const char *name, const char *value)
 {
     char reason[256];
-    const char *const settings[][2] = {{"bootstrap.servers", brokers},
-                                       {"transactional.id", "transaction-producer"},
-                                       {"transaction.timeout.ms", "120000"}};
+    if (rd_kafka_conf_set(conf, name, value, reason, sizeof reason) != RD_KAFKA_CONF_OK) {
+        fail(name, reason);
+    }
+}
+
+static rd_kafka_t *producer_new(const char *brokers, char **settings)
+{
+    char reason[256];
     rd_kafka_conf_t *conf = rd_kafka_conf_new();
-    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
-        if (rd_kafka_conf_set(conf, settings[i][0], settings[i][1], reason, sizeof reason) !=
-            RD_KAFKA_CONF_OK) {
-            fail(settings[i][0], reason);
+    set(conf, "bootstrap.servers", brokers);
+    set(conf, "transactional.id", "transaction-producer");
+    set(conf, "transaction.timeout.ms", "120000");
+    for (; *settings != NULL; settings++) {
+        char *value = strchr(*settings, '=');
+        if (value == NULL) {
+            fail(*settings, "expected KEY=VALUE");
         }
+        *value = '\0';
+        set(conf, *settings, value + 1);
     }
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_t *rk = rd_kafka_new(RD_KAFKA_PRODUCER, conf, reason, sizeof reason);
@@ -92,13 +103,13 @@ static void run_transaction(rd_kafka_t *rk, const char *topic, int partitions, l
 
 int main(int argc, char **argv)
 {
-    if (argc != 4 || atoi(argv[3]) < 1) {
-        fprintf(stderr, "usage: transaction_producer BROKERS TOPIC PARTITIONS\n");
+    if (argc < 4 || atoi(argv[3]) < 1) {
+        fprintf(stderr, "usage: transaction_producer BROKERS TOPIC PARTITIONS [KEY=VALUE...]\n");
         return 2;
     }
     signal(SIGTERM, on_term);
     setvbuf(stdout, NULL, _IOLBF, 0);
-    rd_kafka_t *rk = producer_new(argv[1]);
+    rd_kafka_t *rk = producer_new(argv[1], argv + 4);
     check("init", rd_kafka_init_transactions(rk, TIMEOUT_MS));
     for (long number = 0; !stopping; number++) {
         run_transaction(rk, argv[2], atoi(argv[3]), number);
