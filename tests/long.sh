@@ -13,7 +13,7 @@
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
 #   maintenance  the console's rolling restart under traffic, and its what-if against killed nodes
-#   upgrade      a rolling upgrade from an older commit, under traffic
+#   upgrade      a rolling upgrade of a secured cluster from an older commit, under transactions and groups
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   kafka-tests  Apache Kafka's own clients and Streams integration tests
 #   full         full and hung disks
@@ -21,7 +21,7 @@
 #   image        the container image, built from source, alone and from its compose file (needs root)
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root)
 #   arm64        the unit tests, cross-built for arm64, under qemu-user (needs root)
-#   soak         mixed load with random faults, checking for resource leaks
+#   soak         all features under random faults, checking for lost records and resource leaks
 #
 # Environment variables, with their defaults:
 #   FUZZ_SECONDS   run time of each fuzzer (600)
@@ -30,7 +30,7 @@
 #   SOAK_SECONDS   run time of the soak test (7200)
 #   LOAD_MINUTES   run time of the overload test (30)
 #   LOAD_CPUS      the CPUs that the overload test uses, such as 0,1 (all)
-#   UPGRADE_FROM   the commit or barnabasd program to upgrade from (e036bfd)
+#   UPGRADE_FROM   the commit or barnabasd program to upgrade from (048d64cc)
 #   ROUNDS         rounds of the namespaces suite, about six minutes each (5)
 #
 # Exit status: 0 if all passed, 1 if a test failed, 2 for an unknown suite or missing packages.
@@ -137,11 +137,14 @@ run_maintenance() {
 }
 
 run_soak() {
+    command -v javac >/dev/null && command -v mvn >/dev/null || packages_need default-jdk-headless maven || exit 2
+    . tests/interop/kafka_jars.sh
+    download_kafka_jars || exit 2
     build release
     echo "Mixed load for ${SOAK_SECONDS:-7200} s under faults in random order, seed $SIM_FIRST"
     BARNABASD=build/release/broker/barnabasd BARNABAS=build/release/console/barnabas \
         HISTORY_PRODUCER=build/release/tests/integration/history_producer NETWORK=build/release/tests/integration/network_fault_injector \
-        HEAP_USE_LIBRARY=build/release/tests/integration/libheap_usage_reporter.so \
+        HEAP_USE_LIBRARY=build/release/tests/integration/libheap_usage_reporter.so APACHE_KAFKA_JARS=$CACHE/java/jars \
         SOAK_SECONDS=${SOAK_SECONDS:-7200} SEED=$SIM_FIRST python3 -B tests/integration/soak.py
     record_result $? "soak, seed $SIM_FIRST"
 }
@@ -192,7 +195,7 @@ run_damage() {
 
 run_upgrade() {
     build release
-    python3 -B tests/integration/rolling_upgrade.py "${UPGRADE_FROM:-e036bfd}"
+    python3 -B tests/integration/rolling_upgrade.py "${UPGRADE_FROM:-048d64cc}"
     record_result $? "rolling upgrade"
 }
 

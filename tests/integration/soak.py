@@ -1,14 +1,15 @@
-"""Soak test: hours of mixed load on three brokers, with faults injected in random order.
+"""Soak test: hours of mixed load on three brokers, with faults injected in random order. tests/long.sh soak runs it.
 
-    SOAK_SECONDS=7200 SEED=7 soak.py
+    SOAK_SECONDS=7200 SEED=7 APACHE_KAFKA_JARS=DIR soak.py
 
-The faults and history checks are those of test_network_faults.py, except that broker 1 is never killed. Its
-resident and allocated memory (heap_usage_reporter.c) may grow by at most 1 % per hour, or in runs under two hours by 2 %
-or 1 MiB in total. Its open file count must be stable, and no broker may log an unexpected ERROR.
+The faults and history checks are those of test_network_faults.py, except that broker 1 is never killed. soak_features.py
+adds the other features and their checks. Broker 1's resident and allocated memory (heap_usage_reporter.c) may grow by at most
+1 % per hour, or in runs under two hours by 2 % or 1 MiB in total. Its open file count must be stable, and no broker may log an ERROR.
 
 Resident memory fluctuates by far more than 1 %. The test therefore skips the first quarter of the run as
 warm-up, fits a line through the medians of short intervals, and checks the 95 % upper confidence bound of the
-slope. That bound is only tight enough after two hours.
+slope. That bound is only tight enough after two hours. The logs and caches need a quarter of an hour to reach their
+limits, so a run of under an hour does not judge the memory or the open files.
 """
 import os
 import random
@@ -25,12 +26,14 @@ os.environ.setdefault('ROUNDS', '1')
 import cluster_fixture  # noqa: E402
 import history_checker  # noqa: E402
 import netns_cluster_fixture  # noqa: E402
+import soak_features  # noqa: E402
 import test_network_faults as faults  # noqa: E402
 
 SOAK_S = int(os.environ.get('SOAK_SECONDS', '7200'))
 SAMPLE_S = 5
 PARTS = 24
 WARMUP_PARTS = PARTS // 4
+JUDGED_RUN_S = 3600
 FULL_RUN_S = 7200
 # Student's t value for the one-sided 95 % confidence bound on memory growth, with PARTS - WARMUP_PARTS - 2
 # degrees of freedom.
@@ -44,7 +47,6 @@ faults.PER_SECOND = 60  # A low rate, because the history checker keeps every re
 SETTINGS = ('log.segment.bytes=1048576', 'log.retention.bytes=2097152', 'log.retention.check.interval.ms=30000',
             'internal.metadata.log.segment.bytes=262144', 'metadata.max.retention.bytes=1048576',
             'metadata.log.max.snapshot.interval.ms=300000')
-EXPECTED = tuple(re.compile(pattern) for pattern in ())
 
 
 class Usage(threading.Thread):
@@ -123,6 +125,7 @@ class Soak(faults.Namespaces):
         self.servers = netns_cluster_fixture.Cluster(3, 'min.insync.replicas=2', *SETTINGS)
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
+        secured = soak_features.configure(self.servers)
         first = self.servers.broker(1)
         self.heap = os.path.join(first.root, 'heap')
         plain = first.arguments()
@@ -142,6 +145,7 @@ class Soak(faults.Namespaces):
         self.readers = {'r0': self.read('r0')}
         for i in range(2):
             self.run_client(['kcat', '-b', self.servers.bootstrap, '-G', 'soak', '-q', '-f', '', 'h'], 'g%d' % i, faults.signal.SIGTERM)
+        self.features = soak_features.Features(self, secured)
 
     def leader_and_controller(self):
         return [broker for broker in super().leader_and_controller() if broker.node_id != 1] or [self.servers.broker(2)]
@@ -157,16 +161,19 @@ class Soak(faults.Namespaces):
         return [row for row in seen if row[1] < start[row[0]]] + stored
 
     def errors(self):
-        """Returns the unexpected ERROR lines of all brokers, across restarts."""
+        """Returns the ERROR lines of all brokers, across restarts."""
         found = []
         for broker in self.servers.brokers:
             for run_number in range(1, broker.starts + 1):
                 for line in cluster_fixture.read(os.path.join(broker.root, 'log.%d' % run_number)).split('\n'):
-                    if re.match(r'\S+Z ERROR ', line) and not any(pattern.search(line) for pattern in EXPECTED):
+                    if re.match(r'\S+Z ERROR ', line):
                         found.append('broker %d: %s' % (broker.node_id, line))
         return found
 
     def check_usage(self, usage):
+        if len(usage.rows) < PARTS:
+            print('memory: too few samples')
+            return
         memory = statistics.median(usage.medians(1)[WARMUP_PARTS:])
         grows = []
         for name, column in (('memory', 1), ('allocated', 3)):
@@ -179,7 +186,11 @@ class Soak(faults.Namespaces):
             grows += [name] * too_much
         files, segments = ([values[WARMUP_PARTS], values[-1]] for values in (usage.medians(2), usage.medians(4)))
         print('open files %d, then %d; segments among them %d, then %d' % (*files, *segments))
-        self.assertEqual(grows, [])
+        if SOAK_S < JUDGED_RUN_S:
+            print('memory and open files were NOT JUDGED, because the run was shorter than %d s' % JUDGED_RUN_S)
+            return
+        self.assertEqual(grows, [], 'kinds of memory that are not flat')
+        print('memory is flat')
         self.assertLessEqual(abs(files[1] - files[0]), 12, 'open files')
 
     def test_soak(self):
@@ -193,17 +204,28 @@ class Soak(faults.Namespaces):
                 if time.monotonic() >= end:
                     break
                 self.inject(fault)
+                self.features.wait_more(fault.__name__)
+                # Broker 1 is never killed, so it would otherwise come to lead everything, and its memory would grow with that.
+                self.creator.retry(lambda conn: conn.elect_preferred(2000), 0)
                 injected += 1
                 time.sleep(random.random() * 10)
         usage.end()
-        self.verify()
         self.creator.end()
-        self.assertEqual(self.errors(), [])
-        self.check_usage(usage)
         print('%d faults in %d s, %d topics created and deleted' % (injected, SOAK_S, self.creator.requested))
+        features = self.features
+        checks = {'memory': lambda: self.check_usage(usage), 'stop': features.stop_producers, 'histories': self.verify,
+                  'transactions': features.check_transactions, 'streams': features.check_streams,
+                  'share group': lambda: features.check_share_group(self.read_all()), 'compaction': features.check_compaction,
+                  'tiering': features.check_tiering, 'monitoring': features.check_monitoring,
+                  'logs': lambda: self.assertFalse(self.errors()[:20])}
+        for name, check in checks.items():
+            with self.subTest(name):  # One failure must not hide the other results of a long run.
+                check()
 
 
 if __name__ == '__main__':
-    cluster_fixture.need('kcat')
+    cluster_fixture.need('kcat', 'openssl', 'java', 'javac')
+    if not os.path.isdir(soak_features.JARS):
+        sys.exit("set APACHE_KAFKA_JARS to the folder of Kafka's jars, or run tests/long.sh soak")
     netns_cluster_fixture.enter()
     sys.exit(0 if unittest.main(argv=sys.argv[:1] + ['Soak'], exit=False).result.wasSuccessful() else 1)
