@@ -9,7 +9,7 @@ from source_tree import Finding
 FILE_LINES = 600
 FUNCTION_LINES = 70
 COLUMNS = 100
-TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "LICENSE",
+TOP_LEVEL = {"CMakeLists.txt", "CMakePresets.json", "README.md", "CHANGELOG.md", "LICENSE",
              "broker", "common", "conf", "console", "findings", "tests"}
 IGNORED_TOP_LEVEL = {"build", "barnabas-data"}
 
