@@ -21,9 +21,11 @@ static const struct {
     {"allow.everyone.if.no.acl.found", "false"},
     {"group.initial.rebalance.delay.ms", "0"},
     {"group.min.session.timeout.ms", "0"},
+    {"log.cleaner.io.max.bytes.per.second", "1.7976931348623157E308"},
     {"offset.metadata.max.bytes", "0"},
     {"offsets.topic.segment.bytes", "1048576"},
     {"replica.high.watermark.checkpoint.interval.ms", "5000"},
+    {"sasl.server.max.receive.size", "524288"},
 };
 
 int leniency_pass_of(const char *name)
@@ -119,20 +121,16 @@ static const char *remove_repetitions(struct setting_list list, const char *valu
 const char *leniency_adjust(struct config_loader *loader, const struct config_entry *entry,
                             const struct setting_def *def, const char *value)
 {
-    struct err_text text = {""};
-    struct setting_value parsed;
-    if (setting_parse(def, value, &parsed, &text) == ERR_NONE) {
-        value = remove_repetitions(parsed.list, value, &loader->arena);
-        setting_value_free(&parsed);
-        return value;
-    }
     const struct setting_def unbounded = {.name = def->name, .type = def->type};
-    if (def->type != SETTING_BOOL && setting_parse(&unbounded, value, &parsed, NULL) != ERR_NONE) {
-        return value;
-    }
+    struct setting_value parsed;
+    bool has_type = setting_parse(&unbounded, value, &parsed, NULL) == ERR_NONE;
+    value = remove_repetitions(parsed.list, value, &loader->arena);
     setting_value_free(&parsed);
     for (size_t i = 0; i < sizeof SUBSTITUTES / sizeof SUBSTITUTES[0]; i++) {
-        if (strcmp(entry->name, SUBSTITUTES[i].name) == 0) {
+        struct err_text text = {""};
+        if (strcmp(def->name, SUBSTITUTES[i].name) == 0 &&
+            (has_type || def->type == SETTING_BOOL) &&
+            broker_setting_check_static(def, entry->name, value, &text) != ERR_NONE) {
             config_report_add(loader->report, CONFIG_WARNING, "%s: %s; using %s", entry->origin,
                               text.text, SUBSTITUTES[i].value);
             return SUBSTITUTES[i].value;

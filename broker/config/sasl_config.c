@@ -111,12 +111,23 @@ static enum err check_node_mechanism(const char *name, struct err_text *text)
     return ERR_NONE;
 }
 
+static bool has_password(const struct jaas *jaas)
+{
+    return !is_blank(jaas_option(jaas, "username")) && !is_blank(jaas_option(jaas, "password"));
+}
+
 static enum err read_password(const struct broker_settings *bs, const char *listener,
                               struct sasl_login *login, struct err_text *text)
 {
-    (void)bs;
-    if (is_blank(jaas_option(&login->jaas, "username")) ||
-        is_blank(jaas_option(&login->jaas, "password"))) {
+    /* As in Kafka, the entry of the other password module in the JAAS file may supply them. */
+    if (!has_password(&login->jaas) && bs->jaas_file != NULL &&
+        jaas_of_setting(bs, listener, login->mechanism) == NULL) {
+        jaas_free(&login->jaas);
+        (void)read_static_jaas(bs, listener,
+                               login->mechanism == SASL_PLAIN ? JAAS_SCRAM : JAAS_PLAIN,
+                               &login->jaas, NULL);
+    }
+    if (!has_password(&login->jaas)) {
         return report_missing_jaas(listener, login->mechanism,
                                    sasl_mechanisms[login->mechanism].node_options, text);
     }
@@ -368,7 +379,7 @@ enum err sasl_check_value(const struct setting_def *def, const char *name,
     } else if (dynamic && strcmp(def->name, mechanisms_setting) == 0) {
         /* A static value is checked only if a listener uses it. */
         error = check_mechanisms(value->list, text);
-    } else if (strcmp(def->name, KERBEROS_RULES_SETTING) == 0) {
+    } else if (dynamic && strcmp(def->name, KERBEROS_RULES_SETTING) == 0) {
         error = kerberos_rules_check(value->list, text);
     } else if (dynamic && starts_with(def->name, "sasl.mechanism.")) {
         error = check_node_mechanism(value->string, text);
@@ -410,6 +421,11 @@ static enum err check_kerberos(const struct broker_settings *bs, const char *lis
                                struct err_text *text)
 {
     struct sasl_login login = {0};
+    const char *key = listener_setting_key(bs, listener, "GSSAPI", KERBEROS_RULES_SETTING);
+    if (kerberos_rules_check(settings_list(bs->values, key), text) != ERR_NONE) {
+        err_wrap(text, "%s: %s", settings_origin(bs->values, key), key);
+        return ERR_INVALID;
+    }
     enum err error = sasl_listener_keytab(bs, listener, &login, text);
     jaas_free(&login.jaas);
     return error;
