@@ -26,6 +26,14 @@ if(BARNABAS_SANITIZE)
     target_compile_options(barnabas_flags INTERFACE -fno-sanitize-recover=undefined)
   endif()
 endif()
+# The tests are about 300 programs, which gold links in a third of the time. Release builds keep the default linker.
+if(BARNABAS_TESTS AND CMAKE_BUILD_TYPE STREQUAL "Debug")
+  include(CheckLinkerFlag)
+  check_linker_flag(C -fuse-ld=gold HAVE_GOLD_LINKER)
+  if(HAVE_GOLD_LINKER)
+    target_link_options(barnabas_flags INTERFACE -fuse-ld=gold)
+  endif()
+endif()
 
 # module(NAME [FOLDERS ...] [SOURCES ...] [USES ...] [LINKS ...])
 #

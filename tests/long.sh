@@ -6,13 +6,14 @@
 #   fuzz         every fuzzer; failing inputs are saved in build/fuzz/found
 #   sim          many simulator seeds
 #   exhaustive   the tests in tests/exhaustive_tests.sh and the simulator under sanitizers, and test_request_work under Valgrind
+#   clang        a build of everything with clang, with warnings as errors
 #   power        200 simulated power failures of a whole cluster
 #   power-cuts   100 rounds of power cuts of a real broker, and 30 of three, on ext4 and on XFS images (needs root)
 #   damage       truncated files and flipped bits
 #   namespaces   network and process faults, with brokers in network namespaces
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
-#   maintenance  the console's rolling restart under traffic, and its what-if against killed nodes
+#   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency
 #   upgrade      a rolling upgrade of a secured cluster from an older commit, under transactions and groups
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   kafka-tests  Apache Kafka's own clients and Streams integration tests
@@ -134,6 +135,8 @@ run_maintenance() {
     echo "Restarting five brokers from the console, and killing the nodes of a what-if"
     integration ../console/test_cluster_restart ALL_VARIANTS=1
     integration ../console/test_what_if ALL_VARIANTS=1
+    integration ../console/test_resource_use CHECK_TIMES=1 MOCK_CLUSTER=build/release/tests/support/mock_cluster \
+        CONSOLE_DRIVER=build/release/tests/console/console_driver
 }
 
 run_soak() {
@@ -167,6 +170,11 @@ run_exhaustive() {
     build release
     build/release/tests/broker/test_request_work
     record_result $? "the growth of each request's instruction count"
+}
+
+run_clang() {
+    tests/lint/compiler_warnings.sh clang
+    record_result $? "the build with clang"
 }
 
 run_power() {
@@ -229,12 +237,13 @@ service() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-[ $# -gt 0 ] || set -- fuzz sim exhaustive power power-cuts damage namespaces kills restarts maintenance upgrade interop kafka-tests full overload image debian arm64 soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive clang power power-cuts damage namespaces kills restarts maintenance upgrade interop kafka-tests full overload image debian arm64 soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
     sim) run_sim ;;
     exhaustive) run_exhaustive ;;
+    clang) run_clang ;;
     power) run_power ;;
     power-cuts) run_power_cuts ;;
     overload) run_overload ;;
@@ -251,7 +260,7 @@ for suite in "$@"; do
     image | arm64) service "$suite" ;;
     debian) for release in bookworm trixie; do service fresh_debian "$release"; done ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, power, power-cuts, damage, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, overload, image, debian, arm64, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, clang, power, power-cuts, damage, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, overload, image, debian, arm64, soak" >&2
         exit 2
         ;;
     esac

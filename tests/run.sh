@@ -3,7 +3,7 @@
 #
 #   tests/run.sh              unit, broker, integration, console and short simulator tests, from one build
 #   tests/run.sh CTEST_ARG... a selection of tests, such as "-R quorum" or "-L unit" (labels are folder names)
-#   tests/run.sh --all        the tests under sanitizers, then the stages listed below; needs root and Debian 12
+#   tests/run.sh --all        the tests under sanitizers, and the stages in run_all below; needs root and Debian 12
 #   tests/run.sh --coverage   the quick tests, then line coverage; the report is build/coverage/report/index.html
 #
 # Exit status: 0 if all passed, 1 if a test failed, 2 if packages cannot be installed.
@@ -13,17 +13,15 @@ cd "$(dirname "$0")/.." || exit 1
 . conf/debian_packages.sh
 . tests/exhaustive_tests.sh
 
-# Each stage is a script under tests/ that exits with 0, or with 77 if it cannot run on this machine.
-STAGES='service/systemd_container integration/tsan integration/check_memory_leaks integration/check_demo_script lint/console_only_build'
-# These stages only compute, so they run at low priority beside the interoperability tests, which mostly wait.
-COMPUTE_STAGES='lint/compiler_warnings lint/clang_tidy sim/run_seeds broker/run_release_tests'
 WERROR=${BARNABAS_WERROR:-OFF}
 [ "${CI:-}" != true ] || WERROR=ON
 PASSED=0
 FAILED=()
 SKIPPED=()
-LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
-trap 'rm -f "$LOG"' EXIT
+STAGES=()
+WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-tests.XXXXXX") || exit 1
+trap 'rm -rf "$WORK"' EXIT
+LOG=$WORK/log
 
 # Configures and builds the CMake preset $1, and exits on failure.
 build() {
@@ -48,30 +46,59 @@ run_ctest() {
     [ "$status" -eq 0 ] || [ "${#FAILED[@]}" -gt 0 ] || FAILED+=(ctest)
 }
 
+# Runs a stage, which is a command under tests/ that exits with 0, or with 77 if it cannot run on this machine. Its output
+# is printed when it ends, because other stages may be running.
 run_stage() {
-    echo "Running $1 (after $SECONDS s)"
-    "$@"
-    case $? in
-    0) PASSED=$((PASSED + 1)) ;;
-    77) SKIPPED+=("$1") ;;
-    *) FAILED+=("$1") ;;
-    esac
+    local status started=$SECONDS output=$WORK/output.$BASHPID
+    echo "Running tests/$1 (after $SECONDS s)"
+    tests/$1 >"$output" 2>&1
+    status=$?
+    echo "$status $1" >>"$WORK/results"
+    printf 'tests/%s ended with status %d in %d s\n%s\n' "$1" "$status" $((SECONDS - started)) "$(cat "$output")"
 }
 
-run_interop_and_compute_stages() {
-    local stage pid
+# Starts stages that run one after another in the background. Usage: start_stages NICENESS STAGE...
+start_stages() {
+    local stage
+    STAGES+=("${@:2}")
     (
-        renice -n 19 -p "$BASHPID" >/dev/null
-        FAILED=() SKIPPED=()
-        for stage in $COMPUTE_STAGES; do
-            run_stage "tests/$stage.sh"
+        trap 'exit 130' INT # A background job would otherwise ignore SIGINT, and so would its tests.
+        [ "$1" -eq 0 ] || renice -n "$1" -p "$BASHPID" >/dev/null
+        for stage in "${@:2}"; do
+            run_stage "$stage"
         done
-        [ -z "${FAILED[*]}${SKIPPED[*]}" ] || { printf 'Failed: %s\n' "${FAILED[@]}" "${SKIPPED[@]}"; exit 1; }
-    ) >"$LOG" 2>&1 &
-    pid=$!
-    run_stage tests/interop/run.sh --short
-    if wait "$pid"; then PASSED=$((PASSED + 1)); else FAILED+=("at least one of $COMPUTE_STAGES"); fi
-    cat "$LOG"
+    ) &
+}
+
+# Waits for all stages and counts their results. A stage without a result has failed.
+finish_stages() {
+    local stage
+    wait
+    for stage in "${STAGES[@]}"; do
+        if grep -sqxF "0 $stage" "$WORK/results"; then
+            PASSED=$((PASSED + 1))
+        elif grep -sqxF "77 $stage" "$WORK/results"; then
+            SKIPPED+=("tests/$stage")
+        else
+            FAILED+=("tests/$stage")
+        fi
+    done
+}
+
+# Tests with real brokers mostly wait, so the stages that only compute run beside them at the lowest priority. Those stages
+# must have no time limits. No two stages may build in the same directory at once.
+run_all() {
+    local builder
+    build asan
+    start_stages 19 'lint/compiler_warnings.sh release' broker/run_release_tests.sh sim/run_seeds.sh 'integration/tsan.sh --build' \
+        'lint/console_only_build.sh --build'
+    builder=$!
+    run_ctest asan 2 -E "$EXHAUSTIVE_PATTERN"
+    start_stages 0 'interop/run.sh --short'
+    wait "$builder"
+    start_stages 19 lint/clang_tidy.sh
+    start_stages 0 service/systemd_container.sh integration/tsan.sh integration/check_demo_script.sh lint/console_only_build.sh
+    finish_stages
 }
 
 case ${1:-} in
@@ -81,19 +108,15 @@ case ${1:-} in
     ;;
 --all)
     packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-    build asan
-    run_ctest asan 2 -E "$EXHAUSTIVE_PATTERN"
-    run_interop_and_compute_stages
-    for stage in $STAGES; do
-        run_stage "tests/$stage.sh"
-    done
+    run_all
     ;;
 --coverage)
     packages_need $PACKAGES_BUILD $PACKAGES_TEST gcovr && packages_unpack_kerberos || exit 2
     build coverage
     find build/coverage -name '*.gcda' -delete
     run_ctest coverage 4 -LE slow
-    run_stage tests/coverage.py
+    start_stages 0 coverage.py
+    finish_stages
     ;;
 *)
     packages_need $PACKAGES_BUILD $PACKAGES_TEST && packages_unpack_kerberos || exit 2

@@ -8,5 +8,14 @@ if ! LOG=$({ cmake --preset release -DBARNABAS_TESTS=ON &&
     tail -n 20 <<<"$LOG"
     exit 1
 fi
-ctest --test-dir build/release --output-on-failure --no-tests=error -j "$(nproc)" -R "$EXHAUSTIVE_PATTERN" &&
-    exec build/release/tests/unit/coordinator/test_group_memory
+# The programs run without ctest, whose time limits would expire while other tests occupy the CPUs.
+status=0
+for name in test_group_memory $EXHAUSTIVE_TESTS; do
+    if LOG=$("$(find build/release/tests -type f -name "$name")" 2>&1); then
+        echo "$name: passed"
+    else
+        tail -n 40 <<<"$LOG"
+        status=1
+    fi
+done
+exit "$status"

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Runs the checks in .clang-tidy on the given C files, or on the whole product.
+# Runs clang's warnings and the checks in .clang-tidy on the given C files, or on the whole product.
 set -eu -o pipefail
 cd "$(dirname "$0")/../.."
 cmake --preset clang >/dev/null
 cmake --build --preset clang --target wire >/dev/null # Generate the protocol headers that clang-tidy needs.
 [ $# -gt 0 ] || set -- $(find broker common console -name '*.c')
-printf '%s\n' "$@" | xargs -P "$(nproc)" -n 20 clang-tidy-14 -p build/clang --quiet 2>&1 | sed '/ warnings\? generated/d'
+printf '%s\n' "$@" | xargs -P "$(nproc)" -n 20 clang-tidy-14 -p build/clang --quiet --checks='clang-diagnostic-*' 2>&1 |
+    sed '/ warnings\? generated/d'
 echo "clang-tidy: no findings in $# files"

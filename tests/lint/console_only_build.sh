@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks that the console is portable: it builds without the broker, imports no Linux-only functions and still
-# passes the screen tests.
+# passes the screen tests. With --build, the script only compiles.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-console-only.XXXXXX") || exit 1
@@ -12,8 +12,9 @@ fail() {
     exit 1
 }
 
-cmake --preset debug -B build/console-only -DBARNABAS_BROKER=OFF -DBARNABAS_TESTS=ON -DBARNABAS_WERROR=ON >"$LOG" 2>&1 &&
-    cmake --build build/console-only >>"$LOG" 2>&1 || fail 'the build failed'
+cmake --preset debug -B build/console-only -DCMAKE_C_FLAGS_DEBUG= -DBARNABAS_BROKER=OFF -DBARNABAS_TESTS=ON -DBARNABAS_WERROR=ON \
+    >"$LOG" 2>&1 && cmake --build build/console-only >>"$LOG" 2>&1 || fail 'the build failed'
+[ "${1:-}" != --build ] || exit 0
 [ ! -e build/console-only/broker ] || fail 'the broker was built despite BARNABAS_BROKER=OFF'
 # memfd_create is allowed, because the console uses it only if the system headers declare it.
 nm -D --undefined-only build/console-only/console/barnabas | sed 's/.* U //; s/@.*//' >"$LOG"
