@@ -3,7 +3,7 @@ add_subdirectory(driver)
 # Set BARNABAS_CLUSTER=HOST:PORT to also test the screens against that cluster.
 add_test(NAME console_terminal
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_terminal_handling.sh $<TARGET_FILE:barnabas>)
-set_tests_properties(console_terminal PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77 ENVIRONMENT "SANITIZED=${BARNABAS_SANITIZE}")
+set_tests_properties(console_terminal PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
 
 add_test(NAME console_mouse_and_themes COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mouse_and_themes.py)
 set_tests_properties(console_mouse_and_themes PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 ENVIRONMENT "CONSOLE_DRIVER=$<TARGET_FILE:console_driver>")

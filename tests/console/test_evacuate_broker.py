@@ -8,19 +8,21 @@ import os
 import signal
 import subprocess
 import threading
-import time
 import unittest
 
 import apache_kafka_fixture
 import cluster_fixture
+import socks_proxy
+import test_dropped_responses
 from tmux_driver import STATE, Terminal
 
 TOPIC = 'aa-orders'
 # Each broker leads 60 partitions. The console moves 50 leaders at a time, so an evacuation takes two steps.
 PARTITIONS = 180
 SETTINGS = ['num.partitions=%d' % PARTITIONS, 'default.replication.factor=3', 'offsets.topic.replication.factor=3',
-            'min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'broker.session.timeout.ms=6000',
-            'group.initial.rebalance.delay.ms=0']
+            'min.insync.replicas=2', 'auto.leader.rebalance.enable=false', 'group.initial.rebalance.delay.ms=0',
+            *cluster_fixture.KAFKA_TIMEOUTS]
+ALTER_PARTITION_REASSIGNMENTS = 45
 
 
 class Load:
@@ -52,6 +54,32 @@ class Load:
         return self.written
 
 
+class FirstBatchProxy(socks_proxy.Proxy):
+    """Withholds every reassignment request but the first, so that an action stays in its second batch."""
+
+    def __init__(self):
+        self.reassignments = 0
+        self.closed = threading.Event()
+        super().__init__({})
+
+    def forward(self, client, broker):
+        forward_frames = test_dropped_responses.Proxy.forward
+        responses = threading.Thread(target=forward_frames, args=(broker, client, lambda frame: True), daemon=True)
+        responses.start()
+        forward_frames(client, broker, self.passes)
+        responses.join()
+
+    def passes(self, request):
+        if int.from_bytes(request[:2], 'big') != ALTER_PARTITION_REASSIGNMENTS:
+            return True
+        self.reassignments += 1
+        return self.reassignments == 1 or not self.closed.wait()
+
+    def close(self):
+        self.closed.set()
+        super().close()
+
+
 class Maintenance(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -79,6 +107,17 @@ class Maintenance(unittest.TestCase):
             counts[leader] = counts.get(leader, 0) + 1
         return counts
 
+    def expect(self, read, expected):
+        """`read` may ask a broker that learns of a change later than the broker that the command asked."""
+        self.servers.until('the state %s' % (expected,), lambda: read() == expected)
+
+    def confirm(self, terminal, prompt):
+        """The console offers to confirm a long plan only after its last row has been shown."""
+        if terminal.expect('^rows 1 to |' + prompt)[0].startswith('rows'):
+            terminal.keys('End')
+        terminal.expect(prompt)
+        terminal.keys('y')
+
     def audit(self):
         with open(os.path.join(STATE.name, 'barnabas', 'audit.jsonl')) as file:
             return [json.loads(line) for line in file]
@@ -93,10 +132,12 @@ class Maintenance(unittest.TestCase):
             status, text = self.barnabas('broker', 'evacuate', '1')
             self.assertRegex(text, 'Evacuated: 60 partitions')
             self.assertRegex(text, 'Current state: broker 1 leads 0 partitions')
-            self.assertEqual((status, self.leaders()), (0, {2: 90, 3: 90}))
+            self.assertEqual(status, 0)
+            self.expect(self.leaders, {2: 90, 3: 90})
             for number, (replicas, _) in self.assignments().items():
                 self.assertEqual(set(replicas), set(before[number][0]))
             self.servers.broker(1).stop()
+            self.servers.wait_in_sync(TOPIC, PARTITIONS, replicas=2)
             status, text = self.barnabas('broker', 'restore', '1')
             self.assertRegex(text, 'the target leader is not in the ISR')
             self.assertEqual((status, self.leaders()), (1, {2: 90, 3: 90}))
@@ -104,7 +145,8 @@ class Maintenance(unittest.TestCase):
             self.servers.wait_in_sync(TOPIC, PARTITIONS)
             status, text = self.barnabas('broker', 'restore', '1')
             self.assertRegex(text, 'Undone: 60 partitions')
-            self.assertEqual((status, self.assignments()), (0, before))
+            self.assertEqual(status, 0)
+            self.expect(self.assignments, before)
         finally:
             written = load.end()
         read = self.servers.kcat('-C', '-t', TOPIC, '-e', '-o', 'beginning').split()
@@ -120,24 +162,20 @@ class Maintenance(unittest.TestCase):
     def test_the_terminal_is_lost_in_the_middle(self):
         before = self.assignments()
         command = '%s -b %s --interval 0.5' % (cluster_fixture.BARNABAS, self.servers.bootstrap)
-        terminal = Terminal(command)
+        proxy = FirstBatchProxy()
+        self.addCleanup(proxy.close)
+        terminal = Terminal('%s --socks5 %s' % (command, proxy.address))
         terminal.expect('barnabas overview')
         terminal.keys('2')
         terminal.expect(r'^ *1 +(\S+ +)?up ')
         terminal.keys('g', 'E')
         terminal.expect('^Evacuate the leaders of broker 1$')
-        terminal.expect('^rows 1 to ')
-        for _ in range(60):
-            if 'y: evacuate' in terminal.screen():
-                break
-            terminal.keys('PageDown')
-            time.sleep(0.05)
-        terminal.keys('y')
+        self.confirm(terminal, '^y: evacuate')
         terminal.expect('^done +50 of 60')
+        cluster_fixture.wait_for('the request of the second batch', lambda: proxy.reassignments == 2)
         terminal.close()  # Simulates a dropped SSH connection.
         self.servers.until('the console releases its plan lock', lambda: len(self.plans_locked()) == 0)
-        leaders = self.leaders()
-        self.assertIn(leaders.get(1), range(1, 11), leaders)
+        self.expect(lambda: self.leaders().get(1), 10)
 
         terminal = Terminal(command)
         self.addCleanup(terminal.close)
@@ -145,28 +183,17 @@ class Maintenance(unittest.TestCase):
         terminal.expect('^r: resume')
         terminal.keys('r')
         terminal.expect('^Resume: Evacuate the leaders of broker 1$')
-        terminal.expect('(^rows 1 to |^y: apply)')
-        for _ in range(60):
-            if 'y: apply' in terminal.screen():
-                break
-            terminal.keys('PageDown')
-            time.sleep(0.05)
-        terminal.keys('y')
+        self.confirm(terminal, '^y: apply')
         terminal.expect('^Completed: ')
-        self.assertEqual(self.leaders(), {2: 90, 3: 90})
+        self.expect(self.leaders, {2: 90, 3: 90})
         terminal.keys('Enter')
         terminal.keys('2')
         terminal.expect(r'^ *1 +(\S+ +)?evacuated +0 ')
         terminal.keys('g', 'E')  # On a broker whose leadership was moved away, the E key moves it back.
         terminal.expect('^Undo: Evacuate the leaders of broker 1$')
-        for _ in range(60):
-            if 'y: apply' in terminal.screen():
-                break
-            terminal.keys('PageDown')
-            time.sleep(0.05)
-        terminal.keys('y')
+        self.confirm(terminal, '^y: apply')
         terminal.expect('^Undone: 60 partitions')
-        self.assertEqual(self.assignments(), before)
+        self.expect(self.assignments, before)
 
     def test_write_protection(self):
         before = self.assignments()
@@ -187,9 +214,9 @@ class Maintenance(unittest.TestCase):
             self.assertEqual(done.returncode, wanted, done.stdout + done.stderr)
             if wanted == 1:
                 self.assertRegex(done.stderr, 'nothing was changed: this action requires --confirm prod')
-        self.assertEqual(self.leaders().get(2), None)
+        self.expect(lambda: self.leaders().get(2), None)
         self.done('change', 'undo', 'last', '--confirm', 'prod')
-        self.assertEqual(self.assignments(), before)
+        self.expect(self.assignments, before)
 
     def done(self, *args):
         status, text = self.barnabas(*args, '--format', 'json')
@@ -214,12 +241,12 @@ class Maintenance(unittest.TestCase):
         row = self.servers.partitions('shop')[0]
         replicas = [r['broker'] for r in row['replicas']]
         led = self.done('partition', 'lead', 'shop:0', str(replicas[2]))
-        self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[2])
+        self.expect(lambda: self.servers.partitions('shop')[0]['leader'], replicas[2])
         self.done('change', 'undo', led['id'])
-        self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[0])
+        self.expect(lambda: self.servers.partitions('shop')[0]['leader'], replicas[0])
         fewer = self.done('topic', 'set-replicas', 'shop', '2')
         self.servers.wait_in_sync('shop', 3, replicas=2)
-        self.assertEqual(self.servers.partitions('shop')[0]['leader'], replicas[0])
+        self.expect(lambda: self.servers.partitions('shop')[0]['leader'], replicas[0])
         self.done('change', 'undo', fewer['id'])
         self.servers.wait_in_sync('shop', 3)
         self.servers.kcat('-P', '-t', 'shop', data=b'x\n')
@@ -228,7 +255,7 @@ class Maintenance(unittest.TestCase):
                            lambda: [g for g in self.servers.console('groups', '--sample', '0') if g['group'] == 'clerks' and g['members'] == []])
         self.done('group', 'delete', 'clerks', '--confirm', 'clerks')
         self.done('topic', 'delete', 'shop', '--confirm', 'shop')
-        self.assertEqual(self.servers.partitions('shop'), {})
+        self.expect(lambda: self.servers.partitions('shop'), {})
 
     def test_a_broker_is_drained(self):
         """Moves all replicas off broker 1 under a replication throttle, and follows the progress on the screen.

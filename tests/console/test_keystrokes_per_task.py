@@ -71,7 +71,7 @@ class OperatorTasks(unittest.TestCase):
         self.terminal.close()
 
     def run_task(self, task, max_keys, *steps):
-        """Runs (key, expected screen pattern) steps and returns the elapsed seconds."""
+        """Runs (key, expected screen pattern) steps, and prints the elapsed seconds."""
         began = time.monotonic()
         for key, pattern in steps:
             self.terminal.keys(key)
@@ -79,7 +79,6 @@ class OperatorTasks(unittest.TestCase):
         seconds = time.monotonic() - began
         print('%s: keys %d, seconds %.1f: %s' % (task, len(steps), seconds, match.group(0).strip()))
         self.assertLessEqual(len(steps), max_keys)
-        return seconds
 
     def test_1_is_a_broker_safe_to_restart(self):
         self.run_task('is broker 2 safe to restart', 2, ('2', r'^ +2 +up .* yes\b'))
@@ -106,8 +105,7 @@ class OperatorTasks(unittest.TestCase):
             self.servers.until('broker 3 leaves every ISR', lambda: all(
                 not r['in_sync'] for row in self.servers.partitions('letters').values() for r in row['replicas'] if r['broker'] == 3))
             self.terminal.expect('^(warning|critical)')
-            seconds = self.run_task('which follower lags', 2, ('4', 'barnabas partitions'), ('!', r'^letters .*\bbroker 3\b.*$'))
-            self.assertLess(seconds, 5)
+            self.run_task('which follower lags', 2, ('4', 'barnabas partitions'), ('!', r'^letters .*\bbroker 3\b.*$'))
         finally:
             stopped.send_signal(signal.SIGCONT)
             self.servers.wait_in_sync('letters', 6)

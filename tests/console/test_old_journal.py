@@ -33,10 +33,9 @@ class OldJournal(unittest.TestCase):
         return json.loads(self.run_console('change', 'list', '--format', 'json'))[::-1]
 
     def test_old_entries(self):
-        # Setting the session timeout turns off fast failure detection, which would move the leaders of a briefly delayed broker.
         self.servers = cluster_fixture.Cluster(3, 'auto.leader.rebalance.enable=false', 'group.initial.rebalance.delay.ms=0',
                                                'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=3',
-                                               'broker.session.timeout.ms=9000').start()
+                                               *cluster_fixture.KAFKA_TIMEOUTS).start()
         self.addCleanup(self.servers.close)
         run = self.run_console
         prepare(self.servers, run)

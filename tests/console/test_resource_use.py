@@ -1,6 +1,6 @@
 """Measures the console's latency, memory use and terminal output against a mock cluster.
 
-If SANITIZED is set, timings and memory use are printed but their limits are not enforced.
+The limits on times apply only with CHECK_TIMES=1, which needs an idle machine. If SANITIZED is set, memory is not limited.
 """
 import fcntl
 import os
@@ -17,7 +17,7 @@ import unittest
 from test_ui_with_faulty_cluster import BARNABAS, CONSOLE_DRIVER, Mock
 
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
-ENFORCE_LIMITS = not os.environ.get('SANITIZED')
+CHECK_TIMES, SANITIZED = os.environ.get('CHECK_TIMES'), os.environ.get('SANITIZED')
 MUTATING_APIS = ['AlterPartitionReassignments', 'ElectLeaders', 'OffsetCommit', 'OffsetDelete', 'IncrementalAlterConfigs', 'CreateTopics',
             'CreatePartitions', 'DeleteTopics', 'DeleteGroups', 'UnregisterBroker']
 LARGE = {
@@ -98,7 +98,7 @@ class ResourceUse(unittest.TestCase):
         """
         with Mock(brokers=3, **LARGE) as mock:
             paints = []
-            for _ in range(5):
+            for _ in range(5 if CHECK_TIMES else 1):
                 with Console(mock.bootstrap) as console:
                     console.expect(b'overview')
                     paints.append(time.monotonic() - console.began)
@@ -112,12 +112,14 @@ class ResourceUse(unittest.TestCase):
                 self.assertEqual(console.quit(), 0)
         print('40,000 partitions: first screen after %.0f ms, fully loaded after %.0f ms, memory %.1f MB' %
               (min(paints) * 1e3, known * 1e3, resident / 1024))
-        if ENFORCE_LIMITS:
+        if CHECK_TIMES:
             self.assertLess(min(paints), 0.2)
+        if not SANITIZED:
             self.assertLess(resident, 64 << 10)
 
     def test_key_latency_with_slow_brokers(self):
-        with Mock(brokers=3, faults=[{'delay_ms': 5000}], **LARGE) as mock, Console(mock.bootstrap) as console:
+        """A key that waited for a response would exceed the time limit of expect()."""
+        with Mock(brokers=3, faults=[{'delay_ms': 60000}], **LARGE) as mock, Console(mock.bootstrap, '--timeout', '600') as console:
             console.expect(b'overview')
             times = []
             for key, shown in ((b'2', b'brokers'), (b'3', b'topics'), (b'4', b'partitions'), (b'5', b'groups'), (b'?', b'help')) * 5:
@@ -126,11 +128,10 @@ class ResourceUse(unittest.TestCase):
             times.sort()
             print('time from key press to repaint: 25th percentile %.1f ms, median %.1f ms, slowest %.1f ms' %
                   tuple(1e3 * times[i] for i in (len(times) // 4, len(times) // 2, -1)))
-            if ENFORCE_LIMITS:
+            if CHECK_TIMES:
                 self.assertLess(times[len(times) // 4], 0.05)
-            # Even the slowest key press must be handled without waiting for a broker's response.
-            self.assertLess(times[-1], 4)
 
+    @unittest.skipUnless(CHECK_TIMES, 'tests/long.sh maintenance runs this test')
     def test_the_preview_of_a_large_change(self):
         """Scrolling a preview of 13,000 rows must only process the visible page."""
         with Mock(brokers=3, **LARGE) as mock, Console(mock.bootstrap) as console:
@@ -151,8 +152,7 @@ class ResourceUse(unittest.TestCase):
                 times.append(time.monotonic() - began)
             times.sort()
             print('time to scroll a preview by one page: 25th percentile %.1f ms, slowest %.1f ms' % (times[len(times) // 4] * 1e3, times[-1] * 1e3))
-            if ENFORCE_LIMITS:
-                self.assertLess(times[len(times) // 4], 0.2)
+            self.assertLess(times[len(times) // 4], 0.2)
 
     def test_an_idle_tick(self):
         """When no key is pressed, a periodic refresh must redraw only the numbers that changed."""

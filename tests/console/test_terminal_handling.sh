@@ -27,9 +27,9 @@ fail() {
     screen | sed 's/^/    | /'
     failures=$((failures + 1))
 }
-# Polls the screen until it matches the regular expression $1. The test fails after ten seconds.
+# Polls the screen until it matches the regular expression $1. The test fails after 30 seconds.
 expect() {
-    for _ in $(seq 1 100); do
+    for _ in $(seq 1 300); do
         screen | grep -qE -- "$1" && return 0
         sleep 0.1
     done
@@ -39,11 +39,9 @@ expect() {
 keys() { mux send-keys -t test "$@"; }
 # Prints the pid of the console, which is a child of the shell in the tmux pane.
 pid() { pgrep -P "$(mux display -p -t test '#{pane_pid}')" -x barnabas; }
-# Waits a second for process $1 to exit, or ten if SANITIZED is set, because the leak check delays the exit.
+# Waits for process $1 to exit.
 gone() {
-    local attempts=10
-    [ -z "${SANITIZED:-}" ] || attempts=100
-    for _ in $(seq 1 "$attempts"); do
+    for _ in $(seq 1 300); do
         case $(ps -o stat= -p "$1") in '' | Z*) return 0 ;; esac
         sleep 0.1
     done
@@ -200,7 +198,7 @@ if [ -n "$cluster" ]; then
     expect 'left-with-0'
 fi
 
-# The console exits within a second of losing its terminal, even if SIGHUP is ignored.
+# The console exits when it loses its terminal, even if SIGHUP is ignored.
 start "" ""
 console_pid=$(pid)
 mux kill-session -t test

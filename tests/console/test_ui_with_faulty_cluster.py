@@ -480,7 +480,7 @@ class ConsoleOnAMock(unittest.TestCase):
                                     ({'error': 31}, 0, 'Nothing to do'), ({'absent': True}, 0, 'Nothing to do')):
             with Mock(faults=[{'api': 'ListPartitionReassignments', **fault}]) as mock, tempfile.TemporaryDirectory() as folder:
                 for place in 'orders', 'orders:0':
-                    done = command(mock, folder, 'partition', 'elect', place, '--timeout', '3')
+                    done = command(mock, folder, 'partition', 'elect', place, '--timeout', '3' if status else '30')
                     self.assertIn(message, done.stdout + done.stderr, fault)
                     self.assertEqual(done.returncode, status, fault)
 

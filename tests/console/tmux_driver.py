@@ -38,7 +38,7 @@ class Terminal:
         """Returns the screen with the escape sequences of its colours, and with trailing spaces."""
         return self.tmux('capture-pane', '-p', '-e', '-N', '-t', 'test')
 
-    def expect(self, pattern, seconds=20):
+    def expect(self, pattern, seconds=60):
         """Waits until a line of the screen matches; returns the match."""
         end = time.monotonic() + seconds
         while True:

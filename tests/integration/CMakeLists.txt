@@ -7,7 +7,8 @@ foreach(script ${scripts})
   set_tests_properties(${name} PROPERTIES TIMEOUT 300 COST 20 SKIP_RETURN_CODE 77
     ENVIRONMENT "BROKEN_DISK_LIBRARY=${CMAKE_CURRENT_BINARY_DIR}/libdisk_failure_injector.so;SEQUENCE_PRODUCER=${CMAKE_CURRENT_BINARY_DIR}/sequence_producer;HISTORY_PRODUCER=${CMAKE_CURRENT_BINARY_DIR}/history_producer;TRANSACTION_PRODUCER=${CMAKE_CURRENT_BINARY_DIR}/transaction_producer;NETWORK=${CMAKE_CURRENT_BINARY_DIR}/network_fault_injector;BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 endforeach()
-set_tests_properties(integration_operations_guide integration_restore PROPERTIES LABELS slow)
+set_tests_properties(integration_operations_guide integration_power_cuts integration_random_damage integration_restore
+  PROPERTIES LABELS slow)
 set_tests_properties(integration_kerberos integration_resource_limits integration_sasl integration_securing_guide PROPERTIES LABELS slow)
 set_tests_properties(integration_metrics_endpoint integration_prometheus PROPERTIES LABELS slow)
 # This test needs Java, which the quick run does not install.

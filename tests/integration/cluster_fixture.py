@@ -54,7 +54,7 @@ class LineCounter:
             new = file.read()
         new = new[:new.rfind(b'\n') + 1]
         self.at += len(new)
-        self.lines += sum(line.startswith(self.prefix) for line in new.split(b'\n'))
+        self.lines += sum(line.startswith(self.prefix) for line in new.split(b'\n')[:-1])
         return self.lines
 
 
@@ -243,15 +243,18 @@ class Cluster:
         return done.stdout
 
     def until(self, description, condition, seconds=60):
-        """Polls until the condition returns a true value, and returns that value."""
-        end = time.monotonic() + seconds
+        """Polls until the condition returns a true value, and returns that value. Most conditions start a console, which
+        takes CPU time from the brokers, so the interval grows.
+        """
+        started = time.monotonic()
+        end = started + seconds
         while True:
             result = condition()
             if result:
                 return result
             if time.monotonic() > end:
                 raise AssertionError('timed out after %d s waiting for: %s\n%s\n%s' % (seconds, description, self.console('partitions'), self.logs()))
-            time.sleep(0.1)
+            time.sleep(min(0.1 + (time.monotonic() - started) / 10, 0.5))
 
     def partitions(self, topic):
         """Returns {partition number: its JSON object from `barnabas partition list`}, or {} for an unknown

@@ -17,11 +17,9 @@ from cluster_fixture import Broker
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
 DISK_BYTES = 64 << 20
-COUNT = 150000
-PER_SECOND = 12000
+PER_SECOND = 6000
 PARTITIONS = 4
 FULL_SECONDS = float(os.environ.get('FULL_SECONDS', 2))
-FIRST_AFTER_SECONDS = 10
 
 
 def in_namespace():
@@ -75,7 +73,7 @@ class DiskFull(Disk, unittest.TestCase):
     def acked(self):
         return [int(line) for line in cluster_fixture.read(self.acked_path).split('\n')[:-1]]
 
-    def wait(self, description, reached, seconds=30):
+    def wait(self, description, reached, seconds=60):
         end = time.monotonic() + seconds
         while not reached():
             self.assertLess(time.monotonic(), end, description + '\n' + self.broker.log()[-3000:])
@@ -121,11 +119,13 @@ class DiskFull(Disk, unittest.TestCase):
         self.acked_path = os.path.join(self.broker.root, 'acked')
         self.broker.kcat('-P', '-t', 'old', '-p', '0', data=b'kept\n')
         with open(self.acked_path, 'w') as out:
-            producer = subprocess.Popen([SEQUENCE_PRODUCER, self.broker.address, 'n', str(COUNT), str(PER_SECOND), str(PARTITIONS)],
+            producer = subprocess.Popen([SEQUENCE_PRODUCER, self.broker.address, 'n', '1000000000', str(PER_SECOND), str(PARTITIONS)],
                                         stdout=out, stderr=subprocess.PIPE)
+        self.addCleanup(producer.kill)
+        acked_count = cluster_fixture.LineCounter(self.acked_path, b'')
         for round_number in range(1, 3):
-            before = len(self.acked())
-            self.wait('records are acknowledged', lambda: len(self.acked()) > before + 10000)
+            before = acked_count()
+            self.wait('records are acknowledged', lambda: acked_count() > before + 5000)
             self.fill(leave=100000)
             self.wait('the broker logs that the disk is full',
                       lambda: self.broker.log().count(self.data + ' is full') >= 1 and
@@ -139,18 +139,19 @@ class DiskFull(Disk, unittest.TestCase):
             self.assertIn(b'broker 1', self.broker.kcat('-L'))
             os.unlink(self.filler)
             freed = time.monotonic()
-            self.wait('records are acknowledged again', lambda: len(self.acked()) > stuck, FIRST_AFTER_SECONDS)
+            self.wait('records are acknowledged again', lambda: acked_count() > stuck)
             print('round %d: %d records acknowledged before the disk filled; writes resumed %.1f s after space was freed' %
                   (round_number, stuck, time.monotonic() - freed))
             self.broker.kcat('-P', '-t', 'new%d' % round_number, '-X', 'acks=all', data=b'y\n')
+        producer.terminate()
         _, stderr = producer.communicate(timeout=200)
         self.assertEqual(producer.returncode, 0, stderr.decode())
-        self.assertEqual(len(self.acked()), COUNT)
-        self.assertEqual(self.stored(), self.expected_numbers(COUNT), 'records must be stored once and in order')
+        count = len(self.acked())
+        self.assertEqual(self.stored(), self.expected_numbers(count), 'records must be stored once and in order')
         self.assertNotIn('is offline', self.broker.log())
         self.assertEqual(self.broker.stop(), 0)
         self.broker.start()
-        self.assertEqual(self.stored(), self.expected_numbers(COUNT))
+        self.assertEqual(self.stored(), self.expected_numbers(count))
 
     def test_create_topic_on_a_full_disk(self):
         self.broker.kcat('-P', '-t', 'old', data=b'kept\n')

@@ -46,7 +46,7 @@ class Load:
                         missing.discard(int(line) % PARTITIONS)
                 assert self.process.poll() is None, self.stderr()
                 assert time.monotonic() < started + seconds, 'partitions %s: nothing acknowledged for %d s' % (missing, seconds)
-                time.sleep(0.005)
+                time.sleep(0.02)
         return time.monotonic() - started
 
     def end(self):
@@ -86,11 +86,12 @@ class Failover(unittest.TestCase):
         self.load.close()
         self.servers.close()
 
-    def kill_and_restart(self, *brokers):
+    def kill_and_restart(self, *brokers, while_down=lambda: None):
         """Kills and restarts the brokers and waits for full ISRs. Writes must continue if only one is down."""
         for broker in brokers:
             broker.kill9()
         blocked = self.load.wait_more() if len(brokers) == 1 else 0
+        while_down()
         for broker in brokers:
             broker.start(wait=False)
         started = time.monotonic()
@@ -116,8 +117,8 @@ class Failover(unittest.TestCase):
     def test_active_controller(self):
         for _ in range(ROUNDS + 1):
             before = self.servers.active_controller()
-            self.kill_and_restart(before)
-            self.assertIsNot(self.servers.active_controller(), before)
+            self.kill_and_restart(before, while_down=lambda: self.servers.until(
+                'another active controller', lambda: self.servers.active_controller() is not before))
         self.verify()
 
     def test_all_at_once(self):

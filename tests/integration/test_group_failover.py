@@ -1,7 +1,7 @@
 """Consumer group tests under load: member failure, coordinator failure and membership churn. A partition must
 never be assigned to two members, and committed offsets must never decrease. kcat commits every 5 s.
 
-KILLS sets the number of coordinator kills (default 1). MEMBERS (default 5) and CHURN_SECONDS (default 15) set
+KILLS sets the number of coordinator kills (default none). MEMBERS (default 5) and CHURN_SECONDS (default 15) set
 the group size and the duration of the churn test.
 """
 import os
@@ -15,7 +15,7 @@ import cluster_fixture
 from cluster_fixture import Cluster
 
 SEQUENCE_PRODUCER = os.environ.get('SEQUENCE_PRODUCER', 'build/debug/tests/integration/sequence_producer')
-KILLS = int(os.environ.get('KILLS', '1'))
+KILLS = int(os.environ.get('KILLS', '0'))
 MEMBERS = int(os.environ.get('MEMBERS', '5'))
 SESSION_S = 6
 CHURN_S = int(os.environ.get('CHURN_SECONDS', '15'))
@@ -153,6 +153,7 @@ class GroupFailover(unittest.TestCase):
                 for member in [member for member, when in stopped.items() if when < time.monotonic()]:
                     member.process.send_signal(signal.SIGCONT)
                     del stopped[member]
+                time.sleep(0.2)
                 group = self.group()
                 if group is None:
                     continue
@@ -172,6 +173,7 @@ class GroupFailover(unittest.TestCase):
         self.assertLessEqual(sum(ends.values()) - len(seen), killed, 'records were skipped')
         print('%d members joined, %d membership changes, group observed as Stable %d times' % (len(self.members), changes, generations), flush=True)
 
+    @unittest.skipUnless(KILLS, 'tests/long.sh restarts runs this test; test_replication.py kills one coordinator')
     def test_coordinators_broker_is_killed(self):
         for _ in range(KILLS):
             self.kill_coordinator()

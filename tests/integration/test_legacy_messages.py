@@ -4,7 +4,7 @@ import unittest
 import zlib
 from pathlib import Path
 
-from cluster_fixture import Broker, Cluster, need
+from cluster_fixture import KAFKA_TIMEOUTS, Broker, Cluster, need
 
 
 def legacy_message(offset, magic, value):
@@ -38,7 +38,7 @@ class LegacyMessages(unittest.TestCase):
                 self.assertRegex(broker.log(), topic + '-0 is offline.*format v0 or v1.*cluster check-migration')
 
     def test_follower_keeps_its_log(self):
-        cluster = Cluster(3)
+        cluster = Cluster(3, *KAFKA_TIMEOUTS)
         self.addCleanup(cluster.close)
         cluster.start()
         cluster.command('topic', 'create', 'old', '1', '3')

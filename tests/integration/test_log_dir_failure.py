@@ -94,8 +94,7 @@ def wait(description, reached, log, seconds=30):
 
 
 class ThreeBrokers(unittest.TestCase):
-    COUNT = 20000
-    PER_SECOND = 4000
+    PER_SECOND = 2000
 
     def setUp(self):
         self.cluster = TwoDirCluster(3, 'min.insync.replicas=1', 'broker.session.timeout.ms=4000').start()
@@ -118,8 +117,9 @@ class ThreeBrokers(unittest.TestCase):
         c.kcat('-P', '-t', 'm', '-p', '1', data=b'one\n')
         self.acked_path = os.path.join(c.root, 'acked')
         with open(self.acked_path, 'w') as out:
-            producer = subprocess.Popen([SEQUENCE_PRODUCER, c.bootstrap, 'n', str(self.COUNT), str(self.PER_SECOND)], stdout=out,
+            producer = subprocess.Popen([SEQUENCE_PRODUCER, c.bootstrap, 'n', '1000000000', str(self.PER_SECOND)], stdout=out,
                                         stderr=subprocess.PIPE)
+        self.addCleanup(producer.kill)
         wait('records are acknowledged', lambda: self.acked() > 2000, c.logs)
         with Conn(c.brokers[0].address) as conn:
             victim = c.broker(conn.leaders('n')['n', 0])
@@ -152,9 +152,10 @@ class ThreeBrokers(unittest.TestCase):
         self.assertEqual(victim.log_dir_errors(), [NONE, NONE])
         self.assertEqual(victim.dir_index('n-0'), dead)
         self.check_corruption_recovery(victim)
+        producer.terminate()
         _, stderr = producer.communicate(timeout=200)
         self.assertEqual(producer.returncode, 0, stderr.decode())
-        self.assertEqual(self.stored(), list(range(self.COUNT)), 'records must be stored once and in order')
+        self.assertEqual(self.stored(), list(range(self.acked())), 'records must be stored once and in order')
         c.wait_in_sync('n', 1)
         c.wait_in_sync('m', 2)
 

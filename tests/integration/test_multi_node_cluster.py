@@ -204,11 +204,9 @@ class Stopping(Nodes):
         brokers = self.load()
         brokers[0].kill9()
         brokers[1].kill9()
-        brokers[2].process.send_signal(signal.SIGTERM)
-        time.sleep(0.3)
-        started = time.monotonic()
+        brokers[2].process.send_signal(signal.SIGINT)  # Two equal signals could be delivered as one.
         self.stop_all(brokers[2])
-        self.assertLess(time.monotonic() - started, 3)
+        self.assertNotIn('controlled shutdown of broker 3 ended', brokers[2].log())
 
 
 class GrowingCluster(unittest.TestCase):

@@ -31,9 +31,8 @@ SHORT = ('broker.session.timeout.ms=1500', 'broker.heartbeat.interval.ms=300', '
 # In a long run, a fault outlasts a controller election plus a broker session timeout (9 s).
 FAULT_S = 20 if ROUNDS else 2.5
 # Time limits after a fault for ISR recovery and for producer progress. Producers get longer because TCP
-# retransmission backs off for about as long as the outage lasted.
-IN_SYNC_S = 15
-HEAL_S = 40 if ROUNDS else 15
+# retransmission backs off for about as long as the outage lasted. The short run shares the machine, so it checks no speed.
+IN_SYNC_S, HEAL_S = (15, 40) if ROUNDS else (60, 60)
 # Limit on controller elections per fault. An isolated voter must not keep raising the epoch (KIP-996).
 MAX_ELECTIONS = 4
 
@@ -149,8 +148,7 @@ class Namespaces(unittest.TestCase):
 
     def leader(self):
         """Returns the broker that leads partition 0 of the test topic."""
-        rows = self.servers.until('a leader', lambda: self.servers.partitions('h'))
-        return self.servers.broker(rows[0]['leader'])
+        return self.servers.broker(self.servers.until('a leader', lambda: self.servers.partitions('h').get(0, {}).get('leader')))
 
     def others(self, broker):
         return [other for other in self.servers.brokers if other is not broker]
@@ -169,7 +167,7 @@ class Namespaces(unittest.TestCase):
                                                             for name, writer in self.writers.items()]))
 
     def epoch(self):
-        return self.servers.until('the quorum', lambda: self.servers.console('quorum'))['leader_epoch']
+        return self.servers.until('a quorum leader', lambda: (self.servers.console('quorum') or {}).get('leader_epoch'))
 
     # Each fault method injects its fault and returns (description, function that undoes it).
 
@@ -315,7 +313,7 @@ class Namespaces(unittest.TestCase):
         self.servers.wait_in_sync('h', PARTITIONS, seconds=HEAL_S)
         final = self.read_all()
         for client in self.readers.values():
-            self.servers.until('the consumer reaches the end of the log', lambda: len(client.lines()) >= len(final), 30)
+            self.servers.until('the consumer reaches the end of the log', lambda: len(client.lines()) >= len(final))
             client.end()
         writers = [history_checker.Writer(name, client.lines(), idempotent=name != 'c') for name, client in self.writers.items()]
         reads = {name: history_checker.parse_reads(client.lines()) for name, client in self.readers.items()}
@@ -330,23 +328,19 @@ class Namespaces(unittest.TestCase):
     def check_topics(self):
         """Checks that all brokers list the same topics and reflect every acknowledged creation and deletion."""
         self.creator.end()
-        for broker in self.servers.brokers:
-            with Conn(broker.address) as conn:
-                self.servers.until('every broker knows the topics', lambda: self.topics_of(conn) >= self.creator.retained, 10)
-        time.sleep(1)
-        known = []
-        for broker in self.servers.brokers:
-            with Conn(broker.address) as conn:
-                known.append(self.topics_of(conn))
-        self.assertTrue(known[0] == known[1] == known[2], known)
-        self.assertEqual(known[0] & self.creator.deleted, set())
+
+        def have_converged():
+            known = {self.topics_of(broker) for broker in self.servers.brokers}
+            return len(known) == 1 and all(topics >= self.creator.retained and not topics & self.creator.deleted for topics in known)
+        self.servers.until('all brokers list the retained topics, and no deleted ones', have_converged)
         print('topics: %d requested, %d retained, %d deleted again' %
               (self.creator.requested, len(self.creator.retained), len(self.creator.deleted)))
         self.assertGreater(len(self.creator.retained), self.creator.requested // 10)
 
     @staticmethod
-    def topics_of(conn):
-        return {topic for topic, _ in conn.leaders()}
+    def topics_of(broker):
+        with Conn(broker.address) as conn:
+            return frozenset(topic for topic, _ in conn.leaders())
 
     def compare_logs(self):
         for broker in self.servers.brokers:

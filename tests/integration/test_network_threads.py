@@ -15,6 +15,7 @@ from cluster_fixture import ALWAYS_OFFLOAD, Broker, read, wait_for
 from kafka_client import Conn, Reader, text
 from metrics_fixture import Endpoint
 
+METADATA = 3
 CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_TIMESTAMP, INVALID_RECORD = 2, 10, 32, 87
 THRESHOLD, OFFLOADED = 'network.threads.min.load.percent', 'barnabas_network_thread_connections'
 
@@ -128,16 +129,19 @@ class NetworkThreads(unittest.TestCase):
         self.check_moves(ca.context(), 'listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL', *ca.settings(ca.issue()))
 
     def test_connections_follow_the_measured_load(self):
-        """The threshold is low enough to be reached on an overloaded machine."""
+        """The threshold is low, and each request is far more work for the broker than for the test, so that the broker
+        reaches the threshold on an overloaded machine too.
+        """
         metrics = Endpoint()
         broker = Broker('num.network.threads=2', THRESHOLD + '=4', metrics.setting).start()
         conn = self.connect(broker)
+        unknown_topics = struct.pack('>i', 20000) + b''.join(text('t%d' % i) for i in range(20000)) + b'\0'
 
         def offloaded_under_load():
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 scrape = pool.submit(metrics.scrape)
                 while not scrape.done():
-                    conn.partitions()
+                    conn.request(METADATA, 4, unknown_topics)
             return scrape.result()[OFFLOADED]
 
         wait_for('the move to a thread', offloaded_under_load)

@@ -82,7 +82,7 @@ class ResourceLimits(unittest.TestCase):
         if files < 20000:
             self.skipTest('needs a hard limit of 20,000 open files')
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
-        cluster = Cluster(3, 'queued.max.request.bytes=%d' % BUDGET_BYTES).start()
+        cluster = Cluster(3, 'queued.max.request.bytes=%d' % BUDGET_BYTES, *cluster_fixture.KAFKA_TIMEOUTS).start()
         self.addCleanup(cluster.close)
         with Conn(cluster.broker(1).address) as conn:
             self.assertEqual(conn.create_topic('t', 3, 3), 0)

@@ -92,7 +92,7 @@ class Rolling(unittest.TestCase):
 
     def test_leaders_are_killed(self):
         for _ in range(KILLS):
-            leader = self.servers.broker(self.servers.partitions('h')[0]['leader'])
+            leader = self.servers.broker(self.servers.wait_in_sync('h', PARTITIONS)[0]['leader'])
             leader.kill9()
             self.wait_more()
             self.restart(leader)

@@ -19,9 +19,10 @@ program(sim
     faults/metadata_damage.c faults/epoch_jumps.c checkers/quorum_memory.c checkers/statistics.c
   USES metadata_inspect server config client simenv wire env base)
 
-add_test(NAME sim_short COMMAND sim --seed 1 --count 15)
-add_test(NAME sim_quorum_short COMMAND sim --quorum --seed 1 --count 50)
-add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 8 --twice)
+# run_seeds.sh runs many more seeds from the release build.
+add_test(NAME sim_short COMMAND sim --seed 1 --count 8)
+add_test(NAME sim_quorum_short COMMAND sim --quorum --seed 1 --count 25)
+add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 3 --twice)
 add_test(NAME sim_full_follower COMMAND sim --full-follower --servers 3 --seed 1 --count 3)
 add_test(NAME sim_link_faults COMMAND sim --link-faults --servers 3 --seed 0 --count 2)
 add_test(NAME sim_hung_disk COMMAND sim --hung-disk --servers 3 --seed 1 --count 2)

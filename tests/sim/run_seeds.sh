@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs 200 simulator seeds with the release build, which is much faster than a sanitizer build.
+# Runs about 250 simulator seeds with the release build, which is much faster than a sanitizer build.
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 LOG=$(mktemp "${TMPDIR:-/tmp}/barnabas-seeds.XXXXXX") || exit 1
@@ -8,4 +8,5 @@ if ! { cmake --preset release -DBARNABAS_TESTS=ON && cmake --build --preset rele
     tail -n 20 "$LOG"
     exit 1
 fi
-seq 1 100 200 | xargs -P "$(nproc)" -n 1 build/release/tests/sim/sim --count 100 --seed
+printf '%s\n' '--seed 1 --count 100' '--seed 101 --count 100' '--quorum --seed 1 --count 50' '--twice --seed 1001 --count 8' |
+    xargs -P "$(nproc)" -L 1 build/release/tests/sim/sim

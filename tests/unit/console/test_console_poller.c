@@ -36,7 +36,8 @@ static void ended(void *ctx, const char *why)
 {
     struct run *r = ctx;
     snprintf(r->why, sizeof r->why, "%s", why);
-    if (++r->rounds == r->rounds_wanted) {
+    /* On a slow machine, another poll can end before the loop has stopped. */
+    if (++r->rounds >= r->rounds_wanted) {
         uv_stop(&r->loop);
     } else {
         poll_now(r->poll);
@@ -306,17 +307,14 @@ static void test_large_cluster_metadata_interval(void **state)
     struct run r;
     fake->partitions = POLL_CLUSTER_MS * POLL_PARTITIONS_PER_MS;
     begin(&r, 1u << MODEL_CLUSTER, 1);
-    poll_set_interval(r.poll, POLL_MIN_GAP_MS);
-    for (r.rounds_wanted = 2; r.rounds_wanted < 4; r.rounds_wanted++) {
-        uv_run(&r.loop, UV_RUN_DEFAULT);
-    }
+    run_next_poll(&r);
+    run_next_poll(&r);
     assert_int_equal(count_of(WIRE_METADATA, -1, 0), 1);
     assert_int_equal(count_of(WIRE_LIST_PARTITION_REASSIGNMENTS, LEADER, 0), 1);
     assert_int_equal(r.model->parts[MODEL_CLUSTER].state, MODEL_READ);
     assert_string_equal(r.why, "");
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
-    assert_true(r.rounds >= 4); /* On a slow machine, a periodic poll may also have been due. */
+    run_next_poll(&r);
     assert_int_equal(count_of(WIRE_METADATA, -1, 0), 2);
     end(&r);
 }

@@ -375,8 +375,10 @@ static void test_a_torn_record_ends_its_file(void **state)
             break;
         }
         assert_true(recording_count(t) <= before && recording_count(t) < 10);
-        before = recording_count(t);
-        expect(t, before - 1, before - 1);
+        if (recording_count(t) < before) {
+            before = recording_count(t);
+            expect(t, before - 1, before - 1);
+        }
         recording_close(t);
     }
     assert_int_equal(before, 1);

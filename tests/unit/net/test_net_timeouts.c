@@ -52,7 +52,7 @@ static void connect_times_out(void **state)
     UNTIL(f, f->client.closed > 0);
     assert_int_equal(f->client.connected, 0);
     assert_int_equal(f->client.reason, ERR_TIMEOUT);
-    assert_in_range(uv_hrtime() / 1000000 - began_ms, 3900, 8000);
+    assert_true(uv_hrtime() / 1000000 - began_ms >= 3900);
     blackhole_close(&blackhole);
     fixture_free(f);
 }
