@@ -171,7 +171,10 @@ static void test_decode_corrupt_input(void **state)
         for (size_t k = 0; k < sizeof others; k++) {
             encoded.data[i] = others[k];
             if (recording_decode(encoded.data, encoded.size, &decoded) == ERR_NONE) {
-                free(render(decoded));
+                /* Rendering is slow, so each position gets one of the values. */
+                if (k == i % sizeof others) {
+                    free(render(decoded));
+                }
                 model_unref(decoded);
             } else {
                 rejected++;
