@@ -22,6 +22,7 @@
 #include "broker/api/fetch.h"
 #include "broker/api/fetch_session.h"
 #include "broker/memory/budget.h"
+#include "broker/metrics/counters.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -273,6 +274,7 @@ static bool reserve_slot(struct fetch_sessions *cache, const struct memory_accou
         return false;
     }
     bool is_own = victim->owner == owner;
+    counters_add(cache->env->counters, COUNTER_FETCH_SESSION_EVICTIONS, 1);
     session_end(cache, victim);
     return is_own || fetch_sessions_count(cache) < usable_slots(cache, owner, candidate);
 }

@@ -10,16 +10,46 @@ static int type_of(int16_t key)
                                         : REQUEST_TYPE_FIRST_PRIVATE + key - WIRE_FIRST_PRIVATE_KEY;
 }
 
-static void count_request(const struct request *request, int type, int64_t duration_us)
+/* Calls `count` with the counters of the request's API, and for a Fetch also with those of its
+ * kind. */
+static void count_by_type(const struct request *request,
+                          void (*count)(const struct request *request,
+                                        struct request_counters *counters))
 {
-    struct request_counters *counters = counters_of_request(request->api->counters, type);
+    struct counters *counters = request->api->counters;
+    count(request, counters_of_request(counters, type_of(request->row->key)));
+    if (request->row->key == WIRE_FETCH) {
+        count(request, counters_of_request(counters, fetch_replica_id(request) >= 0
+                                                         ? REQUEST_TYPE_FETCH_FOLLOWER
+                                                         : REQUEST_TYPE_FETCH_CONSUMER));
+    }
+}
+
+static void count_request(const struct request *request, struct request_counters *counters)
+{
     if (request->encode_version >= 0 && request->encode_version < COUNTED_VERSIONS) {
         counters->by_version[request->encode_version]++;
     }
-    histogram_record(&counters->duration, duration_us);
+    struct timing *phases = counters->phases;
+    timing_record(&phases[REQUEST_PHASE_TOTAL],
+                  request->queued_us + request->completed_us - request->dispatched_us);
+    if (request->api->counters->is_detailed) {
+        int64_t returned_us =
+            request->delayed_us != 0 ? request->delayed_us : request->completed_us;
+        timing_record(&phases[REQUEST_PHASE_QUEUE], request->queued_us);
+        timing_record(&phases[REQUEST_PHASE_LOCAL], returned_us - request->dispatched_us);
+        timing_record(&phases[REQUEST_PHASE_REMOTE], request->completed_us - returned_us);
+    }
 }
 
-void request_metrics_complete(const struct request *request)
+void request_metrics_delayed(struct request *request)
+{
+    if (counters_are_detailed(request->api->counters)) {
+        request->delayed_us = env_stopwatch_us(request->api->env);
+    }
+}
+
+void request_metrics_complete(struct request *request)
 {
     struct counters *counters = request->api->counters;
     counters_add(counters, COUNTER_REQUESTS, 1);
@@ -29,14 +59,20 @@ void request_metrics_complete(const struct request *request)
     /* The cached time suffices for a request that was delayed, such as nearly every Produce. */
     const struct env *env = request->api->env;
     bool was_delayed = env->callback_start_us > request->dispatched_us;
-    int64_t duration_us =
-        (was_delayed ? env->callback_start_us : env_stopwatch_us(env)) - request->dispatched_us;
-    count_request(request, type_of(request->row->key), duration_us);
-    if (request->row->key == WIRE_FETCH) {
-        bool is_follower = fetch_replica_id(request) >= 0;
-        count_request(request,
-                      is_follower ? REQUEST_TYPE_FETCH_FOLLOWER : REQUEST_TYPE_FETCH_CONSUMER,
-                      duration_us);
+    request->completed_us = was_delayed ? env->callback_start_us : env_stopwatch_us(env);
+    count_by_type(request, count_request);
+}
+
+static void count_response(const struct request *request, struct request_counters *counters)
+{
+    timing_record(&counters->phases[REQUEST_PHASE_RESPONSE_QUEUE],
+                  request->api->env->callback_start_us - request->completed_us);
+}
+
+void request_metrics_sent(const struct request *request)
+{
+    if (counters_are_detailed(request->api->counters)) {
+        count_by_type(request, count_response);
     }
 }
 

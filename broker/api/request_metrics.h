@@ -5,8 +5,12 @@
 
 #include "broker/api/api.h"
 
+/* Notes that the handler has returned without a response. */
+void request_metrics_delayed(struct request *request);
 /* Counts a finished request and records its duration. */
-void request_metrics_complete(const struct request *request);
+void request_metrics_complete(struct request *request);
+/* Records how long the response has waited for the earlier ones of its connection. */
+void request_metrics_sent(const struct request *request);
 /* Counts the error codes in the request's response, and sets request->last_error. */
 void request_metrics_errors(struct request *request, const void *response);
 /* Does the same with the COUNTED_ERRORS results of wire_count_errors(). */

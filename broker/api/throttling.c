@@ -1,7 +1,7 @@
 #include "broker/api/throttling.h"
 
 #include "broker/api/fetch.h"
-#include "broker/metrics/counters.h"
+#include "broker/metrics/quota_usage.h"
 #include "broker/log/frame_summary.h"
 
 /* A token of request_percentage is one percent of a second. As in Kafka, a response states a
@@ -46,7 +46,28 @@ static struct token_bucket *bucket_of(struct request *request, enum quota_kind k
     return client_quotas_bucket(api->quotas, api->image, kind, names, env_now_ms(api->env));
 }
 
-static void throttle(struct request *request, enum quota_kind kind, int32_t delay_ms)
+static void count_usage(const struct api_context *api, enum quota_kind kind,
+                        const struct token_bucket *bucket, struct quota_amounts amounts)
+{
+    struct quota_holder holder = {.kind = (int)kind,
+                                  .user = bucket->names[IMAGE_QUOTA_USER],
+                                  .client_id = bucket->names[IMAGE_QUOTA_CLIENT_ID],
+                                  .limit = bucket->rate};
+    quota_usage_add(api->counters, &holder, amounts, env_now_ms(api->env));
+}
+
+static void take_tokens(const struct api_context *api, enum quota_kind kind,
+                        struct token_bucket *bucket, double tokens)
+{
+    bucket->balance -= tokens;
+    if (tokens > 0) {
+        count_usage(api, kind, bucket, (struct quota_amounts){.tokens = tokens});
+    }
+}
+
+/* `bucket` is NULL if the quota is that of another node. */
+static void throttle(struct request *request, enum quota_kind kind,
+                     const struct token_bucket *bucket, int32_t delay_ms)
 {
     int64_t until_ms = env_now_ms(request->api->env) + delay_ms;
     if (delay_ms <= 0 || until_ms <= request->throttled_until_ms) {
@@ -58,6 +79,13 @@ static void throttle(struct request *request, enum quota_kind kind, int32_t dela
         request->api->counters->throttled_ms[kind] += added_ms;
     }
     client_count_throttle(&request->counted_as, added_ms, env_now_ms(request->api->env));
+    if (bucket != NULL) {
+        count_usage(
+            request->api, kind, bucket,
+            (struct quota_amounts){.throttled_requests = !(request->throttled_kinds & 1u << kind),
+                                   .throttled_ms = added_ms});
+    }
+    request->throttled_kinds |= 1u << kind;
     request->throttled_until_ms = until_ms;
     /* An Envelope's connection belongs to the forwarding broker, which throttles the client. */
     if (request->envelope == NULL) {
@@ -69,10 +97,10 @@ static struct token_bucket *charge(struct request *request, enum quota_kind kind
 {
     struct token_bucket *bucket = bucket_of(request, kind);
     if (bucket != NULL) {
-        bucket->balance -= tokens;
+        take_tokens(request->api, kind, bucket, tokens);
         int32_t delay_ms = token_bucket_wait_ms(bucket, 0);
         bool capped = kind == QUOTA_REQUEST_TIME && delay_ms > CPU_THROTTLE_MAX_MS;
-        throttle(request, kind, capped ? CPU_THROTTLE_MAX_MS : delay_ms);
+        throttle(request, kind, bucket, capped ? CPU_THROTTLE_MAX_MS : delay_ms);
     }
     return bucket;
 }
@@ -106,7 +134,7 @@ static bool waits_for(struct request *request, enum quota_kind kind, struct toke
         bucket->first_ticket = request->quota_ticket;
         bucket->reserved_until_ms = now_ms + wait_ms + RESERVATION_MS;
     }
-    throttle(request, kind, wait_ms);
+    throttle(request, kind, bucket, wait_ms);
     return true;
 }
 
@@ -137,9 +165,9 @@ void throttling_on_cpu_used(void *ctx, const char *user, const char *client_id, 
     struct token_bucket *bucket = client_quotas_bucket(api->quotas, api->image, QUOTA_REQUEST_TIME,
                                                        names, env_now_ms(api->env));
     if (bucket != NULL) {
-        double balance = bucket->balance - (double)cpu_us / CPU_US_PER_TOKEN;
+        take_tokens(api, QUOTA_REQUEST_TIME, bucket, (double)cpu_us / CPU_US_PER_TOKEN);
         double lowest = -bucket->rate * CPU_DEBT_MAX_SECONDS;
-        bucket->balance = balance > lowest ? balance : lowest;
+        bucket->balance = bucket->balance > lowest ? bucket->balance : lowest;
     }
 }
 
@@ -170,7 +198,7 @@ bool throttling_admit_mutation(struct request *request, int32_t partitions)
     if (bucket == NULL || bucket->balance < 0) {
         return bucket == NULL;
     }
-    bucket->balance -= partitions;
+    take_tokens(request->api, QUOTA_MUTATIONS, bucket, partitions);
     return true;
 }
 
@@ -191,7 +219,7 @@ const void *throttling_finish(struct request *request, const void *response)
             .at;
     if (throttle_ms != NULL) {
         /* The response to a forwarded request already holds the controller's throttle time. */
-        throttle(request, QUOTA_MUTATIONS, *throttle_ms);
+        throttle(request, QUOTA_MUTATIONS, NULL, *throttle_ms);
         int64_t left_ms = request->throttled_until_ms - env_now_ms(request->api->env);
         *throttle_ms = left_ms > 0 ? (int32_t)left_ms : 0;
     }

@@ -12,6 +12,7 @@
 
 #include "broker/api/fetch.h"
 #include "broker/api/frame_inspectors.h"
+#include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
 #include "broker/connections/client_authentication.h"
 #include "broker/connections/network_offload.h"
@@ -60,6 +61,7 @@ static void drop_requests(struct conn *conn)
     struct list *node;
     while ((node = list_pop(&conn->requests)) != NULL) {
         struct request *request = CONTAINER_OF(node, struct request, node);
+        connection_metrics_set_response_queued(conn, request, false);
         if (request == conn->handling && !request->completed) {
             conn->orphaned = request;
         } else if (request == conn->deferred) {
@@ -156,6 +158,7 @@ void conn_update_pause(struct conn *conn)
     if (conn->deferred != NULL && may_start(conn, conn->deferred) && !conn->backlog.is_postponed &&
         !env_timer_armed(&conn->throttle)) {
         conn->start_deferred.activity = api_name_of(conn->deferred);
+        connection_metrics_enqueue(conn);
         scheduler_request_turn(conn->server->env, conn->client, &conn->start_deferred);
     }
     /* Pause client connections until the broker is ready to serve. Controller listeners are exempt,
@@ -198,7 +201,9 @@ static void flush_responses(struct conn *conn)
         size_t size = response_size(request);
         conn->response_bytes -= size;
         scheduler_charge_bytes(conn->client, request->frame->size + size);
+        connection_metrics_set_response_queued(conn, request, false);
         if (request->piece_count > 0) {
+            request_metrics_sent(request);
             client_backlog_on_send(conn, request);
             env_send(conn->server->env, conn->id, request->pieces, request->piece_count);
             /* env_send() now owns the response's buffers and file references. */
@@ -248,6 +253,7 @@ static void send_response(void *ctx, struct request *request)
     (void)ctx;
     if (!conn->closed) {
         conn->response_bytes += response_size(request);
+        connection_metrics_set_response_queued(conn, request, true);
         client_backlog_on_response(conn, request);
         flush_responses(conn);
     }
@@ -407,6 +413,7 @@ static void count_request(struct conn *conn, struct request *request, bool is_fr
         const struct api_versions_request *body = request->body;
         client_set_software(&conn->counted_as, body->client_software_name,
                             body->client_software_version);
+        connection_metrics_update_software(conn);
     }
 }
 
@@ -445,6 +452,10 @@ static void decode_and_dispatch(struct conn *conn, struct request *request)
     conn->handling = request;
     request_dispatch(request);
     conn->handling = NULL;
+    /* The request is the connection's last, so it has been freed only if the list is empty. */
+    if (!list_empty(&conn->requests) && !request->completed) {
+        request_metrics_delayed(request);
+    }
     if (conn->orphaned != NULL) {
         drop_request(conn->orphaned);
         conn->orphaned = NULL;
@@ -477,6 +488,7 @@ static void on_start_deferred(struct turn *turn)
     struct conn *conn = CONTAINER_OF(turn, struct conn, start_deferred);
     struct request *request = conn->deferred;
     conn->deferred = NULL;
+    request->queued_us += connection_metrics_dequeue(conn);
     start_request(conn, request, true);
 }
 
@@ -591,6 +603,7 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     request_memory_attach(conn);
     client_backlog_attach(conn);
     connection_limits_count(listener, peer, 1);
+    listener->accepted_count++;
     list_init(&conn->node);
     conn->in_tls_handshake = security_protocol_uses_tls(listener->protocol);
     if (conn->in_tls_handshake) {
@@ -612,6 +625,7 @@ static void conn_free(struct conn *conn)
     shares_on_disconnect(conn->server->api->shares, &conn->share_sessions);
     request_memory_detach(conn);
     client_backlog_detach(conn);
+    connection_metrics_detach(conn);
     memory_charge_release(&conn->charge);
     connection_limits_count(conn->listener, &conn->peer, -1);
     list_remove(&conn->node);

@@ -3,6 +3,7 @@
 #define BROKER_CONNECTIONS_CLIENT_CONNECTION_H
 
 #include "broker/connections/connection_limits.h"
+#include "broker/connections/connection_metrics.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/connections/request_memory.h"
 #include "broker/connections/socket_server.h"
@@ -22,6 +23,7 @@ struct conn {
     struct list requests;        /* Pending requests, in order of arrival. */
     struct memory_charge charge; /* For the connection itself. */
     struct client_binding counted_as;
+    struct conn_metrics metrics;
     struct conn_memory memory;
     struct conn_backlog backlog;
     int request_count;

@@ -35,6 +35,7 @@ bool controller_apply_record(const struct controller *controller, struct image *
                                   env_wall_ms(controller->env), &text) == ERR_NONE) {
         return true;
     }
+    counters_add(controller->env->counters, COUNTER_METADATA_ERRORS, 1);
     logger_error(controller_logger(controller),
                  "controller: internal error: generated an invalid metadata record: %s", text.text);
     return false;

@@ -10,6 +10,7 @@
  * cannot delay heartbeats for long. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/image_slices.h"
+#include "broker/metrics/counters.h"
 #include "common/wire/messages.h"
 
 #define NOT_ACTIVE "this node is not the active controller"
@@ -24,6 +25,7 @@ struct controller_task {
     struct list node; /* Entry in one of the controller's queues. */
     struct turn turn;
     int64_t items_left; /* What remains of the current slice. */
+    int64_t since_us;   /* When the task was submitted, and later when it started. */
     bool is_paused;
     bool is_handled;
     void *state;
@@ -259,6 +261,14 @@ static bool append_records(struct controller_task *task)
     return error == ERR_NONE;
 }
 
+static void time_task(struct controller_task *task, enum timed_event event)
+{
+    const struct env *env = task->controller->env;
+    int64_t now_us = env_stopwatch_us(env);
+    counters_add_time(env->counters, event, now_us - task->since_us);
+    task->since_us = now_us;
+}
+
 static void finish_task(struct controller_task *task)
 {
     struct controller *controller = task->controller;
@@ -268,6 +278,7 @@ static void finish_task(struct controller_task *task)
     bool is_committed = call->api_key == WIRE_BROKER_HEARTBEAT && task->records.count == 0 &&
                         broker_heartbeat_is_committed(controller, call);
     finish_audit(controller, ok, task->records.count > 0);
+    time_task(task, TIMED_CONTROLLER_PROCESSING);
     release_controller(controller);
     task_free(task);
     if (!ok) {
@@ -325,6 +336,7 @@ static void start_task(struct controller_task *task)
         return;
     }
     list_remove(&task->node);
+    time_task(task, TIMED_CONTROLLER_QUEUE);
     controller->task = task;
     wire_defaults(wire_api_of(task->call->api_key)->response, task->call->response);
     run_slice(task);
@@ -398,6 +410,7 @@ void controller_submit(struct controller *controller, struct api_call *call)
     task->controller = controller;
     task->call = call;
     task->api = api;
+    task->since_us = env_stopwatch_us(controller->env);
     task->turn.run = on_turn;
     task->turn.activity = wire_api_of(call->api_key)->name;
     list_init(&task->node);

@@ -1,5 +1,6 @@
 #include "broker/metrics/counters.h"
 
+#include "broker/metrics/quota_usage.h"
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
@@ -15,6 +16,11 @@ struct counters *counters_new(const struct image *image, bool is_detailed)
     struct counters *counters = mem_zalloc(sizeof *counters);
     counters->image = image;
     counters->is_detailed = is_detailed;
+    for (int i = 0; i < COUNTED_QUOTAS; i++) {
+        counters->quota_usage[i] =
+            (struct heavy_hitters){.set_count = QUOTA_USAGE_ENTRIES / HEAVY_HITTER_WAYS,
+                                   .entry_bytes = sizeof(struct quota_usage)};
+    }
     return counters;
 }
 
@@ -32,6 +38,9 @@ void counters_free(struct counters *counters)
     }
     for (int i = 0; i < REQUEST_TYPES; i++) {
         mem_free(counters->requests[i]);
+    }
+    for (int i = 0; i < COUNTED_QUOTAS; i++) {
+        heavy_hitters_free(&counters->quota_usage[i]);
     }
     mem_free(counters);
 }

@@ -7,7 +7,8 @@
 #define BROKER_METRICS_COUNTERS_H
 
 #include "broker/metadata/image.h"
-#include "broker/metrics/histogram.h"
+#include "broker/metrics/heavy_hitters.h"
+#include "broker/metrics/timing.h"
 
 enum counter {
     /* These are kept for each topic as well as for the node. */
@@ -38,7 +39,34 @@ enum counter {
     COUNTER_ISR_SHRINKS,
     COUNTER_ISR_EXPANDS,
     COUNTER_UNCLEAN_ELECTIONS,
+    COUNTER_METADATA_ERRORS,
+    COUNTER_FETCH_SESSION_EVICTIONS,
+    COUNTER_TRANSACTION_TIMEOUTS,
+    COUNTER_QUORUM_APPENDED_RECORDS,
+    COUNTER_QUORUM_FETCHED_RECORDS,
+    COUNTER_QUORUM_REQUESTS,
+    COUNTER_QUORUM_RESPONSES,
+    COUNTER_QUORUM_BYTES_OUT,
+    COUNTER_QUORUM_BYTES_IN,
     COUNTERS
+};
+
+enum timed_event {
+    TIMED_QUORUM_COMMIT,
+    TIMED_QUORUM_ELECTION,
+    TIMED_CONTROLLER_QUEUE,
+    TIMED_CONTROLLER_PROCESSING,
+    TIMED_EVENTS
+};
+
+/* The total is the sum of the three phases that precede it. metric_table.c defines them. */
+enum request_phase {
+    REQUEST_PHASE_QUEUE,
+    REQUEST_PHASE_LOCAL,
+    REQUEST_PHASE_REMOTE,
+    REQUEST_PHASE_TOTAL,
+    REQUEST_PHASE_RESPONSE_QUEUE,
+    REQUEST_PHASES
 };
 
 enum {
@@ -54,17 +82,19 @@ enum {
 
 struct request_counters {
     int64_t by_version[COUNTED_VERSIONS];
-    struct histogram duration;
+    struct timing phases[REQUEST_PHASES];
     int64_t by_error[COUNTED_ERRORS]; /* Indexed by the Kafka error code plus 1. */
-    struct histogram_window window;
 };
 
 struct counters {
     /* metrics.listener is set. Otherwise the node omits what only a scrape reports, and what costs
-     * more than an addition: topics, errors and the durations of Fetch requests. */
+     * more than an addition: topics, errors, quota use, phases, and the durations of Fetch
+     * requests. */
     bool is_detailed;
     int64_t totals[COUNTERS];
     int64_t throttled_ms[COUNTED_QUOTAS];             /* Indexed by enum quota_kind. */
+    struct heavy_hitters quota_usage[COUNTED_QUOTAS]; /* Likewise. See quota_usage.h. */
+    struct timing timings[TIMED_EVENTS];
     struct request_counters *requests[REQUEST_TYPES]; /* NULL until the type is first used. */
     struct topic_counters *topics;
     const struct image *image;
@@ -83,6 +113,14 @@ static inline void counters_add(struct counters *counters, enum counter counter,
 {
     if (counters != NULL) {
         counters->totals[counter] += amount;
+    }
+}
+
+static inline void counters_add_time(struct counters *counters, enum timed_event event,
+                                     int64_t duration_us)
+{
+    if (counters_are_detailed(counters)) {
+        timing_record(&counters->timings[event], duration_us);
     }
 }
 

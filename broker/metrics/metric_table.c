@@ -5,6 +5,9 @@
 const struct metric_def metric_table[METRICS] = {
     [METRIC_BUILD_INFO] = {"barnabas_build_info", "gauge", "version, node_id, cluster_id",
                            "Always 1. The labels identify the node.", "Node"},
+    [METRIC_BROKER_INFO] = {"kafka_broker_info", "gauge", "id, address",
+                            "Always 1. The address is that of the broker's first client listener.",
+                            NULL},
     [METRIC_READY] = {"barnabas_ready", "gauge", "",
                       "1 if the node is ready, as /readyz reports it, and otherwise 0.", NULL},
     [METRIC_BROKER_STATE] =
@@ -27,6 +30,8 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_OFFLOADED_CONNECTIONS] =
         {"barnabas_network_thread_connections", "gauge", "",
          "Connections on network threads. They move there while the event loop is busy.", NULL},
+    [METRIC_THREAD_CPU] = {"barnabas_thread_cpu_seconds_total", "counter", "thread",
+                           "The CPU time of the event loop and of each network thread.", NULL},
     [METRIC_SCRAPE_SLICE] = {"barnabas_scrape_longest_slice_seconds", "gauge", "clock",
                              "The longest time for which this scrape held the event loop, as "
                              "elapsed time and as CPU time.",
@@ -50,6 +55,26 @@ const struct metric_def metric_table[METRICS] = {
                                   "request, quantile",
                                   "Request time in milliseconds, over the last one to two minutes.",
                                   NULL},
+    [METRIC_REQUEST_QUEUE_TIME] =
+        {"kafka_network_requestmetrics_requestqueuetimems", "gauge", "request, quantile",
+         "The part of it in which a request waits only for its turn on the event loop.", NULL},
+    [METRIC_REQUEST_LOCAL_TIME] = {"kafka_network_requestmetrics_localtimems", "gauge",
+                                   "request, quantile",
+                                   "The part until the request's handler responds or first waits.",
+                                   NULL},
+    [METRIC_REQUEST_REMOTE_TIME] =
+        {"kafka_network_requestmetrics_remotetimems", "gauge", "request, quantile",
+         "The rest: waiting for replicas, new records, worker threads and the disk.", NULL},
+    [METRIC_RESPONSE_QUEUE_TIME] =
+        {"kafka_network_requestmetrics_responsequeuetimems", "gauge", "request, quantile",
+         "The further time for which a response waits for earlier ones on its connection.", NULL},
+    [METRIC_REQUEST_MEAN] =
+        {"barnabas_request_recent_mean_seconds", "gauge", "request, phase",
+         "The mean of those times for Produce, FetchConsumer and FetchFollower, by phase: queue, "
+         "local, remote, total or response_queue.",
+         NULL},
+    [METRIC_REQUEST_MAX] = {"barnabas_request_recent_max_seconds", "gauge", "request, phase",
+                            "Their maximum.", NULL},
     [METRIC_REQUEST_COUNT] = {"kafka_network_requestmetrics_totaltimems_count_total", "counter",
                               "request", "Completed requests of all versions.", NULL},
     [METRIC_REQUEST_DURATION] =
@@ -57,19 +82,55 @@ const struct metric_def metric_table[METRICS] = {
          "The time from a request's arrival on the event loop until its response is encoded. It "
          "includes waiting for replicas or for new records.",
          NULL},
+    [METRIC_REQUEST_QUEUE_SIZE] = {"kafka_network_requestchannel_requestqueuesize", "gauge", "",
+                                   "Requests that wait only for their turn on the event loop.",
+                                   NULL},
+    [METRIC_RESPONSE_QUEUE_SIZE] = {"kafka_network_requestchannel_responsequeuesize", "gauge", "",
+                                    "Responses that wait for earlier ones on their connections.",
+                                    NULL},
     [METRIC_THROTTLED] = {"barnabas_throttled_seconds_total", "counter", "quota",
                           "The sum of the delays that quotas have imposed on requests.", NULL},
     [METRIC_FETCH_SESSIONS] = {"kafka_server_fetchsessioncache_numincrementalfetchsessions",
                                "gauge", "", "Open fetch sessions.", NULL},
+    [METRIC_FETCH_SESSION_EVICTIONS] =
+        {"kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", "counter", "",
+         "Fetch sessions that were ended to make room for another.", NULL},
     [METRIC_CONNECTIONS] = {"kafka_server_socket_server_metrics_connection_count", "gauge",
                             "listener, networkProcessor",
                             "Open inbound connections. The processor is always 0.", NULL},
+    [METRIC_CONNECTIONS_OPENED] = {"kafka_server_socket_server_metrics_connection_creation_total",
+                                   "counter", "listener, networkProcessor", "Accepted connections.",
+                                   NULL},
+    [METRIC_CONNECTIONS_CLOSED] = {"kafka_server_socket_server_metrics_connection_close_total",
+                                   "counter", "listener, networkProcessor",
+                                   "Those that have been closed.", NULL},
+    [METRIC_CONNECTIONS_BY_SOFTWARE] =
+        {"kafka_server_socket_server_metrics_connections_software", "gauge",
+         "listener, networkProcessor, clientSoftwareName, clientSoftwareVersion",
+         "Open connections by client library. Beyond 32 versions on a listener, they count as "
+         "unknown.",
+         NULL},
     [METRIC_FAILED_AUTHENTICATIONS] =
         {"kafka_server_socket_server_metrics_failed_authentication_total", "counter",
          "listener, networkProcessor", "Failed TLS handshakes and SASL authentications.", NULL},
     [METRIC_CERTIFICATE_EXPIRY] =
         {"barnabas_certificate_expiry_timestamp_seconds", "gauge", "listener",
          "The earliest expiry in the listener's certificate chain, as Unix time.", NULL},
+
+    [METRIC_QUOTA_LIMIT] =
+        {"barnabas_quota_limit", "gauge", "quota, user, client_id",
+         "The quota's value when it was last used. For each kind, up to 256 of its heaviest users "
+         "and client ids are reported, until they have been idle for an hour.",
+         "Each client that has a quota"},
+    [METRIC_QUOTA_USED] = {"barnabas_quota_used_total", "counter", "quota, user, client_id",
+                           "Its use: bytes, partitions, or hundredths of a second. The rate is "
+                           "comparable to the limit.",
+                           NULL},
+    [METRIC_QUOTA_THROTTLED_REQUESTS] = {"barnabas_quota_throttled_requests_total", "counter",
+                                         "quota, user, client_id",
+                                         "Requests that the quota has delayed.", NULL},
+    [METRIC_QUOTA_THROTTLED] = {"barnabas_quota_throttled_seconds_total", "counter",
+                                "quota, user, client_id", "The sum of their delays.", NULL},
 
     [METRIC_SHARE_SESSIONS] = {"barnabas_share_sessions", "gauge", "", "Open share sessions.",
                                "Share consumers"},
@@ -189,6 +250,13 @@ const struct metric_def metric_table[METRICS] = {
 
     [METRIC_HIGH_WATERMARK] = {"kafka_topic_partition_current_offset", "gauge", "topic, partition",
                                "The high watermark.", "Each partition that the broker leads"},
+    [METRIC_PREFERRED_LEADER] = {"kafka_topic_partition_leader_is_preferred", "gauge",
+                                 "topic, partition", "1 if this broker is the first replica.",
+                                 NULL},
+    [METRIC_TOPIC_PARTITIONS] =
+        {"kafka_topic_partitions", "gauge", "topic",
+         "The topic's partitions. Only the leader of its first online partition reports them.",
+         NULL},
     [METRIC_PARTITION_REPLICAS] = {"kafka_cluster_partition_replicascount", "gauge",
                                    "topic, partition", "The replication factor.", NULL},
     [METRIC_PARTITION_ISR] = {"kafka_cluster_partition_insyncreplicascount", "gauge",
@@ -238,6 +306,8 @@ const struct metric_def metric_table[METRICS] = {
                                 "quantile",
                                 "Sync time in milliseconds, over the last one to two minutes.",
                                 NULL},
+    [METRIC_FSYNC_MAX] = {"barnabas_fsync_recent_max_seconds", "gauge", "",
+                          "The longest sync in that period.", NULL},
     [METRIC_CACHE_HITS] = {"barnabas_batch_cache_hits_total", "counter", "",
                            "Reads that the cache of recent batches served.", NULL},
     [METRIC_CACHE_MISSES] =
@@ -373,12 +443,31 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_UNCLEAN_ELECTIONS] = {"kafka_controller_controllerstats_uncleanleaderelections_total",
                                   "counter", "",
                                   "Elections by this controller that may have lost records.", NULL},
+    [METRIC_METADATA_ERRORS] = {"kafka_controller_kafkacontroller_metadataerrorcount", "gauge", "",
+                                "Invalid records that this controller has generated and discarded. "
+                                "A committed record that cannot be applied stops the node instead.",
+                                NULL},
+    [METRIC_APPLIED_RECORD_LAG] = {"kafka_controller_kafkacontroller_lastappliedrecordlagms",
+                                   "gauge", "",
+                                   "The age of the last applied metadata record in milliseconds.",
+                                   NULL},
+    [METRIC_CONTROLLER_QUEUE_TIME] = {"kafka_controller_controllereventmanager_eventqueuetimems",
+                                      "gauge", "quantile",
+                                      "The milliseconds for which requests wait for the active "
+                                      "controller, over the last one to two minutes.",
+                                      NULL},
+    [METRIC_CONTROLLER_PROCESSING_TIME] =
+        {"kafka_controller_controllereventmanager_eventqueueprocessingtimems", "gauge", "quantile",
+         "The milliseconds from then until their records are appended.", NULL},
 
     [METRIC_QUORUM_STATE] = {"kafka_server_raft_metrics_current_state", "gauge", "state",
                              "Always 1. The label gives the node's role in the quorum.",
                              "Metadata quorum"},
     [METRIC_QUORUM_LEADER] = {"kafka_server_raft_metrics_current_leader", "gauge", "",
                               "The leader's node id, or -1 if it is unknown.", NULL},
+    [METRIC_QUORUM_VOTE] = {"kafka_server_raft_metrics_current_vote", "gauge", "",
+                            "The node for which this one has voted in the current epoch, or -1.",
+                            NULL},
     [METRIC_QUORUM_EPOCH] = {"kafka_server_raft_metrics_current_epoch", "gauge", "",
                              "The quorum's epoch, which rises with each election.", NULL},
     [METRIC_QUORUM_VOTERS] = {"kafka_server_raft_metrics_number_of_voters", "gauge", "",
@@ -388,6 +477,27 @@ const struct metric_def metric_table[METRICS] = {
          "The high watermark of the metadata log, or -1 if it is unknown.", NULL},
     [METRIC_QUORUM_LOG_END] = {"kafka_server_raft_metrics_log_end_offset", "gauge", "",
                                "The end offset of this node's metadata log.", NULL},
+    [METRIC_QUORUM_COMMIT_LATENCY] = {"kafka_server_raft_metrics_commit_latency_avg", "gauge", "",
+                                      "The mean milliseconds from append to commit. Absent unless "
+                                      "the node has led in the last one to two minutes.",
+                                      NULL},
+    [METRIC_QUORUM_ELECTION_LATENCY] = {"kafka_server_raft_metrics_election_latency_max", "gauge",
+                                        "",
+                                        "The longest round of an election in milliseconds. Absent "
+                                        "unless the node has stood for election in that period.",
+                                        NULL},
+    [METRIC_QUORUM_APPENDED] = {"barnabas_quorum_appended_records_total", "counter", "",
+                                "Metadata records appended as leader.", NULL},
+    [METRIC_QUORUM_FETCHED] = {"barnabas_quorum_fetched_records_total", "counter", "",
+                               "Metadata records fetched from the leader.", NULL},
+    [METRIC_QUORUM_REQUESTS] = {"barnabas_quorum_requests_total", "counter", "",
+                                "Raft requests that this node has tried to send.", NULL},
+    [METRIC_QUORUM_BYTES_OUT] = {"barnabas_quorum_request_bytes_total", "counter", "",
+                                 "Their size, without headers.", NULL},
+    [METRIC_QUORUM_RESPONSES] = {"barnabas_quorum_responses_total", "counter", "",
+                                 "Responses to those requests.", NULL},
+    [METRIC_QUORUM_BYTES_IN] = {"barnabas_quorum_response_bytes_total", "counter", "",
+                                "Their size.", NULL},
     [METRIC_METADATA_OFFSET] =
         {"kafka_server_broker_metadata_metrics_last_applied_record_offset", "gauge", "",
          "The offset of the last metadata record that this node has applied.", NULL},
@@ -465,6 +575,9 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_OLDEST_TRANSACTION] = {"barnabas_oldest_transaction_age_seconds", "gauge", "",
                                    "The age of the oldest open transaction, or 0 if there is none.",
                                    NULL},
+    [METRIC_TRANSACTION_TIMEOUTS] = {"barnabas_transaction_timeouts_total", "counter", "",
+                                     "Transactions that were aborted for exceeding their timeout.",
+                                     NULL},
 
     [METRIC_SHARE_STATES] = {"barnabas_share_state_partitions", "gauge", "",
                              "Share partitions whose state the broker stores as coordinator.",

@@ -9,9 +9,6 @@
 
 enum { BLOCK_SAMPLES = 32, LABEL_BYTES_PER_WORK = 8, NO_PARTITION = -1 };
 
-/* A label is repeated in many lines, and clients choose some values, such as group ids. */
-enum { LABEL_MAX_BYTES = 255, CHECKSUM_BYTES = sizeof "~01234567" - 1 };
-
 enum suffix { SUFFIX_NONE, SUFFIX_BUCKET, SUFFIX_SUM, SUFFIX_COUNT };
 
 struct labels {
@@ -38,18 +35,24 @@ static bool needs_escape(char c)
     return c == '"' || c == '\\' || c == '\n';
 }
 
+const char *samples_shorten(const char *value, char buffer[SAMPLES_LABEL_BYTES])
+{
+    size_t length = strlen(value);
+    if (length < SAMPLES_LABEL_BYTES) {
+        return value;
+    }
+    snprintf(buffer, SAMPLES_LABEL_BYTES, "%.*s~%08x",
+             (int)(SAMPLES_LABEL_BYTES - sizeof "~01234567"), value, crc32c(value, length));
+    return buffer;
+}
+
 const struct labels *samples_label(struct samples *samples, const struct labels *parent,
                                    const char *name, const char *value)
 {
-    char shortened[LABEL_MAX_BYTES + 1];
+    char shortened[SAMPLES_LABEL_BYTES];
+    samples->work += 2 + (int64_t)(strlen(value) / LABEL_BYTES_PER_WORK);
+    value = samples_shorten(value, shortened);
     size_t length = strlen(value);
-    samples->work += 2 + (int64_t)(length / LABEL_BYTES_PER_WORK);
-    if (length > LABEL_MAX_BYTES) {
-        snprintf(shortened, sizeof shortened, "%.*s~%08x", LABEL_MAX_BYTES - CHECKSUM_BYTES, value,
-                 crc32c(value, length));
-        value = shortened;
-        length = LABEL_MAX_BYTES;
-    }
     char *valid = mem_array(length + 1, 3);
     size_t size = utf8_convert(UTF8_STANDARD, value, length, UTF8_STANDARD, valid);
     size_t escapes = 0;
@@ -127,7 +130,7 @@ void samples_add_histogram(struct samples *samples, enum metric metric, const st
 }
 
 void samples_add_quantiles(struct samples *samples, enum metric metric, const struct labels *labels,
-                           const struct histogram *histogram)
+                           const struct recent_timing *recent)
 {
     static const struct {
         const char *label;
@@ -135,9 +138,11 @@ void samples_add_quantiles(struct samples *samples, enum metric metric, const st
     } quantiles[] = {{"0.50", 0.5},  {"0.75", 0.75}, {"0.95", 0.95},
                      {"0.98", 0.98}, {"0.99", 0.99}, {"0.999", 0.999}};
     for (size_t i = 0; i < sizeof quantiles / sizeof quantiles[0]; i++) {
+        /* The interpolation within a bucket can exceed every value in it. */
+        double us = histogram_quantile_us(&recent->histogram, quantiles[i].value);
         samples_add_real(samples, metric,
                          samples_label(samples, labels, "quantile", quantiles[i].label),
-                         histogram_quantile_us(histogram, quantiles[i].value) / 1000);
+                         (us < (double)recent->max_us ? us : (double)recent->max_us) / 1000);
     }
 }
 

@@ -7,8 +7,8 @@
 
 #include <stdbool.h>
 
-#include "broker/metrics/histogram.h"
 #include "broker/metrics/metric_table.h"
+#include "broker/metrics/timing.h"
 #include "common/base/arena.h"
 #include "common/base/buf.h"
 
@@ -22,9 +22,14 @@ struct samples {
     int64_t work; /* An estimate of the effort so far, in units of adding one sample. */
 };
 
-/* Returns `parent` with one more label. `name` must be static. `value` is copied and escaped, and
- * any bytes that are not UTF-8 are replaced. A value of more than 255 bytes is cut, and ends with
- * "~" and its checksum. */
+/* A label is repeated in many lines, and clients choose some values, such as group ids. */
+enum { SAMPLES_LABEL_BYTES = 256 };
+
+/* Returns `value` if it would fit in `buffer`. Otherwise returns `buffer`, which then holds the
+ * beginning of the value, "~" and its checksum. */
+const char *samples_shorten(const char *value, char buffer[SAMPLES_LABEL_BYTES]);
+/* Returns `parent` with one more label. `name` must be static. `value` is shortened, copied and
+ * escaped, and any bytes that are not UTF-8 are replaced. */
 const struct labels *samples_label(struct samples *samples, const struct labels *parent,
                                    const char *name, const char *value);
 
@@ -40,7 +45,7 @@ void samples_add_histogram(struct samples *samples, enum metric metric, const st
                            const struct histogram *histogram);
 /* Adds the six quantiles that Kafka reports, in milliseconds. */
 void samples_add_quantiles(struct samples *samples, enum metric metric, const struct labels *labels,
-                           const struct histogram *histogram);
+                           const struct recent_timing *recent);
 
 /* A position in the rendered text. A zeroed struct is the beginning. */
 struct samples_cursor {

@@ -79,7 +79,7 @@ void os_sync_record_duration(struct os *os, int64_t start_us)
     struct os_syncs *syncs = &os->syncs;
     int64_t duration_us = env_stopwatch_us(&os->env) - start_us;
     pthread_mutex_lock(&syncs->lock);
-    histogram_record(&syncs->durations, duration_us);
+    timing_record(&syncs->durations, duration_us);
     pthread_mutex_unlock(&syncs->lock);
 }
 

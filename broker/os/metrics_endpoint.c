@@ -13,24 +13,23 @@ struct metrics_endpoint {
     struct env_post scraped;
     int64_t started_wall_ms;
     struct histogram loop_delay;
-    struct histogram_window fsync_window;
 };
 
 static void add_os_samples(struct metrics_endpoint *endpoint, struct samples *out)
 {
     struct os *os = endpoint->os;
     pthread_mutex_lock(&os->syncs.lock);
-    struct histogram fsyncs = os->syncs.durations;
+    struct histogram fsyncs = os->syncs.durations.all;
+    struct recent_timing recent = timing_recent(&os->syncs.durations, env_now_ms(&os->env));
     pthread_mutex_unlock(&os->syncs.lock);
-    struct histogram recent =
-        histogram_recent(&endpoint->fsync_window, &fsyncs, env_now_ms(&os->env));
     samples_add_histogram(out, METRIC_FSYNC_DURATION, NULL, &fsyncs);
     samples_add_quantiles(out, METRIC_FSYNC_QUANTILES, NULL, &recent);
+    samples_add_real(out, METRIC_FSYNC_MAX, NULL, (double)recent.max_us / 1e6);
     samples_add_histogram(out, METRIC_LOOP_DELAY, NULL, &endpoint->loop_delay);
     samples_add_histogram(out, METRIC_TURN_CPU, NULL, &os->turns.durations);
     samples_add_real(out, METRIC_LONGEST_TURN, NULL, (double)os->turns.longest_us / 1e6);
     samples_add(out, METRIC_LONG_TURNS, NULL, os->turns.long_count);
-    samples_add(out, METRIC_OFFLOADED_CONNECTIONS, NULL, (int64_t)os_network_offloaded_count(os));
+    os_network_add_samples(os, out);
     samples_add(out, METRIC_START_TIME, NULL, endpoint->started_wall_ms / 1000);
     os_tls_add_samples(os, out);
 }

@@ -7,6 +7,7 @@
  * idle broker does not wake up for it. A timer takes over while connections are on threads. */
 #include <time.h>
 
+#include "broker/metrics/samples.h"
 #include "broker/os/network_thread.h"
 #include "common/base/assert.h"
 #include "common/wire/frame.h"
@@ -427,6 +428,28 @@ bool os_network_is_offloading(const struct os *os)
 size_t os_network_offloaded_count(const struct os *os)
 {
     return os->network_threads->conn_count;
+}
+
+static void add_thread_cpu(struct samples *out, const char *name, clockid_t clock)
+{
+    struct timespec cpu;
+    if (clock_gettime(clock, &cpu) == 0) {
+        samples_add_real(out, METRIC_THREAD_CPU, samples_label(out, NULL, "thread", name),
+                         (double)cpu.tv_sec + (double)cpu.tv_nsec / 1e9);
+    }
+}
+
+void os_network_add_samples(const struct os *os, struct samples *out)
+{
+    const struct network_threads *all = os->network_threads;
+    samples_add(out, METRIC_OFFLOADED_CONNECTIONS, NULL, (int64_t)all->conn_count);
+    add_thread_cpu(out, "event-loop", all->main_thread_clock);
+    for (size_t i = 0; i < all->count; i++) {
+        clockid_t clock;
+        if (pthread_getcpuclockid(all->items[i]->id, &clock) == 0) {
+            add_thread_cpu(out, arena_printf(&out->arena, "network-%zu", i), clock);
+        }
+    }
 }
 
 void os_network_init(struct os *os)

@@ -11,7 +11,7 @@
 #include "broker/env/fsync_error_tracker.h"
 #include "broker/env/offload.h"
 #include "broker/env/tls.h"
-#include "broker/metrics/histogram.h"
+#include "broker/metrics/timing.h"
 #include "broker/os/os.h"
 #include "common/net/net.h"
 
@@ -101,7 +101,7 @@ struct os_syncs {
     pthread_mutex_t lock; /* guards `tracker` and `durations` */
     pthread_cond_t changed;
     struct sync_tracker tracker;
-    struct histogram durations;
+    struct timing durations;
 };
 
 /* The reads from the disk into the page cache, for the files whose inode number selects this. */
@@ -304,6 +304,11 @@ int os_raise_open_files(const struct logger *logger);
 struct samples;
 /* Adds the expiry of each listener's certificates. Event loop only. */
 void os_tls_add_samples(const struct os *os, struct samples *out);
+void os_network_add_samples(const struct os *os, struct samples *out);
+/* Returns NULL until the listener's certificates are loaded. The result lasts as long as `os`. */
+struct os_tls_context *os_tls_find_context(const struct os *os, const char *listener);
+/* Creates the layer for an accepted connection, with the current certificates. Thread-safe. */
+struct net_layer *os_tls_server_layer(struct os_tls_context *context);
 /* Adds the process's resource use. This reads /proc, so it must not run on the event loop. */
 void os_process_add_samples(struct samples *out);
 

@@ -1,3 +1,3 @@
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
-module(quorum USES log env wire base
+module(quorum USES log metrics env wire base
   LINKS PkgConfig::JANSSON)

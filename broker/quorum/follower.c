@@ -8,6 +8,7 @@
  * node fails instead. */
 #include <inttypes.h>
 
+#include "broker/metrics/counters.h"
 #include "broker/quorum/quorum_internal.h"
 
 bool quorum_follows(const struct quorum *quorum, int32_t id)
@@ -170,6 +171,7 @@ static bool append_fetched(struct quorum *quorum, const struct wire_records *rec
         }
     }
     buf_unref(buf);
+    counters_add(quorum->env->counters, COUNTER_QUORUM_FETCHED_RECORDS, next - before);
     /* Even if one batch was invalid, the batches before it were appended and take effect. */
     if (next > before && !apply_voter_records(quorum, records, next)) {
         return false;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "broker/metrics/counters.h"
 #include "broker/quorum/quorum_internal.h"
 
 /* Appends the batch to the metadata log and frees the batch builder. The batch is also cached, so
@@ -32,7 +33,10 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
     cached->buf = buf;
     cached->base_offset = result.base_offset;
     cached->last_offset = result.last_offset;
+    cached->appended_us = quorum->env->callback_start_us;
     list_push(&quorum->listener.cache, &cached->node);
+    counters_add(quorum->env->counters, COUNTER_QUORUM_APPENDED_RECORDS,
+                 result.last_offset - result.base_offset + 1);
     *last_offset = result.last_offset;
     return ERR_NONE;
 }
@@ -183,6 +187,21 @@ static int64_t round_down_to_batch(const struct quorum *quorum, int64_t end)
     return end;
 }
 
+static void record_commit_times(const struct quorum *quorum, int64_t new_high_watermark)
+{
+    LIST_FOREACH(node, &quorum->listener.cache) {
+        const struct quorum_cached_batch *cached =
+            CONTAINER_OF(node, struct quorum_cached_batch, node);
+        if (cached->last_offset >= new_high_watermark) {
+            return;
+        }
+        if (cached->last_offset >= quorum->high_watermark) {
+            counters_add_time(quorum->env->counters, TIMED_QUORUM_COMMIT,
+                              quorum->env->callback_start_us - cached->appended_us);
+        }
+    }
+}
+
 void quorum_leader_update_watermark(struct quorum *quorum)
 {
     if (quorum->role != QUORUM_LEADER || quorum->leader.epoch_start_offset < 0) {
@@ -204,6 +223,7 @@ void quorum_leader_update_watermark(struct quorum *quorum)
     if (end <= quorum->leader.epoch_start_offset || end <= quorum->high_watermark) {
         return;
     }
+    record_commit_times(quorum, end);
     quorum->high_watermark = end;
     log_set_high_watermark(quorum->log, end);
     quorum_wake_listener(quorum);

@@ -15,6 +15,7 @@
  * the log or quorum-state fails, the node leaves the quorum and reports the error once. */
 #include <inttypes.h>
 
+#include "broker/metrics/counters.h"
 #include "broker/quorum/quorum_internal.h"
 
 bool quorum_has_remote_voters(const struct quorum *quorum)
@@ -73,10 +74,25 @@ void quorum_fail(struct quorum *quorum, enum err error, const struct err_text *t
     quorum_wake_listener(quorum);
 }
 
+/* As in Kafka, only the last round of an election is timed. */
+static void time_election(struct quorum *quorum, enum quorum_role role)
+{
+    struct quorum_candidate *candidate = &quorum->candidate;
+    if (role == QUORUM_PROSPECTIVE || role == QUORUM_CANDIDATE) {
+        candidate->is_timed = true;
+        candidate->started_us = quorum->env->callback_start_us;
+    } else if (candidate->is_timed && (role == QUORUM_LEADER || role == QUORUM_FOLLOWER)) {
+        candidate->is_timed = false;
+        counters_add_time(quorum->env->counters, TIMED_QUORUM_ELECTION,
+                          quorum->env->callback_start_us - candidate->started_us);
+    }
+}
+
 /* Switches to `role` and clears the state of the previous role. */
 static void enter_role(struct quorum *quorum, enum quorum_role role)
 {
     bool was_leader = quorum->role == QUORUM_LEADER;
+    time_election(quorum, role);
     quorum->role = role;
     quorum->candidate.state = CANDIDATE_UNDECIDED;
     quorum->follower.leader_alive = false;

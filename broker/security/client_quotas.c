@@ -153,8 +153,10 @@ struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const st
     key->size = 0;
     bytes_append(key, &kind, sizeof kind);
     bytes_append(key, quota->entity.has, sizeof quota->entity.has);
+    size_t name_offsets[IMAGE_QUOTA_TYPES] = {0};
     for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
         if (quota->entity.has[type] && names[type] != NULL) {
+            name_offsets[type] = key->size;
             bytes_append(key, names[type], strlen(names[type]) + 1);
         }
     }
@@ -164,6 +166,10 @@ struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const st
         evict(quotas, BUCKETS_MAX_BYTES, now_ms);
         usage = mem_zalloc(sizeof *usage + key->size);
         memcpy(usage->key, key->data, key->size);
+        for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
+            usage->bucket.names[type] =
+                name_offsets[type] > 0 ? usage->key + name_offsets[type] : "";
+        }
         HASH_ADD_KEYPTR(hh, quotas->by_key, usage->key, (unsigned)key->size, usage);
         quotas->size_bytes += sizeof *usage + key->size;
     } else {

@@ -73,14 +73,17 @@ static void fill_latencies(struct request *request, struct describe_statistics_r
     const struct api_context *api = request->api;
     struct histogram immediate = {0};
     for (size_t i = 0; i < sizeof immediate_apis / sizeof immediate_apis[0]; i++) {
-        histogram_merge(&immediate,
-                        &counters_of_request(api->counters, immediate_apis[i])->duration, 1);
+        histogram_merge(
+            &immediate,
+            &counters_of_request(api->counters, immediate_apis[i])->phases[REQUEST_PHASE_TOTAL].all,
+            1);
     }
     out->bucket_bounds_us.items =
         arena_dup(&request->arena, histogram_bounds_us, sizeof histogram_bounds_us);
     out->bucket_bounds_us.count = HISTOGRAM_BOUNDS;
-    out->produce_latency =
-        copy_histogram(request, &counters_of_request(api->counters, WIRE_PRODUCE)->duration);
+    out->produce_latency = copy_histogram(
+        request,
+        &counters_of_request(api->counters, WIRE_PRODUCE)->phases[REQUEST_PHASE_TOTAL].all);
     out->request_latency = copy_histogram(request, &immediate);
     out->loop_latency = copy_histogram(request, &api->statistics.probe.delays);
     out->loop_stalled_ms = api->statistics.probe.stalled_ms;

@@ -1,5 +1,6 @@
 /* The transaction coordinator's state machine: loading, timeouts, ID expiry and request routing. */
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/metrics/counters.h"
 #include "common/base/assert.h"
 
 enum { ABORT_RETRY_MS = 500 };
@@ -43,6 +44,7 @@ static void abort_timed_out(struct coordinator_turn *turn)
             shard->abort_failed = true;
             continue;
         }
+        counters_add(env->counters, COUNTER_TRANSACTION_TIMEOUTS, 1);
         logger_info(env_logger(env),
                     "transaction %s: aborting because producer %lld exceeded its "
                     "transaction.timeout.ms of %d",

@@ -8,8 +8,6 @@
 #include "broker/share/share.h"
 #include "common/base/version.h"
 
-_Static_assert((int)QUOTA_KINDS <= (int)COUNTED_QUOTAS, "every quota needs a counter");
-
 /* Returns the value of Kafka's BrokerState. */
 static int broker_state(const struct broker *broker)
 {
@@ -76,18 +74,38 @@ static void add_shares(const struct share_statistics *shares, struct samples *ou
     samples_add(out, METRIC_DEAD_LETTERS_DROPPED, NULL, shares->dead_letters_dropped);
 }
 
+static void add_broker_info(const struct broker *broker, struct samples *out)
+{
+    for (int i = 0; i < broker->sockets.listener_count; i++) {
+        const struct node_listener *listener = &broker->sockets.listeners[i];
+        if (listener->kind == API_BROKER && listener->listening) {
+            bool is_ipv6 = strchr(listener->advertised_host, ':') != NULL;
+            const char *address = arena_printf(&out->arena, "%s%s%s:%u", is_ipv6 ? "[" : "",
+                                               listener->advertised_host, is_ipv6 ? "]" : "",
+                                               listener->advertised_port);
+            const struct labels *id =
+                samples_label(out, NULL, "id", arena_printf(&out->arena, "%d", broker->node_id));
+            samples_add(out, METRIC_BROKER_INFO, samples_label(out, id, "address", address), 1);
+            return;
+        }
+    }
+}
+
 static void add_broker(struct scrape *scrape)
 {
     const struct broker *broker = scrape->broker;
     struct samples *out = scrape->samples;
     const int64_t *totals = broker->env->counters->totals;
     samples_add(out, METRIC_BROKER_STATE, NULL, broker_state(broker));
+    add_broker_info(broker, out);
     scrape_add_traffic(scrape, NULL, totals);
     samples_add(out, METRIC_REPLICATION_BYTES_IN, NULL, totals[COUNTER_REPLICATION_BYTES_IN]);
     samples_add(out, METRIC_REPLICATION_BYTES_OUT, NULL, totals[COUNTER_REPLICATION_BYTES_OUT]);
     samples_add(out, METRIC_ISR_SHRINKS, NULL, totals[COUNTER_ISR_SHRINKS]);
     samples_add(out, METRIC_ISR_EXPANDS, NULL, totals[COUNTER_ISR_EXPANDS]);
     samples_add(out, METRIC_OVERDUE_FETCHES, NULL, totals[COUNTER_OVERDUE_FETCHES]);
+    samples_add(out, METRIC_FETCH_SESSION_EVICTIONS, NULL, totals[COUNTER_FETCH_SESSION_EVICTIONS]);
+    samples_add(out, METRIC_TRANSACTION_TIMEOUTS, NULL, totals[COUNTER_TRANSACTION_TIMEOUTS]);
     struct batch_cache_stats cache = batch_cache_stats(broker->batch_cache);
     samples_add(out, METRIC_CACHE_HITS, NULL, (int64_t)cache.hits);
     samples_add(out, METRIC_CACHE_MISSES, NULL, (int64_t)cache.misses);
@@ -96,24 +114,6 @@ static void add_broker(struct scrape *scrape)
                     fetch_sessions_count(broker->api.fetch_sessions));
         add_shares(shares_statistics(broker->api.shares), out);
         replicas_each_link(broker->replicas, add_link, out);
-    }
-}
-
-static void add_clients(const struct broker *broker, struct samples *out)
-{
-    for (int i = 0; i < broker->sockets.listener_count; i++) {
-        const struct node_listener *listener = &broker->sockets.listeners[i];
-        const struct labels *labels = samples_label(out, NULL, "listener", listener->name);
-        labels = samples_label(out, labels, "networkProcessor", "0");
-        samples_add(out, METRIC_CONNECTIONS, labels, listener->conn_count);
-        samples_add(out, METRIC_FAILED_AUTHENTICATIONS, labels, listener->failed_authentications);
-    }
-    for (int kind = 0; kind < QUOTA_KINDS; kind++) {
-        if (kind != QUOTA_CONNECTIONS) {
-            samples_add_real(out, METRIC_THROTTLED,
-                             samples_label(out, NULL, "quota", quota_keys[kind]),
-                             (double)broker->env->counters->throttled_ms[kind] / 1000);
-        }
     }
 }
 
@@ -178,6 +178,30 @@ static void add_log_dirs(const struct broker *broker, struct samples *out)
     samples_add(out, METRIC_OFFLINE_DIRS, NULL, offline);
 }
 
+static struct recent_timing recent_times(const struct broker *broker, enum timed_event event)
+{
+    return timing_recent(&broker->env->counters->timings[event], env_now_ms(broker->env));
+}
+
+static void add_quorum_activity(const struct broker *broker, struct samples *out)
+{
+    const int64_t *totals = broker->env->counters->totals;
+    samples_add(out, METRIC_QUORUM_APPENDED, NULL, totals[COUNTER_QUORUM_APPENDED_RECORDS]);
+    samples_add(out, METRIC_QUORUM_FETCHED, NULL, totals[COUNTER_QUORUM_FETCHED_RECORDS]);
+    samples_add(out, METRIC_QUORUM_REQUESTS, NULL, totals[COUNTER_QUORUM_REQUESTS]);
+    samples_add(out, METRIC_QUORUM_BYTES_OUT, NULL, totals[COUNTER_QUORUM_BYTES_OUT]);
+    samples_add(out, METRIC_QUORUM_RESPONSES, NULL, totals[COUNTER_QUORUM_RESPONSES]);
+    samples_add(out, METRIC_QUORUM_BYTES_IN, NULL, totals[COUNTER_QUORUM_BYTES_IN]);
+    struct recent_timing recent = recent_times(broker, TIMED_QUORUM_COMMIT);
+    if (recent.histogram.count > 0) {
+        samples_add_real(out, METRIC_QUORUM_COMMIT_LATENCY, NULL, recent.mean_us / 1000);
+    }
+    recent = recent_times(broker, TIMED_QUORUM_ELECTION);
+    if (recent.histogram.count > 0) {
+        samples_add_real(out, METRIC_QUORUM_ELECTION_LATENCY, NULL, (double)recent.max_us / 1000);
+    }
+}
+
 static void add_quorum(const struct broker *broker, struct samples *out)
 {
     static const char *const states[] = {
@@ -198,11 +222,32 @@ static void add_quorum(const struct broker *broker, struct samples *out)
     samples_add(out, METRIC_QUORUM_STATE,
                 samples_label(out, NULL, "state", is_observer ? "observer" : states[role]), 1);
     samples_add(out, METRIC_QUORUM_LEADER, NULL, quorum_leader(quorum));
+    samples_add(out, METRIC_QUORUM_VOTE, NULL, quorum_voted_id(quorum));
     samples_add(out, METRIC_QUORUM_EPOCH, NULL, quorum_epoch(quorum));
     samples_add(out, METRIC_QUORUM_VOTERS, NULL, voters->count);
     samples_add(out, METRIC_QUORUM_HIGH_WATERMARK, NULL, quorum_high_watermark(quorum));
     samples_add(out, METRIC_QUORUM_LOG_END, NULL, log_end(quorum_log(quorum)));
     samples_add(out, METRIC_METADATA_OFFSET, NULL, image_offset(broker->image));
+    add_quorum_activity(broker, out);
+}
+
+static void add_controller(const struct broker *broker, bool is_open, struct samples *out)
+{
+    const struct counters *counters = broker->env->counters;
+    samples_add(out, METRIC_ACTIVE_CONTROLLER, NULL,
+                is_open && controller_active(broker->controller));
+    int64_t gap_ms = is_open ? controller_longest_ping_gap_ms(broker->controller) : 0;
+    samples_add_real(out, METRIC_LONGEST_PING_GAP, NULL, (double)gap_ms / 1000);
+    samples_add(out, METRIC_UNCLEAN_ELECTIONS, NULL, counters->totals[COUNTER_UNCLEAN_ELECTIONS]);
+    samples_add(out, METRIC_METADATA_ERRORS, NULL, counters->totals[COUNTER_METADATA_ERRORS]);
+    if (image_timestamp_ms(broker->image) > 0) {
+        samples_add(out, METRIC_APPLIED_RECORD_LAG, NULL,
+                    env_wall_ms(broker->env) - image_timestamp_ms(broker->image));
+    }
+    struct recent_timing recent = recent_times(broker, TIMED_CONTROLLER_QUEUE);
+    samples_add_quantiles(out, METRIC_CONTROLLER_QUEUE_TIME, NULL, &recent);
+    recent = recent_times(broker, TIMED_CONTROLLER_PROCESSING);
+    samples_add_quantiles(out, METRIC_CONTROLLER_PROCESSING_TIME, NULL, &recent);
 }
 
 bool scrape_node(struct scrape *scrape)
@@ -215,7 +260,6 @@ bool scrape_node(struct scrape *scrape)
     samples_add(out, METRIC_BUILD_INFO,
                 samples_label(out, labels, "cluster_id", broker->cluster_id), 1);
     samples_add(out, METRIC_READY, NULL, broker_status(broker).is_ready);
-    add_clients(broker, out);
     add_client_memory(broker->env, out);
     bool is_open = broker->quorum != NULL && broker->phase < BROKER_STOPPING;
     if (is_open) {
@@ -226,54 +270,7 @@ bool scrape_node(struct scrape *scrape)
         add_broker(scrape);
     }
     if (broker->settings->roles & BROKER_ROLE_CONTROLLER) {
-        samples_add(out, METRIC_ACTIVE_CONTROLLER, NULL,
-                    is_open && controller_active(broker->controller));
-        int64_t gap_ms = is_open ? controller_longest_ping_gap_ms(broker->controller) : 0;
-        samples_add_real(out, METRIC_LONGEST_PING_GAP, NULL, (double)gap_ms / 1000);
-        samples_add(out, METRIC_UNCLEAN_ELECTIONS, NULL,
-                    broker->env->counters->totals[COUNTER_UNCLEAN_ELECTIONS]);
+        add_controller(broker, is_open, out);
     }
     return false;
-}
-
-static void add_request_type(struct scrape *scrape, const char *name,
-                             struct request_counters *counters)
-{
-    struct samples *out = scrape->samples;
-    const struct labels *labels = samples_label(out, NULL, "request", name);
-    for (int i = 0; i < COUNTED_VERSIONS; i++) {
-        if (counters->by_version[i] > 0) {
-            const char *version = arena_printf(&out->arena, "%d", i);
-            samples_add(out, METRIC_REQUESTS, samples_label(out, labels, "version", version),
-                        counters->by_version[i]);
-        }
-    }
-    for (int i = 0; i < COUNTED_ERRORS; i++) {
-        if (counters->by_error[i] > 0) {
-            const char *error = kafka_error_name((int16_t)(i - 1));
-            samples_add(out, METRIC_ERRORS, samples_label(out, labels, "error", error),
-                        counters->by_error[i]);
-        }
-    }
-    struct histogram recent =
-        histogram_recent(&counters->window, &counters->duration, env_now_ms(scrape->broker->env));
-    samples_add_quantiles(out, METRIC_REQUEST_QUANTILES, labels, &recent);
-    samples_add(out, METRIC_REQUEST_COUNT, labels, counters->duration.count);
-    samples_add_histogram(out, METRIC_REQUEST_DURATION, labels, &counters->duration);
-}
-
-bool scrape_requests(struct scrape *scrape)
-{
-    int type = scrape->next_request_type++;
-    struct request_counters *counters = scrape->broker->env->counters->requests[type];
-    if (counters != NULL) {
-        int key = type < REQUEST_TYPE_FIRST_PRIVATE
-                      ? type
-                      : WIRE_FIRST_PRIVATE_KEY + type - REQUEST_TYPE_FIRST_PRIVATE;
-        const char *name = type == REQUEST_TYPE_FETCH_CONSUMER   ? "FetchConsumer"
-                           : type == REQUEST_TYPE_FETCH_FOLLOWER ? "FetchFollower"
-                                                                 : wire_api_of((int16_t)key)->name;
-        add_request_type(scrape, name, counters);
-    }
-    return scrape->next_request_type < REQUEST_TYPES;
 }

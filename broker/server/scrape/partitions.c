@@ -26,6 +26,8 @@ static void add_leader(struct scrape *scrape, const struct image_partition *part
     scrape->totals[METRIC_LEADERS]++;
     scrape->totals[METRIC_COMPACTION_WAITING] += statistics->compaction_waits;
     scrape->totals[METRIC_REASSIGNING] += partition->adding.count + partition->removing.count > 0;
+    add_sample(scrape, METRIC_PREFERRED_LEADER,
+               partition->replicas.ids[0] == scrape->broker->node_id);
     add_sample(scrape, METRIC_PARTITION_REPLICAS, factor);
     add_sample(scrape, METRIC_PARTITION_ISR, isr);
     add_flag(scrape, METRIC_PARTITION_UNDER_REPLICATED, METRIC_UNDER_REPLICATED, isr < factor);
@@ -58,8 +60,20 @@ static void add_follower(struct scrape *scrape, const struct image_partition *pa
     }
 }
 
+/* Dashboards count these series, so only one broker of the cluster reports a topic. */
+static void add_partition_count(struct scrape *scrape, int32_t leader)
+{
+    struct partition_position *at = &scrape->partitions;
+    if (!at->has_online_partition && leader == scrape->broker->node_id) {
+        samples_add(scrape->samples, METRIC_TOPIC_PARTITIONS, at->labels,
+                    image_topic_by_id(scrape->broker->image, &at->topic_id)->partition_count);
+    }
+    at->has_online_partition |= leader >= 0;
+}
+
 static void add_partition(struct scrape *scrape, const struct image_partition *partition)
 {
+    add_partition_count(scrape, partition->leader);
     scrape->totals[METRIC_PARTITIONS]++;
     scrape->totals[METRIC_OFFLINE_PARTITIONS] += partition->leader < 0;
     scrape->totals[METRIC_IMBALANCED_PARTITIONS] +=
@@ -111,6 +125,7 @@ static bool begin_next_topic(struct scrape *scrape)
     at->topic_id = topic->id;
     at->labels = samples_label(scrape->samples, NULL, "topic", topic->name);
     at->next_partition = 0;
+    at->has_online_partition = false;
     scrape->totals[METRIC_TOPICS]++;
     const int64_t *traffic = counters_of_topic(scrape->broker->env->counters, &topic->id);
     if (traffic != NULL) {

@@ -34,6 +34,7 @@ struct partition_position {
     struct uuid topic_id;
     const struct labels *labels;
     int32_t next_partition;
+    bool has_online_partition;
     bool leads_tiered_partition;
     int64_t tiering_gauges[TIERING_GAUGES]; /* The topic's sums, from METRIC_REMOTE_SIZE on. */
 };
@@ -56,6 +57,7 @@ struct scrape {
     int64_t longest_slice_cpu_us;
     int64_t totals[METRICS]; /* The running values of gauges that sum up many steps. */
     int64_t damaged_ranges[DAMAGE_STATE_COUNT];
+    int next_quota_kind;
     int next_request_type;
     struct partition_position partitions;
     struct group_position groups;
@@ -67,6 +69,8 @@ struct scrape {
 
 /* Each of these performs one step of a stage, and returns false once the stage is complete. */
 bool scrape_node(struct scrape *scrape);
+bool scrape_connections(struct scrape *scrape);
+bool scrape_quotas(struct scrape *scrape);
 bool scrape_requests(struct scrape *scrape);
 bool scrape_partitions(struct scrape *scrape);
 bool scrape_transactions(struct scrape *scrape);

@@ -1,0 +1,26 @@
+#include "broker/metrics/timing.h"
+
+void timing_record(struct timing *timing, int64_t duration_us)
+{
+    histogram_record(&timing->all, duration_us > 0 ? duration_us : 0);
+    if (duration_us > timing->max_us) {
+        timing->max_us = duration_us;
+    }
+}
+
+struct recent_timing timing_recent(struct timing *timing, int64_t now_ms)
+{
+    int64_t rotated_ms = timing->window.rotated_ms;
+    struct recent_timing recent = {.histogram =
+                                       histogram_recent(&timing->window, &timing->all, now_ms)};
+    if (timing->window.rotated_ms != rotated_ms) {
+        timing->earlier_max_us = timing->max_us;
+        timing->max_us = 0;
+    }
+    recent.max_us =
+        timing->max_us > timing->earlier_max_us ? timing->max_us : timing->earlier_max_us;
+    if (recent.histogram.count > 0) {
+        recent.mean_us = (double)recent.histogram.sum_us / (double)recent.histogram.count;
+    }
+    return recent;
+}
