@@ -113,9 +113,9 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
                                            .feature_count = options->feature_count,
                                            .ignores_formatted = options->ignore_formatted};
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
-    struct metrics_endpoint *endpoint = NULL;
+    struct monitoring *monitoring = NULL;
     struct err_text text = {""};
-    if (!options->format && !monitoring_start(os, settings, &program.broker, &endpoint, &text)) {
+    if (!options->format && !monitoring_start(os, settings, &program.broker, &monitoring, &text)) {
         return report_error(BROKER_EXIT_REFUSED, text.text);
     }
     program.broker = options->format ? broker_format(os_env(os), settings, &format, &callbacks)
@@ -126,7 +126,7 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     int code = os_run(os);
     service_free(program.service);
     broker_free(program.broker);
-    metrics_endpoint_close(endpoint);
+    monitoring_stop(monitoring);
     return code;
 }
 

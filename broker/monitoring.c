@@ -1,45 +1,181 @@
 #include "broker/monitoring.h"
 
+#include <string.h>
+#include <strings.h>
+
+#include "broker/config/metrics_config.h"
+#include "broker/config/sasl_config.h"
+#include "broker/os/metrics_endpoint.h"
+#include "broker/security/sasl_plain.h"
+#include "broker/security/tls_settings.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/status.h"
+#include "common/base/logger_limit.h"
+#include "common/base/mem.h"
+#include "common/sasl/scram.h"
 
-enum { STALL_LIMIT_MS = 10000 };
+enum { STALL_LIMIT_MS = 10000, WARNING_INTERVAL_MS = 10000 };
+enum { CREDENTIALS_MAX_BYTES = 4096 };
+
+struct monitoring {
+    struct env *env;
+    struct channel_config channel;
+    struct broker **broker;
+    struct metrics_endpoint *endpoint;
+    int64_t reported_failure_count;
+    struct logger_limit warning;
+    /* The HTTP thread must not read the settings, which can change dynamically, so it uses this
+     * copy. It shares the remaining fields only with refresh(). */
+    bool needs_certificate;
+    struct jaas users;
+    int64_t failure_count;
+    struct err_text unlogged_failure; /* The latest one, or "". */
+};
 
 static void unready_reason(void *ctx, struct err_text *out)
 {
-    struct broker_status status = broker_status(*(struct broker **)ctx);
+    const struct monitoring *monitoring = ctx;
+    struct broker_status status = broker_status(*monitoring->broker);
     err_set(out, "%s", status.is_ready ? "" : status.text);
 }
 
 static void scrape(void *ctx, struct samples *samples, struct env_post *done)
 {
-    scrape_start(*(struct broker **)ctx, samples, done);
+    const struct monitoring *monitoring = ctx;
+    if (monitoring->channel.protocol != SECURITY_PLAINTEXT) {
+        const struct labels *labels = samples_label(samples, NULL, "listener", METRICS_LISTENER);
+        labels = samples_label(samples, labels, "networkProcessor", "0");
+        samples_add(samples, METRIC_FAILED_AUTHENTICATIONS, labels,
+                    monitoring->reported_failure_count);
+    }
+    scrape_start(*monitoring->broker, samples, done);
+}
+
+/* The user name is left out, because it may be a misplaced password. */
+static void note_failure(void *ctx, const char *host, const char *why)
+{
+    struct monitoring *monitoring = ctx;
+    monitoring->failure_count++;
+    err_set(&monitoring->unlogged_failure, "%s: %s", host, why);
+}
+
+/* Returns NULL if the header has the credentials of a user (RFC 7617), or else the cause. */
+static const char *check_password(const struct jaas *users, const char *header)
+{
+    static const char scheme[] = "Basic ";
+    if (header == NULL || strncasecmp(header, scheme, strlen(scheme)) != 0) {
+        return "the request does not use HTTP Basic authentication";
+    }
+    const char *encoded = header + strlen(scheme);
+    encoded += strspn(encoded, " ");
+    char user[CREDENTIALS_MAX_BYTES + 1];
+    size_t size = scram_decode_base64(
+        (struct slice){.data = (const uint8_t *)encoded, .size = strlen(encoded)}, (uint8_t *)user,
+        CREDENTIALS_MAX_BYTES);
+    user[size] = '\0';
+    char *colon = strchr(user, ':');
+    const char *failure = "the credentials are not USER:PASSWORD in base64";
+    if (colon != NULL && colon[1] != '\0' && strlen(user) == size) {
+        *colon = '\0';
+        failure = sasl_plain_check(users, user, colon + 1);
+    }
+    explicit_bzero(user, sizeof user);
+    return failure;
+}
+
+static enum metrics_access admit(void *ctx, const struct metrics_client *client)
+{
+    struct monitoring *monitoring = ctx;
+    const char *failure = NULL;
+    bool lacks_certificate = monitoring->needs_certificate && !client->has_certificate;
+    if (lacks_certificate) {
+        failure = "ssl.client.auth requires a client certificate";
+    } else if (security_protocol_uses_sasl(monitoring->channel.protocol)) {
+        failure = check_password(&monitoring->users, client->authorization);
+    }
+    if (failure == NULL) {
+        return METRICS_ALLOWED;
+    }
+    note_failure(monitoring, client->host, failure);
+    return lacks_certificate ? METRICS_NEEDS_CERTIFICATE : METRICS_NEEDS_PASSWORD;
+}
+
+static void refresh(void *ctx)
+{
+    struct monitoring *monitoring = ctx;
+    const struct channel_config *channel = &monitoring->channel;
+    monitoring->reported_failure_count = monitoring->failure_count;
+    monitoring->needs_certificate = security_protocol_uses_tls(channel->protocol) &&
+                                    strcasecmp(tls_settings_client_auth(channel), "required") == 0;
+    if (security_protocol_uses_sasl(channel->protocol)) {
+        jaas_free(&monitoring->users);
+        monitoring->users = sasl_listener_jaas(channel->settings, channel->listener, SASL_PLAIN);
+    }
+    if (monitoring->unlogged_failure.text[0] != '\0' &&
+        logger_limit_is_first(&monitoring->warning, env_now_ms(monitoring->env),
+                              WARNING_INTERVAL_MS)) {
+        logger_warn(env_logger(monitoring->env),
+                    "metrics: refused a client at %s (%lld refusals since the start)",
+                    monitoring->unlogged_failure.text, (long long)monitoring->failure_count);
+        monitoring->unlogged_failure.text[0] = '\0';
+    }
+}
+
+static const char *describe_authentication(const struct monitoring *monitoring)
+{
+    if (security_protocol_uses_sasl(monitoring->channel.protocol)) {
+        return monitoring->needs_certificate ? "a client certificate and a password" : "a password";
+    }
+    return monitoring->needs_certificate ? "a client certificate" : "no authentication";
 }
 
 bool monitoring_start(struct os *os, const struct broker_settings *settings, struct broker **broker,
-                      struct metrics_endpoint **out, struct err_text *text)
+                      struct monitoring **out, struct err_text *text)
 {
     const char *address = settings_string(settings->values, "metrics.listener");
+    enum security_protocol protocol = metrics_config_protocol(settings);
     char host[ENDPOINT_HOST_BYTES];
-    struct metrics_endpoint_config config = {.host = host,
-                                             .stall_limit_ms = STALL_LIMIT_MS,
-                                             .unready_reason = unready_reason,
-                                             .scrape = scrape,
-                                             .ctx = broker};
+    struct metrics_endpoint_config config = {
+        .host = host,
+        .tls_listener = security_protocol_uses_tls(protocol) ? METRICS_LISTENER : NULL,
+        .stall_limit_ms = STALL_LIMIT_MS,
+        .admit = admit,
+        .handshake_failed = note_failure,
+        .refresh = refresh,
+        .unready_reason = unready_reason,
+        .scrape = scrape};
     *out = NULL;
     if (!host_port_parse(address, host, &config.port)) {
         return true; /* The setting has been validated, so it is empty. */
     }
+    struct monitoring *monitoring = config.ctx = mem_zalloc(sizeof *monitoring);
+    monitoring->env = os_env(os);
+    monitoring->channel = channel_config_of(settings, METRICS_LISTENER, protocol);
+    monitoring->broker = broker;
+    refresh(monitoring);
     struct err_text cause = {""};
-    *out = metrics_endpoint_open(os, &config, &cause);
-    if (*out == NULL) {
+    monitoring->endpoint = metrics_endpoint_open(os, &config, &cause);
+    if (monitoring->endpoint == NULL) {
         err_set(text,
                 "cannot serve metrics on %s: %s; set metrics.listener to a free port and an "
                 "address of this host",
                 address, cause.text);
+        monitoring_stop(monitoring);
         return false;
     }
-    logger_info(env_logger(os_env(os)), "metrics: serving /metrics, /healthz and /readyz on %s",
-                address);
+    logger_info(env_logger(monitoring->env),
+                "metrics: serving /metrics, /healthz and /readyz on %s over %s; /metrics needs %s",
+                address, config.tls_listener != NULL ? "HTTPS" : "HTTP",
+                describe_authentication(monitoring));
+    *out = monitoring;
     return true;
+}
+
+void monitoring_stop(struct monitoring *monitoring)
+{
+    if (monitoring != NULL) {
+        metrics_endpoint_close(monitoring->endpoint);
+        jaas_free(&monitoring->users);
+        mem_free(monitoring);
+    }
 }

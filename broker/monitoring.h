@@ -1,13 +1,18 @@
-/* Connects a node to the HTTP endpoint that metrics.listener configures. */
+/* Connects a node to the HTTP endpoint that metrics.listener configures, and decides who may read
+ * its metrics. */
 #ifndef BROKER_MONITORING_H
 #define BROKER_MONITORING_H
 
-#include "broker/os/metrics_endpoint.h"
+#include "broker/os/os.h"
 #include "broker/server/broker.h"
 
-/* Stores the endpoint in *out, or NULL if none is configured. *broker is read only once the event
- * loop runs. Close the endpoint after broker_free(). On failure, returns false and sets `text`. */
+struct monitoring;
+
+/* Stores the result in *out, or NULL if no endpoint is configured. *broker is read only once the
+ * event loop runs. On failure, returns false and sets `text`. */
 bool monitoring_start(struct os *os, const struct broker_settings *settings, struct broker **broker,
-                      struct metrics_endpoint **out, struct err_text *text);
+                      struct monitoring **out, struct err_text *text);
+/* Call this after broker_free(). Accepts NULL. */
+void monitoring_stop(struct monitoring *monitoring);
 
 #endif

@@ -10,7 +10,7 @@ PACKAGES_DEMO='kcat iproute2 openssl'
 # Tools with which CPack strips the programs and finds their dependencies.
 PACKAGES_DEB='binutils dpkg-dev file'
 PACKAGES_TEST='kcat librdkafka-dev iproute2 libcmocka-dev tmux procps binutils openssl valgrind e2fsprogs xfsprogs mount
-    libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1'
+    curl libsasl2-modules-gssapi-mit libss2 libverto1 libverto-libev1'
 # Additional packages for tests/run.sh --all and tests/long.sh.
 PACKAGES_TEST_ALL='clang-14 clang-tidy-14 libclang-rt-14-dev clang-format-14 llvm-14 systemd systemd-container debootstrap lintian'
 

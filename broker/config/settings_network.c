@@ -91,8 +91,8 @@ const struct setting_def table_server[] = {
     TEXT("metric.reporters", LIST, "org.apache.kafka.common.metrics.JmxReporter", IGNORED, CLUSTER,
          "The Java classes that publish the broker's metrics to monitoring systems."),
     TEXT("metrics.listener", STRING, "", IMPLEMENTED, OURS | UNLISTED,
-         "The HOST:PORT at which the node serves /metrics, /healthz and /readyz over HTTP, without "
-         "authentication. An empty host means all interfaces, and an empty value disables the "
+         "The HOST:PORT at which the node serves /metrics, /healthz and /readyz over HTTP. "
+         "An empty host means all interfaces, and an empty value disables the "
          "endpoint."),
     NUMBER("metrics.num.samples", INT, "2", 1, INT32_MAX, "", IGNORED, 0,
            "The number of sample windows that the broker keeps to compute each metric."),
@@ -100,6 +100,11 @@ const struct setting_def table_server[] = {
          "The level of detail at which the broker records metrics: INFO, DEBUG or TRACE."),
     NUMBER("metrics.sample.window.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
            "The length of each sample window over which the broker computes a metric."),
+    CHOICE("metrics.security.protocol", STRING, "PLAINTEXT",
+           "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL", IMPLEMENTED, OURS | UNLISTED,
+           "How metrics.listener is secured, with the settings of a listener named METRICS. SSL "
+           "means HTTPS. SASL means that /metrics needs HTTP Basic authentication as one of that "
+           "listener's PLAIN users."),
     NUMBER("network.threads.min.load.percent", INT, "80", 0, 100, "", IMPLEMENTED,
            OURS | UNLISTED | CLUSTER,
            "Connections move to the network threads when the event loop uses more than this share "

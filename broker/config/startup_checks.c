@@ -11,6 +11,7 @@
 #include <strings.h>
 
 #include "broker/config/config_internal.h"
+#include "broker/config/metrics_config.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/tiered_topic_config.h"
 #include "common/base/assert.h"
@@ -564,6 +565,7 @@ static bool check_topology(struct broker_settings *bs, struct config_report *rep
     if (has_listeners) {
         size_t first = report->count;
         sasl_check_settings(bs, report);
+        config_report_check(report, metrics_config_check(bs, &text), &text);
         config_report_defer(report, first);
     }
     if (has_listeners && has_voters) {

@@ -30,8 +30,10 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_OFFLOADED_CONNECTIONS] =
         {"barnabas_network_thread_connections", "gauge", "",
          "Connections on network threads. They move there while the event loop is busy.", NULL},
-    [METRIC_THREAD_CPU] = {"barnabas_thread_cpu_seconds_total", "counter", "thread",
-                           "The CPU time of the event loop and of each network thread.", NULL},
+    [METRIC_THREAD_IDLE] =
+        {"barnabas_thread_idle_seconds_total", "counter", "thread",
+         "The time since the start in which the event loop or a network thread has used no CPU.",
+         NULL},
     [METRIC_SCRAPE_SLICE] = {"barnabas_scrape_longest_slice_seconds", "gauge", "clock",
                              "The longest time for which this scrape held the event loop, as "
                              "elapsed time and as CPU time.",
@@ -449,7 +451,8 @@ const struct metric_def metric_table[METRICS] = {
                                 NULL},
     [METRIC_APPLIED_RECORD_LAG] = {"kafka_controller_kafkacontroller_lastappliedrecordlagms",
                                    "gauge", "",
-                                   "The age of the last applied metadata record in milliseconds.",
+                                   "The age of the last applied metadata record in milliseconds, "
+                                   "or 0 while the node is up to date with the leader.",
                                    NULL},
     [METRIC_CONTROLLER_QUEUE_TIME] = {"kafka_controller_controllereventmanager_eventqueuetimems",
                                       "gauge", "quantile",
@@ -477,14 +480,15 @@ const struct metric_def metric_table[METRICS] = {
          "The high watermark of the metadata log, or -1 if it is unknown.", NULL},
     [METRIC_QUORUM_LOG_END] = {"kafka_server_raft_metrics_log_end_offset", "gauge", "",
                                "The end offset of this node's metadata log.", NULL},
-    [METRIC_QUORUM_COMMIT_LATENCY] = {"kafka_server_raft_metrics_commit_latency_avg", "gauge", "",
-                                      "The mean milliseconds from append to commit. Absent unless "
-                                      "the node has led in the last one to two minutes.",
-                                      NULL},
+    [METRIC_QUORUM_COMMIT_LATENCY] =
+        {"kafka_server_raft_metrics_commit_latency_avg", "gauge", "",
+         "On the leader, the mean milliseconds from append to commit over the last one to two "
+         "minutes, or else those of the latest commit.",
+         NULL},
     [METRIC_QUORUM_ELECTION_LATENCY] = {"kafka_server_raft_metrics_election_latency_max", "gauge",
                                         "",
-                                        "The longest round of an election in milliseconds. Absent "
-                                        "unless the node has stood for election in that period.",
+                                        "The longest deciding round of this node's candidacies in "
+                                        "that period, or else the latest, in milliseconds.",
                                         NULL},
     [METRIC_QUORUM_APPENDED] = {"barnabas_quorum_appended_records_total", "counter", "",
                                 "Metadata records appended as leader.", NULL},

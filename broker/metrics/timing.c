@@ -2,7 +2,8 @@
 
 void timing_record(struct timing *timing, int64_t duration_us)
 {
-    histogram_record(&timing->all, duration_us > 0 ? duration_us : 0);
+    timing->latest_us = duration_us > 0 ? duration_us : 0;
+    histogram_record(&timing->all, timing->latest_us);
     if (duration_us > timing->max_us) {
         timing->max_us = duration_us;
     }

@@ -8,6 +8,7 @@
 struct timing {
     struct histogram all;
     struct histogram_window window;
+    int64_t latest_us;
     int64_t max_us;         /* Since the window last moved. */
     int64_t earlier_max_us; /* In the period before that. */
 };

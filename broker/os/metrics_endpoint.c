@@ -2,7 +2,7 @@
 #include "broker/os/metrics_http.h"
 #include "broker/os/os_internal.h"
 
-enum { TICK_MS = 100 };
+enum { TICK_MS = 100, TICKS_PER_REFRESH = 10 };
 
 struct metrics_endpoint {
     struct os *os;
@@ -10,8 +10,10 @@ struct metrics_endpoint {
     struct metrics_http *http;
     struct env_timer tick;
     int64_t tick_due_ms;
+    int64_t tick_count;
     struct env_post scraped;
     int64_t started_wall_ms;
+    int64_t started_us;
     struct histogram loop_delay;
 };
 
@@ -29,7 +31,7 @@ static void add_os_samples(struct metrics_endpoint *endpoint, struct samples *ou
     samples_add_histogram(out, METRIC_TURN_CPU, NULL, &os->turns.durations);
     samples_add_real(out, METRIC_LONGEST_TURN, NULL, (double)os->turns.longest_us / 1e6);
     samples_add(out, METRIC_LONG_TURNS, NULL, os->turns.long_count);
-    os_network_add_samples(os, out);
+    os_network_add_samples(os, env_stopwatch_us(&os->env) - endpoint->started_us, out);
     samples_add(out, METRIC_START_TIME, NULL, endpoint->started_wall_ms / 1000);
     os_tls_add_samples(os, out);
 }
@@ -48,10 +50,17 @@ static void on_tick(struct env_timer *timer)
     histogram_record(&endpoint->loop_delay, now_us - endpoint->tick_due_ms * 1000);
     endpoint->tick_due_ms = now_us / 1000 + TICK_MS;
     env_timer_set(env, timer, endpoint->tick_due_ms);
+    if (config->tls_listener != NULL) {
+        metrics_http_set_tls(endpoint->http,
+                             os_tls_find_context(endpoint->os, config->tls_listener));
+    }
     struct err_text reason = {""};
     config->unready_reason(config->ctx, &reason);
     metrics_http_set_status(endpoint->http, reason.text);
     struct samples *samples = metrics_http_begin_scrape(endpoint->http);
+    if (++endpoint->tick_count % TICKS_PER_REFRESH == 0 || samples != NULL) {
+        metrics_http_refresh(endpoint->http);
+    }
     if (samples != NULL) {
         add_os_samples(endpoint, samples);
         config->scrape(config->ctx, samples, &endpoint->scraped);
@@ -71,6 +80,7 @@ struct metrics_endpoint *metrics_endpoint_open(struct os *os,
     endpoint->config = *config;
     endpoint->http = http;
     endpoint->started_wall_ms = env_wall_ms(&os->env);
+    endpoint->started_us = env_stopwatch_us(&os->env);
     endpoint->tick.fire = on_tick;
     endpoint->tick_due_ms = env_stopwatch_us(&os->env) / 1000;
     env_post_init(&endpoint->scraped, on_scraped);

@@ -1,4 +1,4 @@
-/* Serves /metrics, /healthz and /readyz over HTTP.
+/* Serves /metrics, /healthz and /readyz over HTTP or HTTPS.
  *
  * The HTTP server has its own thread, so it responds even if the event loop is stuck. A timer on
  * the event loop publishes the node's status, and starts a scrape if a client is waiting for one.
@@ -9,12 +9,29 @@
 #include "broker/metrics/samples.h"
 #include "broker/os/os.h"
 
-/* The callbacks run on the event loop. */
+enum metrics_access { METRICS_ALLOWED, METRICS_NEEDS_PASSWORD, METRICS_NEEDS_CERTIFICATE };
+
+/* A request for /metrics. The strings are valid during the call. */
+struct metrics_client {
+    const char *host;
+    const char *authorization; /* The HTTP header, or NULL. */
+    bool has_certificate;      /* The TLS handshake has verified a client certificate. */
+};
+
 struct metrics_endpoint_config {
     const char *host; /* "" means all interfaces. */
     uint16_t port;
+    /* NULL for HTTP. Otherwise clients wait until env_tls_load() has loaded this listener. */
+    const char *tls_listener;
     int64_t stall_limit_ms; /* The node is unhealthy once its event loop has stalled this long. */
-    /* Writes the reason why the node is not ready, or "" if it is ready. */
+    /* These two run on the HTTP thread. Health checks are not subject to `admit`. */
+    enum metrics_access (*admit)(void *ctx, const struct metrics_client *client);
+    void (*handshake_failed)(void *ctx, const char *host, const char *why);
+    /* The other callbacks run on the event loop. This one runs every second and before each scrape,
+     * and never at the same time as those two, so it may use their data. */
+    void (*refresh)(void *ctx);
+    /* Writes the reason why the node is not
+     * ready, or "" if it is ready. */
     void (*unready_reason)(void *ctx, struct err_text *out);
     /* Adds the node's samples and then posts `done`. Calls do not overlap. */
     void (*scrape)(void *ctx, struct samples *samples, struct env_post *done);

@@ -5,6 +5,7 @@
  * waiting clients share that snapshot, which is formatted piece by piece as each client reads.
  *
  * Failure modes: the limits below bound the descriptors, memory and CPU time that clients can use.
+ * A request that is not admitted takes no scraper's place and starts no scrape.
  * Neither silent nor slowly reading clients can keep a health check from being accepted. */
 #include "broker/os/metrics_http.h"
 
@@ -17,7 +18,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "broker/os/os_internal.h"
+#include "broker/os/metrics_tls.h"
 
 enum {
     CLIENTS_MAX = 24,  /* A further connection closes the oldest one that is not a scraper. */
@@ -54,17 +55,20 @@ enum scrape_state { SCRAPE_IDLE, SCRAPE_WANTED, SCRAPE_RUNNING, SCRAPE_DONE };
 
 struct metrics_http {
     const struct env *env;
-    int64_t stall_limit_ms;
+    struct metrics_endpoint_config config;
+    struct os_tls_context *_Atomic tls_context;
     pthread_t thread;
     int wake_fd;
     _Atomic bool stopping;
     _Atomic int64_t last_tick_ms;
-    pthread_mutex_t reason_lock;
+    pthread_mutex_t
+        lock; /* Guards `unready_reason`, and is held for the callbacks that share data. */
     struct err_text unready_reason;
     _Atomic enum scrape_state scrape_state;
     struct snapshot *collecting;
     /* Only the HTTP thread uses the remaining fields. The lists are ordered oldest first. */
     struct MHD_Daemon *daemon;
+    struct metrics_tls tls; /* Used only if config.tls_listener is set. */
     struct list clients;
     struct list snapshots;
     int scraper_count;
@@ -80,7 +84,7 @@ static int64_t now_ms(const struct metrics_http *http)
 
 static bool loop_is_stuck(const struct metrics_http *http)
 {
-    return now_ms(http) - http->last_tick_ms > http->stall_limit_ms;
+    return now_ms(http) - http->last_tick_ms > http->config.stall_limit_ms;
 }
 
 static void release_snapshot(struct metrics_http *http, struct snapshot *snapshot)
@@ -102,6 +106,10 @@ static enum MHD_Result respond(struct MHD_Connection *connection, unsigned statu
     MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
     MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
     MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+    if (status == MHD_HTTP_UNAUTHORIZED) {
+        MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE,
+                                "Basic realm=\"metrics\", charset=\"UTF-8\"");
+    }
     enum MHD_Result result = MHD_queue_response(connection, status, response);
     MHD_destroy_response(response);
     return result;
@@ -132,6 +140,36 @@ static ssize_t read_exposition(void *ctx, uint64_t position, char *to, size_t ca
     return (ssize_t)size;
 }
 
+static int socket_of(struct MHD_Connection *connection)
+{
+    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+}
+
+static const char *host_of(const struct sockaddr *peer, char host[NI_MAXHOST])
+{
+    socklen_t size =
+        peer->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+    return getnameinfo(peer, size, host, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0
+               ? host
+               : "an unknown address";
+}
+
+static enum metrics_access admit(struct metrics_http *http, struct MHD_Connection *connection)
+{
+    char host[NI_MAXHOST];
+    struct metrics_client client = {
+        .host = host_of(
+            MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr,
+            host),
+        .authorization =
+            MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION),
+        .has_certificate = metrics_tls_has_certificate(&http->tls, socket_of(connection))};
+    pthread_mutex_lock(&http->lock);
+    enum metrics_access access = http->config.admit(http->config.ctx, &client);
+    pthread_mutex_unlock(&http->lock);
+    return access;
+}
+
 /* Runs when the request arrives, and again when it is resumed. */
 static enum MHD_Result handle_metrics(struct metrics_http *http, struct MHD_Connection *connection)
 {
@@ -141,6 +179,14 @@ static enum MHD_Result handle_metrics(struct metrics_http *http, struct MHD_Conn
         return respond(connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
                        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, CHUNK_BYTES,
                                                          read_exposition, client, NULL));
+    }
+    enum metrics_access access = client->is_scraper ? METRICS_ALLOWED : admit(http, connection);
+    if (access == METRICS_NEEDS_CERTIFICATE) {
+        return respond_text(connection, MHD_HTTP_FORBIDDEN, "a client certificate is required");
+    }
+    if (access == METRICS_NEEDS_PASSWORD) {
+        return respond_text(connection, MHD_HTTP_UNAUTHORIZED,
+                            "a valid user name and password are required");
     }
     if (client->is_scraper || http->scraper_count == SCRAPERS_MAX) {
         return respond_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE,
@@ -177,9 +223,9 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, 
             return handle_metrics(http, connection);
         }
     } else if (strcmp(path, "/readyz") == 0) {
-        pthread_mutex_lock(&http->reason_lock);
+        pthread_mutex_lock(&http->lock);
         reason = http->unready_reason;
-        pthread_mutex_unlock(&http->reason_lock);
+        pthread_mutex_unlock(&http->lock);
         if (problem == NULL && reason.text[0] != '\0') {
             problem = reason.text;
         }
@@ -280,17 +326,30 @@ static void disconnect_overdue_clients(struct metrics_http *http)
         const struct client *client = CONTAINER_OF(node, struct client, node);
         bool is_surplus = !client->is_scraper && ++others > CLIENTS_MAX - http->scraper_count;
         if (is_surplus || at_ms > client->deadline_ms) {
-            shutdown(MHD_get_connection_info(client->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
-                         ->connect_fd,
-                     SHUT_RDWR);
+            shutdown(socket_of(client->connection), SHUT_RDWR);
         }
     }
+}
+
+static void on_tls_accepted(void *ctx, int fd, const struct sockaddr *peer, socklen_t peer_size)
+{
+    const struct metrics_http *http = ctx;
+    (void)MHD_add_connection(http->daemon, fd, peer, peer_size); /* On failure, it closes `fd`. */
+}
+
+static void on_handshake_failed(void *ctx, const struct sockaddr *peer, const char *why)
+{
+    struct metrics_http *http = ctx;
+    char host[NI_MAXHOST];
+    pthread_mutex_lock(&http->lock);
+    http->config.handshake_failed(http->config.ctx, host_of(peer, host), why);
+    pthread_mutex_unlock(&http->lock);
 }
 
 static void *serve(void *ctx)
 {
     struct metrics_http *http = ctx;
-    struct pollfd fds[] = {
+    struct pollfd fds[2 + METRICS_TLS_POLL_FDS] = {
         {.fd = http->wake_fd, .events = POLLIN},
         {.fd = MHD_get_daemon_info(http->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
          .events = POLLIN}};
@@ -300,12 +359,17 @@ static void *serve(void *ctx)
         MHD_run(http->daemon);
         advance_scrape(http);
         disconnect_overdue_clients(http);
+        int fd_count = 2;
+        if (http->tls_context != NULL) {
+            fd_count +=
+                metrics_tls_run(&http->tls, http->tls_context, now_ms(http), fds + fd_count);
+        }
         /* The library resumes accepting only in the run after the one that freed a connection. */
         int wait_ms = had_clients || !list_empty(&http->clients) ? POLL_MS : REQUEST_TIMEOUT_MS;
         MHD_UNSIGNED_LONG_LONG due_ms;
         bool has_work = MHD_get_timeout(http->daemon, &due_ms) == MHD_YES && due_ms == 0;
         eventfd_t count;
-        if (poll(fds, 2, has_work ? 0 : wait_ms) > 0 && fds[0].revents != 0) {
+        if (poll(fds, (nfds_t)fd_count, has_work ? 0 : wait_ms) > 0 && fds[0].revents != 0) {
             eventfd_read(http->wake_fd, &count);
         }
     }
@@ -347,11 +411,14 @@ static void free_http(struct metrics_http *http)
     if (http->daemon != NULL) {
         MHD_stop_daemon(http->daemon);
     }
+    if (http->config.tls_listener != NULL) {
+        metrics_tls_close(&http->tls);
+    }
     if (http->wake_fd >= 0) {
         close(http->wake_fd);
     }
     release_snapshot(http, http->collecting);
-    pthread_mutex_destroy(&http->reason_lock);
+    pthread_mutex_destroy(&http->lock);
     mem_free(http);
 }
 
@@ -369,16 +436,24 @@ struct metrics_http *metrics_http_start(struct env *env,
     }
     struct metrics_http *http = mem_zalloc(sizeof *http);
     http->env = env;
-    http->stall_limit_ms = config->stall_limit_ms;
-    pthread_mutex_init(&http->reason_lock, NULL);
+    http->config = *config;
+    pthread_mutex_init(&http->lock, NULL);
     list_init(&http->clients);
     list_init(&http->snapshots);
     metrics_http_set_status(http, "the node is starting");
     http->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    http->tls = (struct metrics_tls){.listen_fd = fd,
+                                     .lifetime_ms = REQUEST_TIMEOUT_MS + RESPONSE_TIMEOUT_MS,
+                                     .accepted = on_tls_accepted,
+                                     .handshake_failed = on_handshake_failed,
+                                     .ctx = http};
+    metrics_tls_init(&http->tls);
+    bool uses_tls = config->tls_listener != NULL;
     http->daemon = MHD_start_daemon(
-        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, on_request, http,
-        MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT, CLIENTS_MAX + 8U,
-        MHD_OPTION_NOTIFY_CONNECTION, on_connection, http, MHD_OPTION_END);
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (uses_tls ? MHD_USE_NO_LISTEN_SOCKET : 0), 0,
+        NULL, NULL, on_request, http, MHD_OPTION_CONNECTION_LIMIT, CLIENTS_MAX + 8U,
+        MHD_OPTION_NOTIFY_CONNECTION, on_connection, http,
+        uses_tls ? MHD_OPTION_END : MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_END);
     if (http->wake_fd < 0 || http->daemon == NULL ||
         pthread_create(&http->thread, NULL, serve, http) != 0) {
         err_set(text, "the HTTP server has too few file descriptors, threads or memory");
@@ -396,12 +471,27 @@ void metrics_http_stop(struct metrics_http *http)
     free_http(http);
 }
 
+void metrics_http_set_tls(struct metrics_http *http, struct os_tls_context *context)
+{
+    if (http->tls_context != context) {
+        http->tls_context = context;
+        eventfd_write(http->wake_fd, 1);
+    }
+}
+
 void metrics_http_set_status(struct metrics_http *http, const char *unready_reason)
 {
-    pthread_mutex_lock(&http->reason_lock);
+    pthread_mutex_lock(&http->lock);
     err_set(&http->unready_reason, "%s", unready_reason);
-    pthread_mutex_unlock(&http->reason_lock);
+    pthread_mutex_unlock(&http->lock);
     http->last_tick_ms = now_ms(http);
+}
+
+void metrics_http_refresh(struct metrics_http *http)
+{
+    pthread_mutex_lock(&http->lock);
+    http->config.refresh(http->config.ctx);
+    pthread_mutex_unlock(&http->lock);
 }
 
 struct samples *metrics_http_begin_scrape(struct metrics_http *http)

@@ -4,14 +4,20 @@
 
 #include "broker/os/metrics_endpoint.h"
 
+struct os_tls_context;
+
 /* On failure, returns NULL and sets `text`. */
 struct metrics_http *metrics_http_start(struct env *env,
                                         const struct metrics_endpoint_config *config,
                                         struct err_text *text);
 void metrics_http_stop(struct metrics_http *http);
+/* Lets an HTTPS server accept connections. */
+void metrics_http_set_tls(struct metrics_http *http, struct os_tls_context *context);
 /* Records that the event loop is running. `unready_reason` is copied, and is "" for a ready node.
  */
 void metrics_http_set_status(struct metrics_http *http, const char *unready_reason);
+/* Calls the `refresh` callback. */
+void metrics_http_refresh(struct metrics_http *http);
 /* Returns NULL unless a client is waiting for a scrape. The caller then fills in the result, and
  * returns it with metrics_http_end_scrape(). */
 struct samples *metrics_http_begin_scrape(struct metrics_http *http);

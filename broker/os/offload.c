@@ -430,24 +430,25 @@ size_t os_network_offloaded_count(const struct os *os)
     return os->network_threads->conn_count;
 }
 
-static void add_thread_cpu(struct samples *out, const char *name, clockid_t clock)
+static void add_idle_time(struct samples *out, int64_t uptime_us, const char *name, clockid_t clock)
 {
     struct timespec cpu;
     if (clock_gettime(clock, &cpu) == 0) {
-        samples_add_real(out, METRIC_THREAD_CPU, samples_label(out, NULL, "thread", name),
-                         (double)cpu.tv_sec + (double)cpu.tv_nsec / 1e9);
+        int64_t idle_us = uptime_us - cpu.tv_sec * 1000000 - cpu.tv_nsec / 1000;
+        samples_add_real(out, METRIC_THREAD_IDLE, samples_label(out, NULL, "thread", name),
+                         idle_us > 0 ? (double)idle_us / 1e6 : 0);
     }
 }
 
-void os_network_add_samples(const struct os *os, struct samples *out)
+void os_network_add_samples(const struct os *os, int64_t uptime_us, struct samples *out)
 {
     const struct network_threads *all = os->network_threads;
     samples_add(out, METRIC_OFFLOADED_CONNECTIONS, NULL, (int64_t)all->conn_count);
-    add_thread_cpu(out, "event-loop", all->main_thread_clock);
+    add_idle_time(out, uptime_us, "event-loop", all->main_thread_clock);
     for (size_t i = 0; i < all->count; i++) {
         clockid_t clock;
         if (pthread_getcpuclockid(all->items[i]->id, &clock) == 0) {
-            add_thread_cpu(out, arena_printf(&out->arena, "network-%zu", i), clock);
+            add_idle_time(out, uptime_us, arena_printf(&out->arena, "network-%zu", i), clock);
         }
     }
 }

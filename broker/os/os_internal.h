@@ -304,7 +304,7 @@ int os_raise_open_files(const struct logger *logger);
 struct samples;
 /* Adds the expiry of each listener's certificates. Event loop only. */
 void os_tls_add_samples(const struct os *os, struct samples *out);
-void os_network_add_samples(const struct os *os, struct samples *out);
+void os_network_add_samples(const struct os *os, int64_t uptime_us, struct samples *out);
 /* Returns NULL until the listener's certificates are loaded. The result lasts as long as `os`. */
 struct os_tls_context *os_tls_find_context(const struct os *os, const char *listener);
 /* Creates the layer for an accepted connection, with the current certificates. Thread-safe. */

@@ -25,6 +25,8 @@ struct os_tls_context {
     struct os_tls_context *next;
     struct env *env;
     char *listener;
+    pthread_mutex_t
+        lock; /* The event loop holds it to change `tls`, and other threads to read it. */
     struct net_tls *tls;
     struct env_timer expiry_timer;
     struct env_queue *reload_queue;
@@ -65,7 +67,7 @@ void os_tls_add_samples(const struct os *os, struct samples *out)
     }
 }
 
-static struct os_tls_context *find_context(const struct os *os, const char *listener)
+struct os_tls_context *os_tls_find_context(const struct os *os, const char *listener)
 {
     struct os_tls_context *context = os->tls_contexts;
     while (context != NULL && strcasecmp(context->listener, listener) != 0) {
@@ -80,6 +82,7 @@ static struct os_tls_context *add_context(struct os *os, const char *listener)
     struct os_tls_context *context = mem_zalloc(sizeof *context);
     context->env = &os->env;
     context->listener = mem_strdup(listener);
+    pthread_mutex_init(&context->lock, NULL);
     context->expiry_timer.fire = check_expiry;
     context->reload_queue = env_queue_open(&os->env, ENV_WORKER_READ);
     context->queue_count = 1 + pool->size / 2;
@@ -93,9 +96,19 @@ static struct os_tls_context *add_context(struct os *os, const char *listener)
 
 static void install(struct os_tls_context *context, struct net_tls *tls)
 {
+    pthread_mutex_lock(&context->lock);
     net_tls_free(context->tls);
     context->tls = tls;
+    pthread_mutex_unlock(&context->lock);
     check_expiry(&context->expiry_timer);
+}
+
+struct net_layer *os_tls_server_layer(struct os_tls_context *context)
+{
+    pthread_mutex_lock(&context->lock);
+    struct net_layer *layer = net_tls_server_layer(context->tls);
+    pthread_mutex_unlock(&context->lock);
+    return layer;
 }
 
 static enum err tls_load(struct env *env, const struct env_tls_config *config,
@@ -112,7 +125,7 @@ static enum err tls_load(struct env *env, const struct env_tls_config *config,
         err_set(text, "%s", validity.text.text);
         error = ERR_STALE;
     }
-    struct os_tls_context *context = find_context(os, config->listener);
+    struct os_tls_context *context = os_tls_find_context(os, config->listener);
     if (context == NULL || error == ERR_NONE) {
         install(context != NULL ? context : add_context(os, config->listener), tls);
     } else {
@@ -175,7 +188,7 @@ static void tls_reload(struct env *env, const struct env_tls_config *config,
     reload->job = (struct env_job){.run = reload_run, .done = reload_done};
     reload->checked = checked;
     reload->ctx = ctx;
-    reload->context = find_context((struct os *)env, config->listener);
+    reload->context = os_tls_find_context((struct os *)env, config->listener);
     ASSERT(reload->context != NULL);
     struct env_tls_config *copy = &reload->config;
     *copy = *config;
@@ -225,7 +238,7 @@ static void submit_handshake(void *ctx, struct net_handshake_step *step)
 static void tls_start(struct env *env, env_conn handle, const char *listener, const char *host)
 {
     struct os_conn *conn = os_conn_find((struct os *)env, handle);
-    struct os_tls_context *context = find_context((struct os *)env, listener);
+    struct os_tls_context *context = os_tls_find_context((struct os *)env, listener);
     ASSERT(context != NULL);
     if (conn == NULL) {
         return;
@@ -257,6 +270,7 @@ void os_tls_free(struct os *os)
         env_queue_close(&os->env, context->reload_queue);
         env_timer_cancel(&os->env, &context->expiry_timer);
         net_tls_free(context->tls);
+        pthread_mutex_destroy(&context->lock);
         mem_free(context->listener);
         mem_free(context);
     }

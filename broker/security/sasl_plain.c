@@ -1,5 +1,7 @@
 /* The server side of PLAIN (RFC 4616). The users are the options user_NAME="PASSWORD" of the
  * listener's JAAS entry. */
+#include "broker/security/sasl_plain.h"
+
 #include <string.h>
 
 #include <openssl/crypto.h>
@@ -19,6 +21,19 @@ static bool passwords_equal(const char *a, const char *b)
     return equal;
 }
 
+const char *sasl_plain_check(const struct jaas *users, const char *user, const char *password)
+{
+    struct bytes option = {0};
+    bytes_printf(&option, "user_%s", user);
+    const char *expected = jaas_option(users, (const char *)option.data);
+    bytes_free(&option);
+    bool matches = passwords_equal(password, expected != NULL ? expected : "");
+    if (expected == NULL) {
+        return "the listener's sasl.jaas.config has no such user";
+    }
+    return matches ? NULL : "wrong password";
+}
+
 /* The message is [AUTHORIZATION_ID] NUL USER NUL PASSWORD. */
 static enum sasl_outcome plain_step(struct sasl_exchange *exchange,
                                     const struct sasl_context *context, char *message, size_t size)
@@ -36,20 +51,10 @@ static enum sasl_outcome plain_step(struct sasl_exchange *exchange,
     if (message[0] != '\0' && strcmp(message, user) != 0) {
         return sasl_reject_message(exchange, SASL_OTHER_IDENTITY);
     }
-    struct bytes option = {0};
-    bytes_printf(&option, "user_%s", user);
     struct jaas users = sasl_listener_jaas(context->settings, context->listener, SASL_PLAIN);
-    const char *expected =
-        users.module == JAAS_PLAIN ? jaas_option(&users, (const char *)option.data) : NULL;
-    bytes_free(&option);
-    bool matches = passwords_equal(password, expected != NULL ? expected : "");
-    bool is_known = expected != NULL;
+    const char *failure = sasl_plain_check(&users, user, password);
     jaas_free(&users);
-    if (!is_known) {
-        return sasl_reject_credentials(exchange,
-                                       "the listener's sasl.jaas.config has no such user");
-    }
-    return matches ? SASL_SUCCESS : sasl_reject_credentials(exchange, "wrong password");
+    return failure == NULL ? SASL_SUCCESS : sasl_reject_credentials(exchange, failure);
 }
 
 const struct sasl_server_ops sasl_plain_ops = {.is_binary = true, .step = plain_step};

@@ -3,6 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "broker/config/metrics_config.h"
+
 static const char *key_of(const struct channel_config *listener, const char *name)
 {
     return listener_setting_key(listener->settings, listener->listener, NULL, name);
@@ -23,7 +25,8 @@ static bool is_set(const struct tls_config_store *store)
 static const char *find_missing_store(const struct channel_config *listener,
                                       const struct tls_config *tls)
 {
-    if (endpoints_find(&listener->settings->listeners, listener->listener) == NULL) {
+    if (endpoints_find(&listener->settings->listeners, listener->listener) == NULL &&
+        !metrics_config_is_listener(listener->settings, listener->listener)) {
         return NULL; /* This node only connects to the listener, so both stores are optional. */
     }
     if (!is_set(&tls->keystore)) {
@@ -66,7 +69,9 @@ enum err tls_settings_read(const struct channel_config *listener, struct arena *
         return ERR_INVALID;
     }
     out->tls.request_client_certificate = strcmp(client_auth, "none") != 0;
-    out->tls.require_client_certificate = strcmp(client_auth, "required") == 0;
+    /* Health checks have no certificate, so the metrics endpoint requires one only for /metrics. */
+    out->tls.require_client_certificate =
+        strcmp(client_auth, "required") == 0 && !metrics_config_is_listener(bs, listener->listener);
     const char *mistake = find_missing_store(listener, &out->tls);
     if (mistake != NULL) {
         err_set(text, "%s", mistake);
@@ -88,6 +93,9 @@ size_t tls_settings_listeners(const struct broker_settings *bs,
     if (security_protocol_uses_tls(bs->controller_channel.protocol) &&
         endpoints_find(&bs->listeners, bs->controller_channel.listener) == NULL) {
         out[count++] = bs->controller_channel;
+    }
+    if (security_protocol_uses_tls(metrics_config_protocol(bs))) {
+        out[count++] = channel_config_of(bs, METRICS_LISTENER, metrics_config_protocol(bs));
     }
     return count;
 }

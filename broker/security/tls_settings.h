@@ -15,8 +15,9 @@ const char *tls_settings_client_auth(const struct channel_config *listener);
 /* Logs a warning for each ssl.* setting that does not apply where an operator may expect it to. */
 void tls_settings_warn_unused(const struct broker_settings *bs, const struct logger *logger);
 
-enum { TLS_LISTENERS_MAX = BROKER_LISTENERS_MAX + 1 };
-/* Lists the TLS listeners that this node binds or connects to, and returns their number. */
+enum { TLS_LISTENERS_MAX = BROKER_LISTENERS_MAX + 2 };
+/* Lists the TLS listeners that this node binds or connects to, including the metrics endpoint, and
+ * returns their number. */
 size_t tls_settings_listeners(const struct broker_settings *bs,
                               struct channel_config out[TLS_LISTENERS_MAX]);
 

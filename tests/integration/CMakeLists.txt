@@ -10,7 +10,7 @@ endforeach()
 set_tests_properties(integration_operations_guide integration_power_cuts integration_random_damage integration_restore
   PROPERTIES LABELS slow)
 set_tests_properties(integration_kerberos integration_resource_limits integration_sasl integration_securing_guide PROPERTIES LABELS slow)
-set_tests_properties(integration_metrics_endpoint integration_prometheus PROPERTIES LABELS slow)
+set_tests_properties(integration_metrics_endpoint integration_metrics_security integration_prometheus PROPERTIES LABELS slow)
 # This test needs Java, which the quick run does not install.
 set_tests_properties(integration_jks PROPERTIES LABELS slow)
 # Both modes of the network stage are tested, whatever the number of cores.

@@ -36,6 +36,19 @@ class Endpoint:
         return {series: float(value) for series, value in samples}
 
 
+def users_setting(**passwords):
+    """Returns the setting that gives the endpoint these users."""
+    return ('listener.name.metrics.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required %s;'
+            % ' '.join('user_%s="%s"' % user for user in passwords.items()))
+
+
+def set_quota(conn, entity, **values):
+    """`entity` maps 'user' or 'client-id' to a name, or to None for the default."""
+    body = struct.pack('>ii', 1, len(entity)) + b''.join(text(key) + (b'\xff\xff' if name is None else text(name)) for key, name in entity.items())
+    body += struct.pack('>i', len(values)) + b''.join(text(key) + struct.pack('>d?', value, False) for key, value in values.items())
+    assert conn.request(49, 0, body + b'\0').take('iih')[2] == 0
+
+
 def find_coordinator(conn, key, key_type=0):
     """Returns (node id, address), or None if the coordinator is not available yet."""
     response = conn.request(10, 1, text(key) + bytes([key_type]))

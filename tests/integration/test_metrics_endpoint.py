@@ -7,7 +7,7 @@ import unittest
 
 from cluster_fixture import Broker, Cluster, free_ports, wait_for
 from kafka_client import Conn, text
-from metrics_fixture import Endpoint, commit, find_coordinator
+from metrics_fixture import Endpoint, commit, find_coordinator, set_quota
 from record_batch_builder import batch, batch_of
 
 TRAFFIC = 'kafka_server_brokertopicmetrics_'
@@ -58,13 +58,56 @@ class MetricsEndpoint(unittest.TestCase):
             'kafka_log_log_size{topic="t",partition="1"}': len(records),
             r'kafka_consumergroup_lag_sum{consumergroup="a\"b\\c\n",topic="t"}': 6})
 
-        quota = struct.pack('>ii', 1, 1) + text('client-id') + text('tests') + struct.pack('>i', 1) + text('producer_byte_rate')
-        self.conn.request(49, 0, quota + struct.pack('>d??', 1000, False, False))
+        set_quota(self.conn, {'client-id': 'tests'}, producer_byte_rate=1000)
         wait_for('throttling', lambda: self.conn.produce('t', {0: records, 1: records})
                  and self.endpoint.scrape()['barnabas_throttled_seconds_total{quota="producer_byte_rate"}'])
         self.conn.delete_topic('t')
         wait_for("the topic's series to end", lambda: 'topic="t"' not in ''.join(self.endpoint.scrape()))
         self.assertEqual(self.broker.stop(), 0)
+
+    def test_quota_use_is_exact_and_bounded(self):
+        self.start()
+        self.create('t', 1)
+        set_quota(self.conn, {'client-id': None}, producer_byte_rate=10 ** 6)
+        set_quota(self.conn, {'user': 'ANONYMOUS', 'client-id': 'tests'}, producer_byte_rate=1000)
+        labels = '{quota="producer_byte_rate",user="ANONYMOUS",client_id="tests"}'
+        wait_for('the quota', lambda: self.conn.produce('t', {0: batch(1, 1)}) and self.endpoint.scrape().get('barnabas_quota_limit' + labels))
+        used = self.endpoint.scrape()['barnabas_quota_used_total' + labels]
+        records = batch(1, 500000)
+        self.conn.produce('t', {0: records})
+        with Conn(self.broker.address) as conn:
+            for number in range(1000):
+                conn.client_id = 'x' * 300 + str(number)  # The labels are cut, and must stay distinct.
+                conn.produce('t', {7: batch(1, 1)})
+        found = self.endpoint.scrape()
+        request_bytes = 42 + len(records)
+        self.assertEqual(found['barnabas_quota_used_total' + labels], used + request_bytes)
+        self.assertEqual(found['barnabas_quota_throttled_requests_total' + labels], 1)
+        self.assertGreater(found['barnabas_quota_throttled_seconds_total' + labels], 400)
+        self.assertEqual(sum(series.startswith('barnabas_quota_used_total{') for series in found), 256)
+
+    def test_request_phases_and_connections(self):
+        self.start()
+        self.create('t', 1)
+        recent = 'barnabas_request_recent_max_seconds{request="FetchConsumer",phase="%s"}'
+        self.expect({recent % 'total': 0})
+        self.conn.request(1, 4, struct.pack('>iiiibi', -1, 300, 1, 1000, 0, 1) + text('t') + struct.pack('>iiqi', 1, 0, 0, 1000))
+        found = self.endpoint.scrape()
+        self.assertGreater(found[recent % 'remote'], 0)
+        self.assertGreater(found[recent % 'total'], 0.29)
+        self.assertAlmostEqual(sum(found[recent % phase] for phase in ('queue', 'local', 'remote')), found[recent % 'total'])
+
+        sockets = 'kafka_server_socket_server_metrics_%s{listener="PLAINTEXT",networkProcessor="0"%s}'
+        software = sockets % ('connections_software', ',clientSoftwareName="%s",clientSoftwareVersion="%s"')
+        conns = [self.enterContext(Conn(self.broker.address)) for _ in range(40)]
+        for conn, version in zip(conns, [10, *range(10, 49)]):
+            conn.request(18, 3, b'\0\4lib\3%d\0' % version)
+        self.expect({software % ('lib', 10): 2, software % ('lib', 41): 1, software % ('lib', 42): None, software % ('unknown', 'unknown'): 8})
+        for conn in conns:
+            conn.sock.close()
+        wait_for('the disconnections', lambda: self.endpoint.scrape()[sockets % ('connection_close_total', '')] == 40)
+        self.expect({sockets % ('connection_creation_total', ''): 41, software % ('lib', 10): None, software % ('unknown', 'unknown'): 1,
+                     'kafka_network_requestchannel_requestqueuesize': 0, 'kafka_network_requestchannel_responsequeuesize': 0})
 
     def test_open_transaction(self):
         self.start('transaction.state.log.num.partitions=2')

@@ -192,13 +192,20 @@ static void add_quorum_activity(const struct broker *broker, struct samples *out
     samples_add(out, METRIC_QUORUM_BYTES_OUT, NULL, totals[COUNTER_QUORUM_BYTES_OUT]);
     samples_add(out, METRIC_QUORUM_RESPONSES, NULL, totals[COUNTER_QUORUM_RESPONSES]);
     samples_add(out, METRIC_QUORUM_BYTES_IN, NULL, totals[COUNTER_QUORUM_BYTES_IN]);
+    /* Unlike Kafka, an idle cluster commits nothing, so the recent period is often empty. */
+    const struct timing *timings = broker->env->counters->timings;
     struct recent_timing recent = recent_times(broker, TIMED_QUORUM_COMMIT);
-    if (recent.histogram.count > 0) {
-        samples_add_real(out, METRIC_QUORUM_COMMIT_LATENCY, NULL, recent.mean_us / 1000);
+    if (timings[TIMED_QUORUM_COMMIT].all.count > 0 &&
+        quorum_role(broker->quorum) == QUORUM_LEADER) {
+        double us = recent.histogram.count > 0 ? recent.mean_us
+                                               : (double)timings[TIMED_QUORUM_COMMIT].latest_us;
+        samples_add_real(out, METRIC_QUORUM_COMMIT_LATENCY, NULL, us / 1000);
     }
     recent = recent_times(broker, TIMED_QUORUM_ELECTION);
-    if (recent.histogram.count > 0) {
-        samples_add_real(out, METRIC_QUORUM_ELECTION_LATENCY, NULL, (double)recent.max_us / 1000);
+    if (timings[TIMED_QUORUM_ELECTION].all.count > 0) {
+        int64_t us =
+            recent.histogram.count > 0 ? recent.max_us : timings[TIMED_QUORUM_ELECTION].latest_us;
+        samples_add_real(out, METRIC_QUORUM_ELECTION_LATENCY, NULL, (double)us / 1000);
     }
 }
 
@@ -240,7 +247,10 @@ static void add_controller(const struct broker *broker, bool is_open, struct sam
     samples_add_real(out, METRIC_LONGEST_PING_GAP, NULL, (double)gap_ms / 1000);
     samples_add(out, METRIC_UNCLEAN_ELECTIONS, NULL, counters->totals[COUNTER_UNCLEAN_ELECTIONS]);
     samples_add(out, METRIC_METADATA_ERRORS, NULL, counters->totals[COUNTER_METADATA_ERRORS]);
-    if (image_timestamp_ms(broker->image) > 0) {
+    /* Kafka keeps this age small with a NoOpRecord every 500 ms, which Barnabas does not write. */
+    if (is_open && quorum_leader(broker->quorum) >= 0 && quorum_caught_up(broker->quorum)) {
+        samples_add(out, METRIC_APPLIED_RECORD_LAG, NULL, 0);
+    } else if (image_timestamp_ms(broker->image) > 0) {
         samples_add(out, METRIC_APPLIED_RECORD_LAG, NULL,
                     env_wall_ms(broker->env) - image_timestamp_ms(broker->image));
     }

@@ -100,6 +100,21 @@ static void test_long_labels_are_shortened_and_stay_distinct(void **state)
     arena_free(&samples.arena);
 }
 
+static void test_maximum_forgets_old_values(void **state)
+{
+    (void)state;
+    struct timing timing = {0};
+    timing_record(&timing, 900);
+    assert_int_equal(timing_recent(&timing, 60000).max_us, 900);
+    timing_record(&timing, 30);
+    timing_record(&timing, -5);
+    assert_int_equal(timing_recent(&timing, 119999).max_us, 900);
+    struct recent_timing recent = timing_recent(&timing, 120000);
+    assert_int_equal(recent.max_us, 30);
+    assert_int_equal((int64_t)recent.mean_us, 15);
+    assert_int_equal(timing_recent(&timing, 180000).max_us, 0);
+}
+
 static void test_text_format(void **state)
 {
     (void)state;
@@ -146,6 +161,13 @@ static void assert_reports_stall(uint16_t port, const char *path)
     assert_non_null(strstr(response, "the event loop is not responding"));
 }
 
+static enum metrics_access admit_all(void *ctx, const struct metrics_client *client)
+{
+    (void)ctx;
+    (void)client;
+    return METRICS_ALLOWED;
+}
+
 /* The event loop never runs, so the first request waits until the stall limit has passed. */
 static void test_stuck_event_loop(void **state)
 {
@@ -154,7 +176,7 @@ static void test_stuck_event_loop(void **state)
     struct err_text text;
     struct os *os = os_open(&logger, &text);
     struct metrics_endpoint_config config = {
-        .host = "127.0.0.1", .port = 11000, .stall_limit_ms = 200};
+        .host = "127.0.0.1", .port = 11000, .stall_limit_ms = 200, .admit = admit_all};
     struct metrics_endpoint *endpoint;
     while ((endpoint = metrics_endpoint_open(os, &config, &text)) == NULL) {
         assert_true(++config.port < 12000);
@@ -180,6 +202,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_reference_page_is_current),
         cmocka_unit_test(test_bounds_are_inclusive),
         cmocka_unit_test(test_quantiles_forget_old_values),
+        cmocka_unit_test(test_maximum_forgets_old_values),
         cmocka_unit_test(test_text_format),
         cmocka_unit_test(test_long_labels_are_shortened_and_stay_distinct),
         cmocka_unit_test(test_stuck_event_loop),

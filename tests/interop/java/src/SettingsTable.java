@@ -30,6 +30,7 @@ public class SettingsTable {
         intend("extra", "logger.format", "logger.level", "java.security.auth.login.config");
         // Kafka publishes its metrics through JMX.
         intend("extra", "metrics.listener");
+        intend("extra", "metrics.security.protocol");
         // These defaults differ so that Barnabas can start without a configuration file, listening on loopback.
         intend("default", "node.id", "process.roles", "listeners", "log.dir");
         // These defaults differ because Barnabas syncs each write to disk before acknowledging it.

@@ -1,0 +1,18 @@
+/* The security settings of the metrics endpoint. Once metrics.security.protocol secures it, it
+ * reads them like a listener with the name METRICS_LISTENER. */
+#ifndef BROKER_CONFIG_METRICS_CONFIG_H
+#define BROKER_CONFIG_METRICS_CONFIG_H
+
+#include "broker/config/broker_config.h"
+
+#define METRICS_LISTENER "METRICS"
+
+/* Returns PLAINTEXT if the endpoint is disabled. */
+enum security_protocol metrics_config_protocol(const struct broker_settings *bs);
+/* Returns true if `listener` names the secured endpoint, and not a Kafka listener. */
+bool metrics_config_is_listener(const struct broker_settings *bs, const char *listener);
+/* Returns ERR_INVALID if the endpoint has no users, or would not use those that it has. The
+ * listeners must have been parsed. */
+enum err metrics_config_check(const struct broker_settings *bs, struct err_text *text);
+
+#endif
