@@ -65,7 +65,8 @@ static const struct limitation plugins = {
     MIGRATION_BLOCKER, "Java plug-ins cannot be loaded",
     "Switch to Kafka's built-in implementation, or remove the setting."};
 static const struct limitation reporters = {MIGRATION_WARNING, "Java metric reporters will not run",
-                                            "Set metrics.listener, and scrape it with Prometheus."};
+                                            "Set metrics.listener, and scrape it with Prometheus. "
+                                            "Cruise Control needs its Prometheus sampler."};
 static const struct limitation providers = {
     MIGRATION_WARNING,
     "only the file, directory and environment providers exist, and dynamic configs cannot use them",

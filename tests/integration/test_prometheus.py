@@ -1,4 +1,5 @@
 """Runs the files in conf/monitoring on Debian's Prometheus against three brokers."""
+import contextlib
 import glob
 import json
 import os
@@ -6,15 +7,16 @@ import re
 import shutil
 import subprocess
 import tempfile
+import threading
 import time
 import unittest
 import urllib.parse
 import urllib.request
 
 from certificates import Authority
-from cluster_fixture import BARNABAS, Cluster, free_ports, need, read, wait_for
+from cluster_fixture import BARNABAS, Broker, Cluster, free_ports, need, read, wait_for
 from kafka_client import Conn
-from metrics_fixture import Endpoint, commit
+from metrics_fixture import Endpoint, commit, set_quota, users_setting
 from record_batch_builder import batch
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), '..', '..'))
@@ -22,6 +24,7 @@ ALERTS, ALIASES, DASHBOARD = (ROOT + '/conf/monitoring/' + name for name in ('al
 ALERT_NAMES = re.findall(r'alert: Barnabas(\w+)', read(ALERTS))
 DOCUMENTED = {name: set(re.findall(r'\w+', labels))
               for name, labels in re.findall(r'(?m)^\| `(\w+)` \| \w+ \|(.*?)\|', read(ROOT + '/broker/docs/metrics.md'))}
+PUBLIC_SELECTORS = re.findall(r'(?m)^\w.*', read(ROOT + '/tests/integration/public_metric_selectors.txt'))
 AFTER_A_CRASH = {'NodeDown', 'BrokerFenced', 'UnderReplicated', 'UnderMinIsr', 'OfflinePartitions'}
 DEPENDING_ON_THE_HOST = {'DiskSpaceLow', 'SlowFsync', 'EventLoopDelayed'}
 # For each alert that a crash does not cause: {series: (healthy values, faulty values)}, as START+STEP per minute.
@@ -94,12 +97,12 @@ class Prometheus(unittest.TestCase):
                 return self.assertEqual(firing - DEPENDING_ON_THE_HOST, expected)
             time.sleep(0.2)
 
-    def start_prometheus(self, endpoints):
+    def start_prometheus(self, endpoints, **job):
         server = Endpoint()
         self.address = server.address
-        config = {'global': {'scrape_interval': '1s', 'evaluation_interval': '500ms'},
+        config = {'global': {'scrape_interval': '1s', 'evaluation_interval': '1s'},
                   'rule_files': [self.write('alerts.yml', re.sub(r'for: \w+', 'for: 0s', read(ALERTS))), ALIASES],
-                  'scrape_configs': [{'job_name': 'barnabas', 'static_configs': [{'targets': [e.address for e in endpoints]}]}]}
+                  'scrape_configs': [{'job_name': 'barnabas', **job, 'static_configs': [{'targets': [e.address for e in endpoints]}]}]}
         process = self.enterContext(subprocess.Popen([
             'prometheus', '--config.file', self.write('prometheus.yml', json.dumps(config)), '--log.level=error',
             '--storage.tsdb.path', self.folder + '/data', '--web.listen-address', self.address]))
@@ -118,14 +121,34 @@ class Prometheus(unittest.TestCase):
             broker.settings += [endpoint.setting, 'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL']
         return cluster.start()
 
+    def exceed_quotas(self, cluster, conn):
+        """Until the test ends, three clients are each throttled by one quota."""
+        address = cluster.broker(1).address
+        partition = wait_for('a leader', lambda: [number for (_, number), leader in conn.leaders('single').items() if leader == 1])[0]
+        stopped = threading.Event()
+
+        def run(client_id, request):
+            with contextlib.suppress(OSError), Conn(address, client_id=client_id) as client:
+                while not stopped.wait(0.2):
+                    request(client)
+        for quota, value, request in (('producer_byte_rate', 2000, lambda client: client.produce('single', {partition: batch(1, 5000)})),
+                                      ('consumer_byte_rate', 1000, lambda client: client.fetch('single', partition, 0, 10000)),
+                                      ('request_percentage', 0.001, lambda client: client.leaders())):
+            set_quota(conn, {'user': 'ANONYMOUS', 'client-id': quota}, **{quota: value})
+            threading.Thread(target=run, args=(quota, request), daemon=True).start()
+        self.addCleanup(stopped.set)
+
     def check_dashboard(self, produce):
+        def has_data(query):
+            return any(row['value'][1] != 'NaN' for row in self.query(query))
         dashboard = json.loads(read(DASHBOARD))
         queries = [target['expr'] for panel in dashboard['panels'] for target in panel.get('targets', [])]
         queries += [re.fullmatch(r'label_values\((.*), \w+\)', v['query'])[1] for v in dashboard['templating']['list'] if v['type'] == 'query']
         self.assertGreater(len(queries), 25)
-        for query in queries + re.findall(r'record: (\w+)', read(ALIASES)):
+        for query in queries + re.findall(r'record: ([\w:]+)', read(ALIASES)) + PUBLIC_SELECTORS:
             query = query.replace('$job', 'barnabas').replace('$instance', '.*').replace('$__rate_interval', '1m')
-            wait_for('data for ' + query, lambda: produce() and any(row['value'][1] != 'NaN' for row in self.query(query)))
+            if not has_data(query):
+                wait_for('data for ' + query, lambda: produce() and has_data(query))
 
     def check_names(self):
         observed = read(ROOT + '/tests/integration/kafka_metric_names.txt').split('\n')
@@ -136,7 +159,7 @@ class Prometheus(unittest.TestCase):
                 name = re.sub('_(bucket|sum|count)$', '', name)
             else:
                 self.assertIn('%s{%s}' % (name, ','.join(sorted(labels))), observed)
-            served.setdefault(name, set()).update(labels)
+            served.setdefault(name, set()).update(labels - {'clientid'})  # An alias adds that label.
         # See test_damage.py, interop/client_telemetry.py and broker/test_scrape.c.
         for name in 'barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total', 'barnabas_share_group_lag':
             served[name] = DOCUMENTED[name]
@@ -162,10 +185,15 @@ class Prometheus(unittest.TestCase):
         with Conn(cluster.broker(1).tls_address) as plaintext, self.assertRaises(OSError):
             plaintext.leaders()
 
+        self.exceed_quotas(cluster, conn)
+
         def produce():
             return conn.produce('t', dict.fromkeys(range(3), batch(1, 10)))
         self.check_dashboard(produce)
-        for query in ('sum(barnabas_ready) == 3', 'sum(kafka_server_socket_server_metrics_failed_authentication_total) == 1',
+        for query in ('sum(barnabas_ready) == 3', 'count(kafka_broker_info) == 3', 'count(kafka_topic_partitions{topic="t"} == 3) == 1',
+                      'max(kafka_controller_kafkacontroller_lastappliedrecordlagms) == 0',
+                      'count(count by (instance, request) (kafka_network_RequestMetrics_Max)) == 9',  # Cruise Control needs all.
+                      'sum(kafka_server_socket_server_metrics_failed_authentication_total) == 1',
                       'round((barnabas_certificate_expiry_timestamp_seconds - time()) / 86400) == 365',
                       'kafka_server_brokertopicmetrics_replicationbytesin_total > 0',
                       'kafka_server_brokertopicmetrics_replicationbytesout_total > 0',
@@ -183,6 +211,16 @@ class Prometheus(unittest.TestCase):
         cluster.broker(2).start()
         self.expect_alerts(set())
         wait_for('ISR expansions', lambda: self.query('kafka_server_replicamanager_isrexpands_total > 0'))
+
+    def test_tls_and_authentication(self):
+        authority, endpoint = Authority(), Endpoint()
+        client = authority.issue('/CN=prometheus')
+        broker = Broker(endpoint.setting, 'metrics.security.protocol=SASL_SSL', 'listener.name.metrics.ssl.client.auth=required',
+                        users_setting(prometheus='secret'), *authority.settings(authority.issue())).start()
+        self.addCleanup(broker.close)
+        self.start_prometheus([endpoint], scheme='https', basic_auth={'username': 'prometheus', 'password': 'secret'},
+                              tls_config={'ca_file': authority.certificate, 'cert_file': client.certificate, 'key_file': client.key})
+        wait_for('a scrape', lambda: self.query('barnabas_ready == 1'))
 
     def test_rules(self):
         subprocess.run(['promtool', 'check', 'rules', ALERTS, ALIASES], check=True)
