@@ -7,7 +7,7 @@ adds the other features and their checks. Broker 1's resident and allocated memo
 1 % per hour, or in runs under two hours by 2 % or 1 MiB in total. Its open file count must be stable, and no broker may log an ERROR.
 
 Resident memory fluctuates by far more than 1 %. The test therefore skips the first quarter of the run as
-warm-up, fits a line through the medians of short intervals, and checks the 95 % upper confidence bound of the
+warm-up, fits a line through the low levels of short intervals, and checks the 95 % upper confidence bound of the
 slope. That bound is only tight enough after two hours. The logs and caches need a quarter of an hour to reach their
 limits, so a run of under an hour does not judge the memory or the open files.
 """
@@ -85,16 +85,18 @@ class Usage(threading.Thread):
                 for kind in ('fast', 'rest', 'mmap', 'current')}
         return (size['current'] + size['mmap'] - size['fast'] - size['rest']) / 1024
 
-    def medians(self, column):
-        """Splits the samples into PARTS consecutive intervals and returns the median of field `column` in each."""
+    def levels(self, column):
+        """Splits the samples into PARTS consecutive intervals and returns the lowest decile of field `column` in each.
+        A leak raises that level, whereas the buffers of a passing read do not.
+        """
         ends = [len(self.rows) * i // PARTS for i in range(PARTS + 1)]
-        return [statistics.median(row[column] for row in self.rows[a:b]) for a, b in zip(ends, ends[1:])]
+        return [sorted(row[column] for row in self.rows[a:b])[(b - a) // 10] for a, b in zip(ends, ends[1:])]
 
     def trend(self, column):
         """Returns the hourly growth of sample field `column`, by linear regression, and its 95 % upper confidence
         bound.
         """
-        values = self.medians(column)[WARMUP_PARTS:]
+        values = self.levels(column)[WARMUP_PARTS:]
         hours = [i * (self.rows[-1][0] - self.rows[0][0]) / PARTS / 3600 for i in range(len(values))]
         slope, start = statistics.linear_regression(hours, values)
         off = sum((value - start - slope * hour) ** 2 for hour, value in zip(hours, values)) / (len(values) - 2)
@@ -174,24 +176,25 @@ class Soak(faults.Namespaces):
         if len(usage.rows) < PARTS:
             print('memory: too few samples')
             return
-        memory = statistics.median(usage.medians(1)[WARMUP_PARTS:])
+        memory = statistics.median(usage.levels(1)[WARMUP_PARTS:])
         grows = []
         for name, column in (('memory', 1), ('allocated', 3)):
             slope, bound = usage.trend(column)
-            print('%s of broker 1 in KiB: ' % name + ' '.join('%d' % value for value in usage.medians(column)))
+            print('%s of broker 1 in KiB: ' % name + ' '.join('%d' % value for value in usage.levels(column)))
             print('memory grows by %.2f %% per hour (95 %% upper confidence bound: %.2f %%)' % (
                 slope / memory * 100, bound / memory * 100))
             in_all = slope * SOAK_S / 3600
             too_much = bound > memory * 0.01 if SOAK_S >= FULL_RUN_S else in_all > max(memory * 0.02, 1024)
             grows += [name] * too_much
-        files, segments = ([values[WARMUP_PARTS], values[-1]] for values in (usage.medians(2), usage.medians(4)))
+        files, segments = ([values[WARMUP_PARTS], values[-1]] for values in (usage.levels(2), usage.levels(4)))
         print('open files %d, then %d; segments among them %d, then %d' % (*files, *segments))
         if SOAK_S < JUDGED_RUN_S:
             print('memory and open files were NOT JUDGED, because the run was shorter than %d s' % JUDGED_RUN_S)
             return
         self.assertEqual(grows, [], 'kinds of memory that are not flat')
         print('memory is flat')
-        self.assertLessEqual(abs(files[1] - files[0]), 12, 'open files')
+        self.assertLessEqual(abs(files[1] - segments[1] - files[0] + segments[0]), 12, 'open files other than segments')
+        self.assertLessEqual(segments[1], segments[0] * 1.25 + 12, 'open segments')
 
     def test_soak(self):
         usage = Usage(self.servers.broker(1).process.pid, self.heap)

@@ -68,6 +68,7 @@ def configure(cluster):
     view.authority = authority
     view.bootstrap = ','.join('%s:%d' % (host, SECURE_PORT) for host in hosts)
     secure.log_in(view, authority, 'app')
+    view.console_options += ['--timeout', '30']
     return view
 
 
@@ -99,13 +100,13 @@ class Console:
     def __init__(self, cluster):
         self.terminal, child = pty.openpty()
         fcntl.ioctl(child, termios.TIOCSWINSZ, struct.pack('4H', 40, 132, 0, 0))
-        self.process = subprocess.Popen([cluster_fixture.BARNABAS, '-b', cluster.bootstrap, *cluster.console_options], stdin=child, stdout=child,
-                                        stderr=child, env=dict(os.environ, TERM='xterm', XDG_STATE_HOME=cluster.root), start_new_session=True)
+        self.process = subprocess.Popen(['setsid', '--ctty', cluster_fixture.BARNABAS, '-b', cluster.bootstrap, *cluster.console_options],
+                                        stdin=child, stdout=child, stderr=child, env=dict(os.environ, TERM='xterm', XDG_STATE_HOME=cluster.root))
         os.close(child)
         self.views, self.has_shown_topics = 0, False
 
     def show_next_view(self):
-        assert self.process.poll() is None, 'the console exited with status %d' % self.process.returncode
+        """Raises OSError if the console has exited."""
         end = time.monotonic() + 2
         while (left := end - time.monotonic()) > 0 and select.select([self.terminal], [], [], left)[0]:
             self.has_shown_topics |= b'ledger' in os.read(self.terminal, MIB)
@@ -128,6 +129,7 @@ class Features:
         properties.write_text('\n'.join(['bootstrap.servers=' + cluster.bootstrap, *secure.java_settings(cluster.authority, 'app')]))
         self.java = test.run_client(
             ['java', '-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error',
+             '-Djdk.net.hosts.file=/dev/null',  # The namespace has no name server for reverse lookups.
              '-cp', JARS + '/*', str(Path(__file__).with_name('SoakClients.java')), str(properties), str(self.stop_file)], 'java', signal.SIGKILL)
         self.counters = {kind: cluster_fixture.LineCounter(self.java.path, kind.encode() + b' ')
                          for kind in ('committed', 'read counts', 'accepted', 'compacted', 'tiered')}
@@ -244,6 +246,7 @@ class Features:
     def check_monitoring(self):
         for thread in self.background:
             thread.end()
+        self.test.assertIsNone(self.console.process.poll(), 'the console has exited')
         self.scrape()
         self.assert_none('features that /metrics never showed at work', EVIDENCE.keys() - self.evidence)
         self.test.assertTrue(self.console.has_shown_topics, 'the console never showed the topics')
