@@ -143,6 +143,12 @@ static void assert_limit(const char *name, const char *value, const char *work, 
     struct settings *settings = client_config_new();
     assert_int_equal(settings_set(settings, name, value, SETTING_FROM_FILE, "test", NULL),
                      ERR_NONE);
+    if (strcmp(name, "jq.cpu.ms") != 0) {
+        /* On a slow or emulated processor, the default limit on CPU time would be reached first. */
+        assert_int_equal(
+            settings_set(settings, "jq.cpu.ms", "60000", SETTING_FROM_FILE, "test", NULL),
+            ERR_NONE);
+    }
     text_add(expression, "if .value == \"work\" then %s else 1 end", work);
     assert_results(settings,
                    (const char *const[]){expression, "", "1", "work", error, "", "1", NULL});
