@@ -2,7 +2,7 @@
 #
 #   docker compose -f conf/container/compose.yaml up --wait
 #
-# Clients on the host use 127.0.0.1:9092 to 9094. Clients in other services use node-1:19092 and so on.
+# Clients on the host use 127.0.0.1:9092 to 9094. Clients in other services use node-1:9092 and so on.
 name: barnabas
 
 x-node: &node
@@ -11,13 +11,14 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 2m
   read_only: true
+  tmpfs: ["/tmp:mode=1777"] # for the console
   cap_drop: [ALL]
 
 x-settings: &settings
   CLUSTER_ID: ${CLUSTER_ID:-YmFybmFiYXMtY29tcG9zZQ}
   KAFKA_PROCESS_ROLES: broker,controller
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@node-1:9093,2@node-2:9093,3@node-3:9093
-  KAFKA_LISTENERS: INTERNAL://:19092,CONTROLLER://:9093,HOST://:9092
+  KAFKA_LISTENERS: INTERNAL://:9092,CONTROLLER://:9093,HOST://:19092
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,HOST:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
@@ -32,30 +33,30 @@ services:
     build:
       context: ../..
       dockerfile: conf/container/Containerfile
-    ports: ["127.0.0.1:9092:9092"]
+    ports: ["127.0.0.1:9092:19092"]
     volumes: ["data-1:/var/lib/kafka/data"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 1
-      KAFKA_ADVERTISED_LISTENERS: INTERNAL://node-1:19092,HOST://127.0.0.1:9092
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://node-1:9092,HOST://127.0.0.1:9092
 
   node-2:
     <<: *node
-    ports: ["127.0.0.1:9093:9092"]
+    ports: ["127.0.0.1:9093:19092"]
     volumes: ["data-2:/var/lib/kafka/data"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 2
-      KAFKA_ADVERTISED_LISTENERS: INTERNAL://node-2:19092,HOST://127.0.0.1:9093
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://node-2:9092,HOST://127.0.0.1:9093
 
   node-3:
     <<: *node
-    ports: ["127.0.0.1:9094:9092"]
+    ports: ["127.0.0.1:9094:19092"]
     volumes: ["data-3:/var/lib/kafka/data"]
     environment:
       <<: *settings
       KAFKA_NODE_ID: 3
-      KAFKA_ADVERTISED_LISTENERS: INTERNAL://node-3:19092,HOST://127.0.0.1:9094
+      KAFKA_ADVERTISED_LISTENERS: INTERNAL://node-3:9092,HOST://127.0.0.1:9094
 
 volumes:
   data-1:

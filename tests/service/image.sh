@@ -54,7 +54,7 @@ build_image() {
         --file conf/container/Containerfile --tag docker.io/library/barnabas "$@" .
 }
 
-begin_test buildah podman crun netavark aardvark-dns iptables iproute2 kcat
+begin_test buildah podman crun netavark aardvark-dns iptables iproute2 kcat openssl
 find_compose
 configure_podman
 # In their own namespaces, the build and the checks leave no mounts, processes or network devices behind.

@@ -3,7 +3,7 @@
 # image.sh starts this script in new mount, process and network namespaces, and sets WORK and COMPOSE.
 set -u
 IMAGE=docker.io/library/barnabas
-export DOCKER_HOST=unix:///run/podman.sock
+export DOCKER_HOST=unix:///run/podman.sock DISABLE_HC_SYSTEMD=true
 
 fail() {
     local name
@@ -125,9 +125,13 @@ check_conventions_of_apache_kafka() {
     remove controller
 }
 
-check_own_metrics_listener() {
-    start node --env KAFKA_METRICS_LISTENER=0.0.0.0:9404 "$IMAGE"
-    podman exec node curl --silent --fail --output /dev/null http://127.0.0.1:9404/metrics || fail 'metrics.listener was not applied'
+check_metrics_listener_with_tls() {
+    install -d -m 755 "$WORK/secrets"
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=node -keyout - 2>/dev/null >"$WORK/secrets/node.pem"
+    chmod 644 "$WORK/secrets/node.pem"
+    start node --volume "$WORK/secrets:/etc/kafka/secrets:ro" --env KAFKA_METRICS_LISTENER=0.0.0.0:9404 \
+        --env KAFKA_METRICS_SECURITY_PROTOCOL=SSL --env KAFKA_SSL_KEYSTORE_TYPE=PEM --env KAFKA_SSL_KEYSTORE_FILENAME=node.pem "$IMAGE"
+    podman exec node curl --silent --fail --insecure --output /dev/null https://127.0.0.1:9404/metrics || fail 'metrics.listener was not applied'
     remove node
 }
 
@@ -137,10 +141,12 @@ check_invalid_setting() {
 }
 
 mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm && ip link set lo up || exit 1
+# crun refuses to run on a host that mixes both versions of cgroups, even though it creates none here.
+[ ! -d /sys/fs/cgroup/unified ] || mount --bind /sys/fs/cgroup/unified /sys/fs/cgroup || exit 1
 podman rm --all --force >/dev/null && podman volume rm --all >/dev/null || exit 1 # KEEP_TREE may hold some.
 podman system service --time 0 "$DOCKER_HOST" >"$WORK/podman.log" 2>&1 &
 await test -S /run/podman.sock
-for check in check_any_user_without_settings check_compose_file check_conventions_of_apache_kafka check_own_metrics_listener check_invalid_setting; do
+for check in check_any_user_without_settings check_compose_file check_conventions_of_apache_kafka check_metrics_listener_with_tls check_invalid_setting; do
     "$check"
     echo "$check: passed (after $SECONDS s)"
 done
