@@ -102,7 +102,8 @@ static void test_deleted_records(void **state)
             wire_str(i < TOPICS - 2 ? "absent" : "t"), {&partition, 1}};
     }
     raw_conn_call(c, WIRE_DELETE_RECORDS, 2, &request, &arena);
-    assert_string_equal(lines.data, "audit: " CLIENT "deleted the records of t-0 below offset 1\n");
+    assert_string_equal((const char *)lines.data,
+                        "audit: " CLIENT "deleted the records of t-0 below offset 1\n");
     raw_conn_free(c);
     one_broker_free(b);
 }
@@ -135,7 +136,8 @@ static void test_groups_and_a_client_that_disconnects(void **state)
     struct offset_delete_request_topic topic = {wire_str("t"), {partitions, 2}};
     raw_conn_call(c, WIRE_OFFSET_DELETE, 0,
                   &(struct offset_delete_request){wire_str("a"), {&topic, 1}}, &arena);
-    assert_string_equal(lines.data, "audit: " CLIENT "deleted from group a the offset of t-0\n");
+    assert_string_equal((const char *)lines.data,
+                        "audit: " CLIENT "deleted from group a the offset of t-0\n");
 
     capture(b);
     struct wire_str groups[] = {wire_str("absent"), wire_str("b")};
@@ -143,7 +145,7 @@ static void test_groups_and_a_client_that_disconnects(void **state)
     env_close(sim_node_env(b->client), c->conn, true);
     c->closed = true;
     one_broker_run(b, 1000);
-    assert_string_equal(lines.data, "audit: " CLIENT "deleted group b\n");
+    assert_string_equal((const char *)lines.data, "audit: " CLIENT "deleted group b\n");
     raw_conn_free(c);
     one_broker_free(b);
 }
@@ -281,8 +283,9 @@ static void test_administrative_changes(void **state)
         }
         cases[i].change(c);
         brokers_run(t, 5000);
-        assert_string_equal(lines.data, arena_printf(&arena, "audit: User:ANONYMOUS at %s %s\n",
-                                                     sim_node_host(t->client), cases[i].line));
+        assert_string_equal((const char *)lines.data,
+                            arena_printf(&arena, "audit: User:ANONYMOUS at %s %s\n",
+                                         sim_node_host(t->client), cases[i].line));
     }
     raw_conn_free(c);
     three_brokers_free(t);
