@@ -11,7 +11,7 @@
 
 /* Replaces the functions that make no sense for one record. Definitions before the expression also
  * rule out `import` and `include`. `tonumber` and `fromjson` call the built-in `debug`, and so
- * on_debug(), when they round a number. */
+ * on_debug(), when they round a number. Adding 0 makes libjq 1.7 round it as 1.6 does. */
 static const char prelude[] =
     "def _refuse(name): error(name + \" is not available\");"
     "def input: _refuse(\"input\"); def inputs: _refuse(\"inputs\"); def env: _refuse(\"env\");"
@@ -19,7 +19,7 @@ static const char prelude[] =
     "def halt_error: halt_error(1);"
     "def _checked(parse): . as $text | parse | if ($text | type) == \"string\" and"
     " any(.. | numbers; . >= 9007199254740992 or . <= -9007199254740992)"
-    " then . as $parsed | $text | debug | $parsed else . end;"
+    " then . as $parsed | $text | debug | $parsed | (.. | numbers) |= . + 0 else . end;"
     "def _tonumber: _checked(tonumber); def tonumber: _tonumber;"
     "def _fromjson: _checked(fromjson); def fromjson: _fromjson;"
     "def debug: .;\n";
@@ -182,6 +182,28 @@ static jv group_headers(jv pairs)
     return headers;
 }
 
+/* Consumes `value`. libjq 1.7 keeps the digits of a parsed number, and would compare those of a
+ * substitute with those of a literal in the expression. With doubles, it compares as 1.6 does. */
+static jv with_doubles(jv value)
+{
+    jv_kind kind = jv_get_kind(value);
+    if (kind == JV_KIND_NUMBER) {
+        double number = jv_number_value(value);
+        jv_free(value);
+        return jv_number(number);
+    }
+    if (kind == JV_KIND_ARRAY || kind == JV_KIND_OBJECT) {
+        jv keys = jv_keys_unsorted(jv_copy(value));
+        for (int i = 0; i < jv_array_length(jv_copy(keys)); i++) {
+            jv key = jv_array_get(jv_copy(keys), i);
+            jv item = with_doubles(jv_get(jv_copy(value), jv_copy(key)));
+            value = jv_set(value, key, item);
+        }
+        jv_free(keys);
+    }
+    return value;
+}
+
 static jv part_value(const struct jq_program *p, const struct record_parts *r, int part,
                      bool as_strings)
 {
@@ -192,7 +214,7 @@ static jv part_value(const struct jq_program *p, const struct record_parts *r, i
     jq_numbers_rewrite(&p->numbers, r->texts[part], as_strings, &text);
     jv value = parse_json((struct wire_bytes){text.data, (int32_t)text.size});
     bytes_free(&text);
-    return value;
+    return with_doubles(value);
 }
 
 static jv build_input(const struct jq_program *p, const struct record_parts *r, bool as_strings)
