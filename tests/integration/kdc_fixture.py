@@ -19,7 +19,8 @@ UNPACKED = os.path.join(os.environ.get('XDG_CACHE_HOME', os.path.expanduser('~/.
 
 
 def program(name):
-    path = shutil.which(name, path=os.pathsep.join([UNPACKED + '/usr/sbin', UNPACKED + '/usr/bin', '/usr/sbin', os.environ['PATH']]))
+    folders = os.pathsep.join([UNPACKED + '/usr/sbin', UNPACKED + '/usr/bin', '/usr/sbin', os.environ['PATH']])
+    path = shutil.which(name + '.mit', path=folders) or shutil.which(name, path=folders)  # Debian 13 has kinit.mit.
     if path is None:
         print('skipped: %s is missing; tests/run.sh provides it' % name)
         sys.exit(77)
