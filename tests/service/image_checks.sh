@@ -26,7 +26,7 @@ await() {
 
 # Podman needs systemd to schedule the health checks, so the test runs them.
 is_healthy() { podman healthcheck run "$1"; }
-is_unhealthy() { ! is_healthy "$1"; }
+awaits_quorum() { podman exec "$1" barnabas-healthcheck 2>&1 | grep 'waiting for a leader'; }
 
 compose() {
     $COMPOSE --file conf/container/compose.yaml "$@" >"$WORK/compose.log" 2>&1 || fail "compose $*: $(cat "$WORK/compose.log")"
@@ -69,6 +69,9 @@ await_cluster() {
 check_compose_file() {
     local node
     compose config --quiet
+    compose up --detach --no-build node-1
+    await awaits_quorum barnabas-node-1-1
+    ! is_healthy barnabas-node-1-1 >/dev/null || fail 'a node without a quorum is healthy'
     compose up --detach --no-build
     await_cluster
     [ "$(podman exec barnabas-node-1-1 stat -c %u /proc/1)" = 1000 ] || fail 'the broker does not run as user 1000'
@@ -80,8 +83,6 @@ check_compose_file() {
     await_cluster
     podman stop --time 0 barnabas-node-3-1 >/dev/null
     produce 9093 1001 2000
-    podman stop --time 0 barnabas-node-2-1 >/dev/null
-    await is_unhealthy barnabas-node-1-1
     compose start
     await_cluster
 
