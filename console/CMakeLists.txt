@@ -1,7 +1,6 @@
 pkg_check_modules(NCURSESW REQUIRED IMPORTED_TARGET GLOBAL ncursesw)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
-pkg_check_modules(JOSE REQUIRED IMPORTED_TARGET GLOBAL jose jansson)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET GLOBAL libprotobuf-c)
 find_library(JQ_LIBRARY jq REQUIRED) # Debian 12 has no pkg-config file for it.
@@ -21,8 +20,8 @@ file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 module(console_model FOLDERS model USES acl sasl base)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
-module(console_config FOLDERS cluster/config USES sasl_client client net_layers net providers secrets
-  LINKS PkgConfig::CURL PkgConfig::JOSE PkgConfig::OPENSSL PkgConfig::JANSSON)
+module(console_config FOLDERS cluster/config USES oauth_client sasl_client client net_layers net providers secrets
+  LINKS PkgConfig::CURL PkgConfig::OPENSSL PkgConfig::JANSSON)
 module(console_responses FOLDERS cluster/responses USES console_model wire)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)

@@ -12,7 +12,7 @@
 #include "common/wire/messages.h"
 #include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
-#include "console/cluster/config/read_file.h"
+#include "common/secrets/read_file.h"
 #include "console/model/state_directory.h"
 
 struct lookup {

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "console/cluster/config/read_file.h"
+#include "common/secrets/read_file.h"
 #include "console/records/message.h"
 #include "console/records/protobuf/protobuf_text.h"
 #include "console/records/protobuf/protoc.h"

@@ -7,8 +7,8 @@
 #include "common/base/assert.h"
 #include "common/base/config.h"
 #include "common/base/mem.h"
-#include "console/cluster/config/client_tls.h"
-#include "console/cluster/config/http_request.h"
+#include "common/client/client_tls.h"
+#include "common/client/http_request.h"
 
 enum {
     MAX_RESPONSE_BYTES = 2 << 20,

@@ -13,7 +13,7 @@
 #include "common/sasl/secret_text.h"
 #include "common/secrets/secrets.h"
 #include "console/cluster/config/client_config.h"
-#include "console/cluster/config/read_file.h"
+#include "common/secrets/read_file.h"
 
 enum { MAX_ENTRIES = 10000 };
 

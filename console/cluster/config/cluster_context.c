@@ -7,7 +7,7 @@
 #include "common/base/ini.h"
 #include "common/base/mem.h"
 #include "common/client/cluster.h"
-#include "console/cluster/config/read_file.h"
+#include "common/secrets/read_file.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/client_properties.h"
 

@@ -16,10 +16,10 @@
 #include "common/sasl/jaas_variables.h"
 #include "common/sasl/mechanism.h"
 #include "console/cluster/config/client_config.h"
-#include "console/cluster/config/client_tls.h"
-#include "console/cluster/config/read_file.h"
+#include "common/client/client_tls.h"
+#include "common/secrets/read_file.h"
 #include "console/cluster/config/password_source.h"
-#include "console/cluster/config/oauth_login.h"
+#include "common/client/oauth_login.h"
 
 #define JAAS_FILE_PROPERTY "java.security.auth.login.config"
 

@@ -10,16 +10,9 @@
 
 #include "common/base/mem.h"
 #include "common/sasl/secret_text.h"
-#include "console/cluster/config/read_file.h"
+#include "common/secrets/read_file.h"
 
 enum { MAX_TYPED_BYTES = 1024, CTRL_C = 3, CTRL_D = 4, CTRL_U = 21, BACKSPACE = 8, DELETE = 127 };
-
-void password_free(char *secret)
-{
-    if (secret != NULL) {
-        file_wipe(secret, strlen(secret));
-    }
-}
 
 /* Frees *password if it is a placeholder. */
 static enum err reject_placeholder(const char *source, char **password, struct err_text *text)

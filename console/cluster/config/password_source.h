@@ -2,7 +2,7 @@
 #ifndef CONSOLE_CLUSTER_CONFIG_PASSWORD_SOURCE_H
 #define CONSOLE_CLUSTER_CONFIG_PASSWORD_SOURCE_H
 
-#include "common/base/err.h"
+#include "common/secrets/read_file.h"
 
 /* Uses the first available source: the first line of `file` (may be NULL), the BARNABAS_PASSWORD
  * environment variable, or a terminal prompt. Free *out with password_free(). Returns ERR_NOT_FOUND
@@ -12,6 +12,5 @@ enum err password_get(const char *file, const char *user, char **out, struct err
 /* Reads a password to set: the first line of `file`, or of standard input if that is not a
  * terminal, or else from a prompt that asks twice. */
 enum err password_get_new(const char *file, char **out, struct err_text *text);
-void password_free(char *secret);
 
 #endif

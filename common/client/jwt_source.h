@@ -1,7 +1,7 @@
 /* Produces the JWTs that a client makes or holds itself: the assertion that it presents to a token
  * endpoint (RFC 7523, KIP-1139), or the unsecured token of a development cluster (KIP-255). */
-#ifndef CONSOLE_CLUSTER_CONFIG_JWT_SOURCE_H
-#define CONSOLE_CLUSTER_CONFIG_JWT_SOURCE_H
+#ifndef COMMON_CLIENT_JWT_SOURCE_H
+#define COMMON_CLIENT_JWT_SOURCE_H
 
 #include "common/base/config.h"
 #include "common/sasl/jaas.h"

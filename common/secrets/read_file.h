@@ -1,6 +1,6 @@
 /* Reads small files, which may contain secrets, into memory. */
-#ifndef CONSOLE_CLUSTER_CONFIG_READ_FILE_H
-#define CONSOLE_CLUSTER_CONFIG_READ_FILE_H
+#ifndef COMMON_SECRETS_READ_FILE_H
+#define COMMON_SECRETS_READ_FILE_H
 
 #include <stddef.h>
 
@@ -11,5 +11,7 @@
 enum err file_read(const char *path, char **data, size_t *size, struct err_text *text);
 /* Zeroes and frees a buffer. Accepts NULL. */
 void file_wipe(char *data, size_t size);
+/* Does the same for a string. */
+void password_free(char *secret);
 
 #endif

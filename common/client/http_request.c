@@ -1,4 +1,4 @@
-#include "console/cluster/config/http_request.h"
+#include "common/client/http_request.h"
 
 #include "common/base/assert.h"
 #include "common/base/config.h"

@@ -1,8 +1,8 @@
 /* Obtains and refreshes the token for SASL/OAUTHBEARER, with Kafka's client settings (KIP-768,
  * KIP-1139): from a file, or from a token endpoint by the client credentials grant (RFC 6749) or
  * the jwt-bearer grant (RFC 7523). The console can also make an unsecured token (KIP-255). */
-#ifndef CONSOLE_CLUSTER_CONFIG_OAUTH_LOGIN_H
-#define CONSOLE_CLUSTER_CONFIG_OAUTH_LOGIN_H
+#ifndef COMMON_CLIENT_OAUTH_LOGIN_H
+#define COMMON_CLIENT_OAUTH_LOGIN_H
 
 #include "common/client/sasl.h"
 

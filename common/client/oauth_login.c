@@ -4,7 +4,7 @@
  *
  * Failure modes: a failed refresh is retried with backoff, and the old token stays in use until it
  * expires. After that, logins fail with the error of the last attempt. */
-#include "console/cluster/config/oauth_login.h"
+#include "common/client/oauth_login.h"
 
 #include <jose/b64.h>
 #include <pthread.h>
@@ -18,11 +18,10 @@
 #include "common/base/mem.h"
 #include "common/client/sasl_client.h"
 #include "common/sasl/jaas.h"
-#include "console/cluster/config/client_tls.h"
-#include "console/cluster/config/http_request.h"
-#include "console/cluster/config/jwt_source.h"
-#include "console/cluster/config/password_source.h"
-#include "console/cluster/config/read_file.h"
+#include "common/client/client_tls.h"
+#include "common/client/http_request.h"
+#include "common/client/jwt_source.h"
+#include "common/secrets/read_file.h"
 
 #define URL_SETTING "sasl.oauthbearer.token.endpoint.url"
 

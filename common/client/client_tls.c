@@ -1,10 +1,10 @@
-#include "console/cluster/config/client_tls.h"
+#include "common/client/client_tls.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/sasl/jaas_variables.h"
-#include "console/cluster/config/read_file.h"
+#include "common/secrets/read_file.h"
 
 static enum err read_store(void *ctx, const char *path, struct bytes *out, struct err_text *text)
 {

@@ -1,6 +1,6 @@
 /* The HTTP options that the schema registry and the OAuth token endpoint share. */
-#ifndef CONSOLE_CLUSTER_CONFIG_HTTP_REQUEST_H
-#define CONSOLE_CLUSTER_CONFIG_HTTP_REQUEST_H
+#ifndef COMMON_CLIENT_HTTP_REQUEST_H
+#define COMMON_CLIENT_HTTP_REQUEST_H
 
 #include <curl/curl.h>
 

@@ -1,4 +1,4 @@
-#include "console/cluster/config/read_file.h"
+#include "common/secrets/read_file.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -13,6 +13,13 @@ void file_wipe(char *data, size_t size)
     if (data != NULL) {
         explicit_bzero(data, size);
         mem_free(data);
+    }
+}
+
+void password_free(char *secret)
+{
+    if (secret != NULL) {
+        file_wipe(secret, strlen(secret));
     }
 }
 

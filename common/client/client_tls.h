@@ -1,6 +1,6 @@
 /* Loads the TLS settings for brokers, the schema registry or the OAuth token endpoint. */
-#ifndef CONSOLE_CLUSTER_CONFIG_CLIENT_TLS_H
-#define CONSOLE_CLUSTER_CONFIG_CLIENT_TLS_H
+#ifndef COMMON_CLIENT_CLIENT_TLS_H
+#define COMMON_CLIENT_CLIENT_TLS_H
 
 #include <curl/curl.h>
 

@@ -1,4 +1,4 @@
-#include "console/cluster/config/jwt_source.h"
+#include "common/client/jwt_source.h"
 
 #include <jose/jose.h>
 #include <jose/openssl.h>
@@ -11,7 +11,7 @@
 #include "common/base/mem.h"
 #include "common/base/uuid.h"
 #include "common/net/tls_private_key.h"
-#include "console/cluster/config/read_file.h"
+#include "common/secrets/read_file.h"
 
 #define ASSERTION "sasl.oauthbearer.assertion."
 
