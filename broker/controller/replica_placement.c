@@ -9,8 +9,11 @@
  * the other brokers. */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/controller/controller_internal.h"
+
+enum { EVEN_OUT_PASSES = 4, EVEN_OUT_PARTITIONS_PER_BROKER = 4 };
 
 struct candidate {
     int32_t id;
@@ -235,23 +238,77 @@ static struct candidate *choose_follower(struct placer *placer, int32_t last)
     return best;
 }
 
-/* Fills replicas[1..count) for the leader in replicas[0]. */
-static void place_followers(struct placer *placer, int32_t *replicas, int32_t count)
+/* Makes replicas[0..count) the replicas of the current partition. */
+static void mark_taken(struct placer *placer, const int32_t *replicas, int32_t count)
 {
-    ASSERT(count > 0 && count <= placer->count && placer->active_count > 0);
     memset(placer->in_rack, 0, (size_t)placer->count * sizeof *placer->in_rack);
     for (int32_t i = 0; i < placer->count; i++) {
         placer->candidates[i].taken = false;
     }
+    for (int32_t i = 0; i < count; i++) {
+        struct candidate *holder = find_candidate(placer, replicas[i]);
+        holder->taken = true;
+        placer->in_rack[holder->rack]++;
+    }
+}
+
+/* Fills replicas[1..count) for the leader in replicas[0]. */
+static void place_followers(struct placer *placer, int32_t *replicas, int32_t count)
+{
+    ASSERT(count > 0 && count <= placer->count && placer->active_count > 0);
+    mark_taken(placer, replicas, 1);
     struct candidate *leader = find_candidate(placer, replicas[0]);
-    leader->taken = true;
-    placer->in_rack[leader->rack]++;
     int32_t last = leader->second;
     for (int32_t i = 1; i < count; i++) {
         const struct candidate *follower = choose_follower(placer, last);
         last = (int32_t)(follower - placer->candidates);
         leader->second = i == 1 ? last : leader->second;
         replicas[i] = follower->id;
+    }
+}
+
+/* Returns the largest replica count of an active broker, or 0 if the counts are even. */
+static int32_t find_surplus(const struct placer *placer)
+{
+    int32_t min = INT32_MAX;
+    int32_t max = 0;
+    for (int32_t i = 0; i < placer->count; i++) {
+        const struct candidate *candidate = &placer->candidates[i];
+        if (candidate->active) {
+            min = MIN(min, candidate->replica_count);
+            max = MAX(max, candidate->replica_count);
+        }
+    }
+    return max - min > 1 ? max : 0;
+}
+
+/* Moves the followers of a partition from brokers that have `surplus` replicas to ones with fewer,
+ * if that spreads the partition over racks as well. A difference of one is enough, because the
+ * surplus may have to pass through a third broker. */
+static void even_out(struct placer *placer, int32_t *replicas, int32_t count, int32_t surplus)
+{
+    mark_taken(placer, replicas, count);
+    for (int32_t i = count - 1; i > 0; i--) {
+        struct candidate *from = find_candidate(placer, replicas[i]);
+        struct candidate *to = from;
+        placer->in_rack[from->rack]--;
+        for (int32_t k = 0; from->active && from->replica_count == surplus && k < placer->count;
+             k++) {
+            struct candidate *other = &placer->candidates[k];
+            if (other->replica_count < to->replica_count && other->active && !other->taken &&
+                placer->in_rack[other->rack] <= placer->in_rack[from->rack]) {
+                to = other;
+            }
+        }
+        placer->in_rack[to->rack]++;
+        if (to != from) {
+            from->taken = false;
+            from->replica_count--;
+            from->load->replica_count--;
+            to->taken = true;
+            count_replica(to);
+            replicas[i] = to->id;
+        }
     }
 }
 
@@ -294,6 +351,18 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
     for (int32_t i = 0; i < partition_count; i++) {
         place_followers(&placer, &out->replicas[(size_t)i * (size_t)replication_factor],
                         replication_factor);
+    }
+    /* The last partitions may have been unable to use the brokers with the fewest replicas. The
+     * steps are limited, because racks of different sizes allow no even result. */
+    int32_t steps = EVEN_OUT_PASSES * MIN(partition_count, EVEN_OUT_PARTITIONS_PER_BROKER * usable);
+    for (int32_t step = 0; step < steps; step++) {
+        int32_t surplus = find_surplus(&placer);
+        if (surplus == 0) {
+            break;
+        }
+        size_t last = (size_t)(partition_count - 1 - step % partition_count);
+        even_out(&placer, &out->replicas[last * (size_t)replication_factor], replication_factor,
+                 surplus);
     }
     return true;
 }

@@ -71,26 +71,38 @@ static void a_topic_is_spread_evenly_and_over_racks(void **state)
         assert_int_equal(fixture_create_topic(&fixture, "wide", 10 * brokers, cases[i].factor), 0);
         count_topic(&fixture, "wide", 0, brokers, cases[i].racks, &spread);
         assert_int_equal(range(spread.leaders, 0, brokers), 0);
-        assert_in_range(range(spread.replicas, 0, brokers), 0, 2);
+        assert_int_equal(range(spread.replicas, 0, brokers), 0);
         fixture_stop(&fixture);
     }
 }
 
-/* Kafka 4.3.1's RackAwareAutoTopicCreationTest demands equal counts, and Kafka 4.4.0 gives them. */
-static void one_replica_per_rack_gives_equal_counts(void **state)
+/* Kafka 4.3.1's RackAwareAutoTopicCreationTest demands equal counts for the first case, and Kafka
+ * 4.4.0 gives them. */
+static void brokers_get_equal_counts(void **state)
 {
     (void)state;
-    struct fixture fixture;
-    start(&fixture, 6, 3);
-    for (int i = 0; i < 300; i++) {
-        struct spread spread = {0};
-        char name[32];
-        snprintf(name, sizeof name, "even-%d", i);
-        assert_int_equal(fixture_create_topic(&fixture, name, i % 2 == 0 ? 6 : 18, 3), 0);
-        count_topic(&fixture, name, 0, 6, 3, &spread);
-        assert_int_equal(range(spread.replicas, 0, 6), 0);
+    static const struct {
+        int brokers;
+        int racks;
+        int16_t factor;
+    } cases[] = {{6, 3, 3}, {3, 1, 2}, {4, 1, 3}, {5, 1, 3},
+                 {4, 2, 3}, {6, 3, 2}, {6, 2, 3}, {8, 4, 3}};
+    for (size_t k = 0; k < sizeof cases / sizeof cases[0]; k++) {
+        struct fixture fixture;
+        int brokers = cases[k].brokers;
+        start(&fixture, brokers, cases[k].racks);
+        for (int i = 0; i < (k == 0 ? 150 : 20); i++) {
+            struct spread spread = {0};
+            char name[32];
+            snprintf(name, sizeof name, "even-%d", i);
+            assert_int_equal(fixture_create_topic(&fixture, name, (i % 2 == 0 ? 1 : 3) * brokers,
+                                                  cases[k].factor),
+                             0);
+            count_topic(&fixture, name, 0, brokers, cases[k].racks, &spread);
+            assert_int_equal(range(spread.replicas, 0, brokers), 0);
+        }
+        fixture_stop(&fixture);
     }
-    fixture_stop(&fixture);
 }
 
 /* When a leader fails, its partitions must be spread over all the other brokers. */
@@ -185,7 +197,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_topic_is_spread_evenly_and_over_racks),
-        cmocka_unit_test(one_replica_per_rack_gives_equal_counts),
+        cmocka_unit_test(brokers_get_equal_counts),
         cmocka_unit_test(second_replica_rotates),
         cmocka_unit_test(many_small_topics_are_spread_as_one_large_one),
         cmocka_unit_test(added_partitions_balance_with_existing_ones),
