@@ -3,9 +3,12 @@
  * If the broker does not host the replica yet, it remembers the preferred directory and returns
  * REPLICA_NOT_AVAILABLE, as Kafka does; kafka-reassign-partitions sends this request before the
  * reassignment. An existing replica moves in the background (replica/dir_move.c). */
+#include <limits.h>
+
 #include "broker/api/handlers.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/env/audit.h"
+#include "broker/log/move/log_move.h"
 
 /* Returns the log directory with this path, or NULL. */
 static struct log_dir *find_dir(const struct api_context *api, struct wire_str path)
@@ -29,6 +32,10 @@ static int16_t assign_dir(struct dir_changes *changes, struct log_dir *dir, stru
 {
     struct api_context *api = changes->request->api;
     const struct image_topic *topic = api_topic(api->image, name, NULL);
+    if (name.size > NAME_MAX ||
+        !log_move_name_fits(wire_str_dup(&changes->request->arena, name), partition)) {
+        return KAFKA_INVALID_TOPIC_EXCEPTION;
+    }
     if (dir == NULL) {
         return KAFKA_LOG_DIR_NOT_FOUND;
     }

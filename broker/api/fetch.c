@@ -234,6 +234,10 @@ static struct replica *check_partition(struct fetch *fetch, struct fetch_part *p
     part->topic_id = topic != NULL ? topic->id : uuid_zero();
     struct replica *replica =
         api_replica(request, topic, part->set->by_id, part->requested.partition, &error);
+    if (error == KAFKA_UNKNOWN_TOPIC_ID && part->topic_was_known) {
+        error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION; /* Kafka keeps the name of a deleted topic. */
+    }
+    part->topic_was_known = part->topic_was_known || topic != NULL;
     replica_watch_cancel(&part->watch);
     if (!is_authorized(part, topic)) {
         fetch_error(part, KAFKA_TOPIC_AUTHORIZATION_FAILED);

@@ -31,6 +31,7 @@ struct fetch_part {
     struct replica *replica; /* Valid until `watch` fires or is cancelled. */
     bool changed;            /* The replica has changed since the last check. */
     bool needs_recheck; /* Check the partition on the next request even if it has not changed. */
+    bool topic_was_known;
     /* State for the current request, initialized when the partition is first checked. */
     struct fetch_response_partition out;
     struct uuid topic_id; /* Zero if the topic is unknown. */

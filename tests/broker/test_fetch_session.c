@@ -449,12 +449,30 @@ static void test_denied_partitions_are_not_cached(void **state)
     fixture_free(s);
 }
 
+/* Kafka 4.4.0 returns this error, and not UNKNOWN_TOPIC_ID as without a session. */
+static void test_deleted_topic(void **state)
+{
+    (void)state;
+    struct fixture *s = fixture_new(61, NULL);
+    int32_t id = open_session(s);
+    struct wire_str name = wire_str("t");
+    struct delete_topics_request deletion = {.topic_names = {&name, 1}, .timeout_ms = 30000};
+    raw_conn_call(s->other, WIRE_DELETE_TOPICS, 5, &deletion, &s->arena);
+    one_broker_run(s->server, 1000);
+    for (int32_t epoch = 1; epoch < 3; epoch++) {
+        assert_int_equal(only_partition(incremental_fetch(s, id, epoch))->error_code,
+                         KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    }
+    fixture_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_changes_are_returned),
         cmocka_unit_test(test_stale_high_watermark_is_resent),
         cmocka_unit_test(test_session_errors),
+        cmocka_unit_test(test_deleted_topic),
         cmocka_unit_test(test_close_with_delayed_fetch),
         cmocka_unit_test(test_dropped_connection),
         cmocka_unit_test(test_idle_partitions_are_skipped),

@@ -55,8 +55,7 @@ def describe_log_dirs(s):
 @generator('AlterReplicaLogDirs', admin=1)
 def alter_replica_log_dirs(s):
     topics = topic_partitions(s, 'Name', 'Partitions')
-    s.send('long name' if any(len(topic['Name']) > 200 for topic in topics) else None,
-           Dirs=[dict(Path=s.pick(LOG_DIR, LOG_DIR, LOG_DIR, '/missing', 'relative', ''), Topics=topics)])
+    s.send(Dirs=[dict(Path=s.pick(LOG_DIR, LOG_DIR, LOG_DIR, '/missing', 'relative', ''), Topics=topics)])
 
 
 @generator('UpdateFeatures', admin=2)
