@@ -266,22 +266,38 @@ static bool parse_ip(const char *text, uint8_t out[16])
     return inet_pton(AF_INET, text, out + 12) == 1 || inet_pton(AF_INET6, text, out) == 1;
 }
 
-/* Parses ADDRESS:COUNT, and overwrites `entry`. An IPv6 address may be in brackets. */
-static bool parse_address_limit(char *entry, uint8_t ip[16], int32_t *limit)
+/* A name of digits and dots is a mistyped address. */
+static bool is_host_name(const char *text)
 {
-    char *colon = strrchr(entry, ':');
+    static const char characters[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._";
+    return text[strspn(text, characters)] == '\0' && text[strspn(text, "0123456789.")] != '\0';
+}
+
+enum err address_limit_next(const char **list, struct address_limit *out)
+{
+    const char *entry = *list + strspn(*list, ", ");
+    *list = entry + strcspn(entry, ",");
+    const char *colon = memrchr(entry, ':', (size_t)(*list - entry));
     if (colon == NULL) {
-        return false;
+        return *entry == '\0' ? ERR_NOT_FOUND : ERR_INVALID;
     }
     char *end = NULL;
     long long count = strtoll(colon + 1, &end, 10);
-    if (end == colon + 1 || end[strspn(end, " ")] != '\0' || count < 0 || count > INT32_MAX) {
-        return false;
-    }
-    *limit = (int32_t)count;
     bool bracketed = entry[0] == '[' && colon[-1] == ']';
-    *(colon - bracketed) = '\0';
-    return parse_ip(entry + bracketed, ip);
+    size_t size = (size_t)(colon - entry) - (bracketed ? 2 : 0);
+    while (size > 0 && entry[size - 1] == ' ') {
+        size--;
+    }
+    if (end == colon + 1 || end + strspn(end, " ") != *list || count < 0 || count > INT32_MAX ||
+        size >= sizeof out->host) {
+        return ERR_INVALID;
+    }
+    uint8_t ip[16];
+    snprintf(out->host, sizeof out->host, "%.*s", (int)size, entry + bracketed);
+    out->limit = (int32_t)count;
+    out->is_name = !parse_ip(out->host, ip);
+    return !out->is_name || is_host_name(out->host) ? ERR_NONE : ERR_INVALID;
 }
 
 enum err address_limit_find(const char *limits, const char *address, int32_t *out)
@@ -289,17 +305,15 @@ enum err address_limit_find(const char *limits, const char *address, int32_t *ou
     uint8_t wanted[16];
     bool is_numeric = parse_ip(address, wanted);
     int32_t found = -1;
-    for (const char *at = limits; *at != '\0'; at += strspn(at, ", ")) {
-        char entry[80];
+    struct address_limit entry;
+    for (enum err error; (error = address_limit_next(&limits, &entry)) != ERR_NOT_FOUND;) {
         uint8_t ip[16];
-        int32_t limit = 0;
-        size_t size = strcspn(at, ",");
-        snprintf(entry, sizeof entry, "%.*s", (int)size, at);
-        if (size >= sizeof entry || !parse_address_limit(entry, ip, &limit)) {
-            return ERR_INVALID;
+        if (error != ERR_NONE) {
+            return error;
         }
-        found = is_numeric && memcmp(ip, wanted, sizeof ip) == 0 ? limit : found;
-        at += size;
+        if (is_numeric && parse_ip(entry.host, ip) && memcmp(ip, wanted, sizeof ip) == 0) {
+            found = entry.limit;
+        }
     }
     if (found < 0) {
         return ERR_NOT_FOUND;

@@ -72,9 +72,18 @@ enum err listener_protocol_find(const char *map, const char *name, enum security
                                 struct err_text *text);
 const char *security_protocol_name(enum security_protocol protocol);
 
-/* Looks up a numeric address in "ADDRESS:COUNT,...", the format of
- * max.connections.per.ip.overrides. Returns ERR_NOT_FOUND if it is absent, and ERR_INVALID if any
- * entry is malformed. `out` is written only on success. */
+/* An entry of "HOST:COUNT,...", the format of max.connections.per.ip.overrides. */
+struct address_limit {
+    char host[ENDPOINT_HOST_BYTES];
+    bool is_name; /* Otherwise `host` is an IP address. */
+    int32_t limit;
+};
+
+/* Parses the entry at *list and advances past it. Returns ERR_NOT_FOUND at the end of the list, and
+ * ERR_INVALID if the entry is malformed. */
+enum err address_limit_next(const char **list, struct address_limit *out);
+/* Looks up a numeric address in such a list, without resolving names. Returns ERR_NOT_FOUND if it
+ * is absent, and ERR_INVALID if any entry is malformed. `out` is written only on success. */
 enum err address_limit_find(const char *limits, const char *address, int32_t *out);
 
 /* Splits "HOST:PORT" or "[HOST]:PORT"; false if malformed. An empty host is allowed. */

@@ -74,7 +74,7 @@ const struct setting_def table_server[] = {
            "Further connections are closed. By default, an address is limited only when a listener "
            "is nearly full."),
     TEXT("max.connections.per.ip.overrides", STRING, "", IMPLEMENTED, CLUSTER,
-         "Connection limits for individual IP addresses, as a list of ADDRESS:COUNT. They override "
+         "Connection limits for host names or IP addresses, as a list of HOST:COUNT. They override "
          "max.connections.per.ip."),
     NUMBER("max.incremental.fetch.session.cache.slots", INT, "1000", 0, INT32_MAX, "", IMPLEMENTED,
            0,

@@ -113,7 +113,7 @@ static const struct {
     {"log.retention.ms", is_nonzero, "1 or more, or -1 for no limit"},
     {"match", has_distinct_items, DISTINCT_ITEMS},
     {"max.connections.per.ip.overrides", is_address_limit_list,
-     "ADDRESS:COUNT,... with IP addresses, not host names"},
+     "HOST:COUNT,... with host names or IP addresses"},
     {"metrics", has_distinct_items, DISTINCT_ITEMS},
     {"metrics.listener", is_address_or_empty, "HOST:PORT, such as 127.0.0.1:9404"},
     {"rlmm.config.remote.log.metadata.topic.retention.ms", is_nonzero,

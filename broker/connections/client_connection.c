@@ -574,7 +574,7 @@ static bool can_accept(void *listener_ctx)
     /* TLS handshakes wait for the metadata, whose dynamic configs may change who is trusted. */
     bool early = !listener->server->serving && listener->kind == API_BROKER &&
                  security_protocol_uses_tls(listener->protocol);
-    return !early && connection_limits_can_accept(listener);
+    return !early && connection_limits_can_accept(listener) && connection_rate_can_accept(listener);
 }
 
 static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer *peer)

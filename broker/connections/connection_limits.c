@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/connections/client_connection.h"
+#include "broker/connections/host_limits.h"
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 
@@ -88,7 +89,9 @@ bool connection_limits_can_accept(struct node_listener *listener)
                     "close. If this persists, raise %s",
                     listener->name, listener->conn_count, capacity.limit);
     }
-    return capacity.free > 0;
+    const char *overrides =
+        settings_string(listener->server->settings->values, ADDRESS_LIMITS_SETTING);
+    return capacity.free > 0 && host_limits_update(listener->server->host_limits, overrides);
 }
 
 static struct address_count *find_address(const struct socket_server *server,
@@ -123,7 +126,6 @@ bool connection_limits_admit_principal(const struct conn *conn)
 const char *connection_limits_check_address(const struct node_listener *listener,
                                             const struct env_peer *peer)
 {
-    static const char OVERRIDES[] = "max.connections.per.ip.overrides";
     const struct settings *values = listener->server->settings->values;
     if (!listener_is_reserved_for_nodes(listener) && !admit_anonymous(listener, peer)) {
         return "the memory for connections (see client.memory.max.bytes)";
@@ -131,8 +133,11 @@ const char *connection_limits_check_address(const struct node_listener *listener
     const struct address_count *address = find_address(listener->server, peer);
     int count = address != NULL ? address->counts[listener->kind == API_CONTROLLER] : 0;
     int32_t limit = settings_int(values, "max.connections.per.ip");
-    if (address_limit_find(settings_string(values, OVERRIDES), peer->host, &limit) == ERR_NONE) {
-        return count >= limit ? OVERRIDES : NULL;
+    const char *overrides = settings_string(values, ADDRESS_LIMITS_SETTING);
+    const char *resolved = host_limits_resolved(listener->server->host_limits);
+    if (address_limit_find(overrides, peer->host, &limit) == ERR_NONE ||
+        address_limit_find(resolved, peer->host, &limit) == ERR_NONE) {
+        return count >= limit ? ADDRESS_LIMITS_SETTING : NULL;
     }
     if (limit != INT32_MAX) {
         return count >= limit ? "max.connections.per.ip" : NULL;

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "broker/connections/client_connection.h"
+#include "broker/connections/host_limits.h"
 #include "broker/connections/network_offload.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/security/tls_settings.h"
@@ -13,6 +14,7 @@ void socket_server_init(struct socket_server *server)
     list_init(&server->conns);
     network_offload_configure(server);
     server->request_memory = request_memory_new(server);
+    server->host_limits = host_limits_new(server->env);
     client_backlog_init(server);
 }
 
@@ -159,6 +161,7 @@ void socket_server_free(struct socket_server *server)
         conn_discard(CONTAINER_OF(node, struct conn, node));
     }
     request_memory_free(server->request_memory);
+    host_limits_free(server->host_limits);
     client_backlog_free(server);
     for (int i = 0; i < server->listener_count; i++) {
         listener_tls_free(&server->listeners[i]);

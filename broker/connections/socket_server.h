@@ -64,6 +64,7 @@ struct socket_server {
     int listener_count;
     int queued_requests;  /* Read-only: the requests that wait only for a turn. */
     int queued_responses; /* Read-only: the responses that wait for an earlier one. */
+    struct host_limits *host_limits; /* The owner stops it before socket_server_free(). */
     /* Private to the module. */
     bool tls_loaded; /* Every TLS listener has its certificates. */
     struct list conns;

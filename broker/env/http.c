@@ -28,3 +28,13 @@ enum err http_download(struct env_fs *fs, const struct http_request *request, st
     }
     return e;
 }
+
+int env_resolve(struct env_fs *fs, const char *host, struct env_peer *out, int capacity,
+                struct err_text *text)
+{
+    if (fs->ops->http == NULL) {
+        err_set(text, "host names cannot be resolved in this environment");
+        return 0;
+    }
+    return fs->ops->http->resolve(host, out, capacity, text);
+}

@@ -1,4 +1,5 @@
-/* A blocking HTTP client for jobs, and the clock and pause that signing and retrying need.
+/* A blocking HTTP client and name lookup for jobs, and the clock and pause that signing and
+ * retrying need.
  *
  * Connections are reused, redirects are not followed, and the proxy variables of libcurl apply.
  * The simulator has no HTTP. */
@@ -46,7 +47,13 @@ enum err http_send(struct env_fs *fs, const struct http_request *request,
 enum err http_download(struct env_fs *fs, const struct http_request *request, struct bytes *out,
                        struct err_text *text);
 
+/* Looks up at most `capacity` addresses of a host, and returns their number. 0 is a failure, and
+ * sets `text`. The lookup blocks, and cannot be cancelled. */
+int env_resolve(struct env_fs *fs, const char *host, struct env_peer *out, int capacity,
+                struct err_text *text);
+
 struct env_http_ops {
+    int (*resolve)(const char *host, struct env_peer *out, int capacity, struct err_text *text);
     enum err (*send)(struct env_fs *fs, const struct http_request *request,
                      struct http_response *response, struct bytes *out, struct err_text *text);
     int64_t (*wall_ms)(struct env_fs *fs); /* Returns Unix time. */

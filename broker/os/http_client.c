@@ -4,6 +4,7 @@
  * multi interface is used because curl_easy_perform() checks for cancellation only once a second.
  */
 #include <curl/curl.h>
+#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -225,5 +226,22 @@ static void sleep_for(struct env_fs *fs, int64_t duration_ms)
     uv_sleep((unsigned)duration_ms);
 }
 
+static int resolve_host(const char *host, struct env_peer *out, int capacity, struct err_text *text)
+{
+    struct addrinfo *found = NULL;
+    int error = getaddrinfo(host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
+    int count = 0;
+    for (struct addrinfo *at = found; at != NULL && count < capacity; at = at->ai_next) {
+        count += uv_ip_name(at->ai_addr, out[count].host, sizeof out[count].host) == 0;
+    }
+    if (error == 0) {
+        freeaddrinfo(found);
+    }
+    if (count == 0) {
+        err_set(text, "cannot resolve %s: %s", host, gai_strerror(error != 0 ? error : EAI_NONAME));
+    }
+    return count;
+}
+
 const struct env_http_ops os_http_ops = {
-    .send = send_request, .wall_ms = get_wall_ms, .sleep = sleep_for};
+    .resolve = resolve_host, .send = send_request, .wall_ms = get_wall_ms, .sleep = sleep_for};

@@ -1,5 +1,6 @@
 /* Shutdown: stops the modules one at a time, in the reverse order of startup. Modules that never
  * started are skipped, so a failed startup uses the same path. */
+#include "broker/connections/host_limits.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/jwks_cache.h"
 #include "broker/server/cluster_id.h"
@@ -23,6 +24,7 @@ static void finish_shutdown(struct broker *broker)
     api_statistics_stop(&broker->api);
     if (!api_drain(&broker->api, on_jobs_drained) ||
         !scheduler_drain(broker->env, on_jobs_drained, broker) ||
+        !host_limits_stop(broker->sockets.host_limits, on_jobs_drained, broker) ||
         !tier_stop(broker->tier, on_jobs_drained, broker)) {
         return;
     }

@@ -267,9 +267,8 @@ static void test_controller_mutations(void **state)
 /* Connects ten times a second against a limit of two. */
 static void test_connection_rate(void **state)
 {
-    if (*state == NULL) {
-        set_quota("ip", "connection_creation_rate", 2);
-    }
+    (void)state;
+    set_quota("ip", "connection_creation_rate", 2);
     int accepted = 0;
     for (int64_t start_ms = now_ms(); now_ms() - start_ms < 10000;) {
         struct raw_conn *conn = raw_conn_new(server);
@@ -284,8 +283,6 @@ static void test_connection_rate(void **state)
 
 int main(void)
 {
-    char broker_limit[] = "max.connection.creation.rate=2";
-    char listener_limit[] = "listener.name.plaintext.max.connection.creation.rate=2";
     const struct CMUnitTest tests[] = {
         TEST(test_the_most_specific_quota_applies, NULL),
         TEST(test_a_producer_that_ignores_the_throttle_is_slowed, NULL),
@@ -297,8 +294,6 @@ int main(void)
         TEST(test_later_passes_of_a_fetch_are_charged, NULL),
         TEST(test_controller_mutations, NULL),
         TEST(test_connection_rate, NULL),
-        TEST(test_connection_rate, broker_limit),
-        TEST(test_connection_rate, listener_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

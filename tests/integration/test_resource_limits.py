@@ -67,6 +67,27 @@ class ResourceLimits(unittest.TestCase):
             self.assertEqual(sum(self.is_served(broker.address, source) for _ in range(3)), limit)
         self.assertEqual(broker.stop(), 0, broker.log())
 
+    def test_a_host_name_has_a_limit(self):
+        broker = Broker('max.connections.per.ip=0', 'max.connections.per.ip.overrides=localhost:2').start()
+        self.assertFalse(self.is_served(broker.address, '127.0.0.2'))
+        with Conn(broker.address) as admin:
+            self.assertEqual([self.is_served(broker.address) for _ in range(2)], [True, False])
+            self.assertEqual(admin.set_broker_config('1', 'max.connections.per.ip.overrides', 'localhost:3'), 0)
+            broker.wait_log('set dynamically')
+            self.assertEqual([self.is_served(broker.address) for _ in range(2)], [True, False])
+        self.assertEqual(broker.stop(), 0, broker.log())
+
+    def test_connections_over_the_rate_wait(self):
+        """As in Kafka 4.3.1's ConnectionQuotas, none is closed."""
+        for key in 'max.connection.creation.rate', 'listener.name.plaintext.max.connection.creation.rate':
+            broker = Broker(key + '=1').start()
+            first, *others = (self.connect(broker.address) for _ in range(4))
+            first.sendall(API_VERSIONS)
+            self.assertTrue(first.recv(1))
+            broker.wait_log('raise ' + key)
+            self.assertEqual(select.select(others, [], [], 0.1)[0], [])
+            self.assertEqual(broker.stop(), 0, broker.log())
+
     def test_clients_cannot_take_every_descriptor(self):
         broker, nodes, controller = self.start_with_three_listeners(files=512)
         while self.is_served(broker.address, '127.0.0.2'):

@@ -38,11 +38,12 @@ static void mapping_rules_match_kafka(void **state)
 static void address_limits_match_any_spelling(void **state)
 {
     (void)state;
-    static const char LIMITS[] = "10.0.0.1:0, [0:0::1]:1 ,FE80::2:2,::ffff:10.0.0.3:3";
+    static const char LIMITS[] =
+        "10.0.0.1:0, [0:0::1]:1 ,FE80::2:2,a-1.example : 9,::ffff:10.0.0.3:3";
     static const char *const ADDRESSES[] = {"10.0.0.1", "::1", "fe80::2", "10.0.0.3"};
-    static const char *const MALFORMED[] = {
-        "host:1",      "10.0.0.1", "10.0.0.1:",    "10.0.0.1:-1", "10.0.0.1:2147483648",
-        "10.0.0.1:1x", "[:1",      "10.0.0.1:1,:2"};
+    static const char *const MALFORMED[] = {"10.0.0.256:1", "a b:1",       "10.0.0.1",
+                                            "10.0.0.1:",    "10.0.0.1:-1", "10.0.0.1:2147483648",
+                                            "10.0.0.1:1x",  "[:1",         "10.0.0.1:1,:2"};
     int32_t limit = -1;
     for (int i = 0; i < 4; i++) {
         assert_int_equal(address_limit_find(LIMITS, ADDRESSES[i], &limit), ERR_NONE);
