@@ -101,11 +101,8 @@ static enum err report_missing_jaas(const char *listener, enum sasl_mechanism me
 
 static enum err check_node_mechanism(const char *name, struct err_text *text)
 {
-    if (sasl_mechanisms[sasl_mechanism_of(name)].node_options == NULL) {
-        err_set(text,
-                "%.40s is not supported between nodes: set it to PLAIN, SCRAM-SHA-256, "
-                "SCRAM-SHA-512 or GSSAPI",
-                name);
+    if (sasl_mechanism_of(name) == SASL_UNSUPPORTED) {
+        err_set(text, "%.40s is not supported: set it to " SASL_MECHANISM_NAMES, name);
         return ERR_INVALID;
     }
     return ERR_NONE;
@@ -132,6 +129,38 @@ static enum err read_password(const struct broker_settings *bs, const char *list
                                    sasl_mechanisms[login->mechanism].node_options, text);
     }
     return ERR_NONE;
+}
+
+#define OAUTH(getter, name)                                                                        \
+    getter(bs->values, listener_setting_key(bs, listener, "OAUTHBEARER", name))
+
+/* Checks that the settings name a source of tokens. broker/rpc/node_tokens.c obtains them. */
+static enum err read_oauth(const struct broker_settings *bs, const char *listener,
+                           struct sasl_login *login, struct err_text *text)
+{
+    const char *url = OAUTH(settings_string, "sasl.oauthbearer.token.endpoint.url");
+    bool has_id =
+        !is_blank(jaas_option(&login->jaas, "clientId")) ||
+        !is_blank(OAUTH(settings_string, "sasl.oauthbearer.client.credentials.client.id"));
+    bool has_secret =
+        !is_blank(jaas_option(&login->jaas, "clientSecret")) ||
+        !is_blank(OAUTH(settings_string, "sasl.oauthbearer.client.credentials.client.secret"));
+    bool has_assertion =
+        !is_blank(OAUTH(settings_string, "sasl.oauthbearer.assertion.file")) ||
+        !is_blank(OAUTH(settings_string, "sasl.oauthbearer.assertion.private.key.file"));
+    const char *missing = NULL;
+    if (is_blank(url) || !(starts_with(url, "https://") || starts_with(url, "http://") ||
+                           starts_with(url, "file:"))) {
+        missing = "token.endpoint.url to an https://, http:// or file: URL, because unsigned "
+                  "tokens are never accepted";
+    } else if (!starts_with(url, "file:") && !(has_id && has_secret) && !has_assertion) {
+        missing = "client.credentials.client.id and .client.secret, or an assertion";
+    }
+    if (missing != NULL) {
+        err_set(text, "nodes log in to listener %s with OAUTHBEARER: set sasl.oauthbearer.%s",
+                listener, missing);
+    }
+    return missing != NULL ? ERR_INVALID : ERR_NONE;
 }
 
 static enum err read_kerberos(const struct broker_settings *bs, const char *listener,
@@ -189,6 +218,7 @@ enum err sasl_channel_login(const struct channel_config *channel, struct sasl_lo
                                                    struct sasl_login *, struct err_text *) = {
         [JAAS_PLAIN] = read_password,
         [JAAS_SCRAM] = read_password,
+        [JAAS_OAUTHBEARER] = read_oauth,
         [JAAS_KERBEROS] = read_kerberos_client,
     };
     const struct broker_settings *bs = channel->settings;
@@ -250,9 +280,6 @@ const char *sasl_token_secret_key(const struct broker_settings *bs)
     const char *key = settings_string(bs->values, "delegation.token.secret.key");
     return is_blank(key) ? NULL : key;
 }
-
-#define OAUTH(getter, name)                                                                        \
-    getter(bs->values, listener_setting_key(bs, listener, "OAUTHBEARER", name))
 
 static struct oauth_config read_oauth_config(const struct broker_settings *bs, const char *listener)
 {
@@ -366,13 +393,38 @@ static enum err check_jaas(const char *name, const char *config, bool dynamic,
     return problem != NULL ? ERR_INVALID : ERR_NONE;
 }
 
+#define OAUTH_PACKAGE "org.apache.kafka.common.security.oauthbearer."
+
+/* Accepts the classes of Kafka whose behaviour is built in. */
+static enum err check_class(const char *setting, const char *value, struct err_text *text)
+{
+    static const char *const built_in[][2] = {
+        {"sasl.server.callback.handler.class",
+         "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler"},
+        {"sasl.server.callback.handler.class", OAUTH_PACKAGE "OAuthBearerValidatorCallbackHandler"},
+        {"sasl.login.callback.handler.class", OAUTH_PACKAGE "OAuthBearerLoginCallbackHandler"},
+        {"sasl.oauthbearer.jwt.retriever.class", OAUTH_PACKAGE "ClientCredentialsJwtRetriever"},
+        {"sasl.oauthbearer.jwt.retriever.class", OAUTH_PACKAGE "FileJwtRetriever"},
+        {"sasl.oauthbearer.jwt.retriever.class", OAUTH_PACKAGE "JwtBearerJwtRetriever"},
+        {"sasl.oauthbearer.jwt.retriever.class", OAUTH_PACKAGE "DefaultJwtRetriever"}};
+    const char *alternative = NULL;
+    for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++) {
+        if (strcmp(setting, built_in[i][0]) == 0) {
+            alternative = built_in[i][1];
+            if (strcmp(value, alternative) == 0) {
+                return ERR_NONE;
+            }
+        }
+    }
+    if (alternative != NULL) {
+        err_set(text, "Java plug-ins cannot be loaded: remove the setting, or use %s", alternative);
+    }
+    return alternative != NULL ? ERR_UNSUPPORTED : ERR_NONE;
+}
+
 enum err sasl_check_value(const struct setting_def *def, const char *name,
                           const struct setting_value *value, bool dynamic, struct err_text *text)
 {
-    static const char validator[] =
-        "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
-    static const char plain[] =
-        "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler";
     enum err error = ERR_NONE;
     if (strcmp(def->name, jaas_setting) == 0 && !is_blank(value->string)) {
         error = check_jaas(name, value->string, dynamic, text);
@@ -383,11 +435,8 @@ enum err sasl_check_value(const struct setting_def *def, const char *name,
         error = kerberos_rules_check(value->list, text);
     } else if (dynamic && starts_with(def->name, "sasl.mechanism.")) {
         error = check_node_mechanism(value->string, text);
-    } else if (strcmp(def->name, "sasl.server.callback.handler.class") == 0 &&
-               !is_blank(value->string) && strcmp(value->string, validator) != 0 &&
-               strcmp(value->string, plain) != 0) {
-        err_set(text, "Java plug-ins cannot be loaded: remove the setting, or use %s", validator);
-        error = ERR_UNSUPPORTED;
+    } else if (def->type == SETTING_CLASS && !is_blank(value->string)) {
+        error = check_class(def->name, value->string, text);
     }
     if (error != ERR_NONE) {
         err_wrap(text, "%.150s", name);

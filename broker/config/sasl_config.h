@@ -15,7 +15,7 @@ bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
 struct jaas sasl_listener_jaas(const struct broker_settings *bs, const char *listener,
                                enum sasl_mechanism mechanism);
 
-/* A Kerberos or password login. It borrows from the settings and from `jaas`. */
+/* A Kerberos, OAuth or password login. It borrows from the settings and from `jaas`. */
 struct sasl_login {
     enum sasl_mechanism mechanism;
     struct jaas jaas;

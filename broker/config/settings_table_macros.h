@@ -24,8 +24,7 @@ enum {
     UNLISTED = SETTING_UNLISTED,
 };
 
-#define NO_OAUTH_LOGIN "nodes do not request OAuth tokens; they use PLAIN, SCRAM or GSSAPI"
-#define NO_PLUGINS     "Java plug-ins cannot be loaded"
+#define NO_PLUGINS "Java plug-ins cannot be loaded"
 
 #define ROW_IMPLEMENTED         .effect = EFFECT_IMPLEMENTED
 #define ROW_IGNORED             .effect = EFFECT_IGNORED

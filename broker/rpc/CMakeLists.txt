@@ -1,1 +1,1 @@
-module(rpc USES sasl_client client quorum metrics metadata config env sasl wire base)
+module(rpc USES oauth_client sasl_client client quorum metrics metadata config env sasl wire base)

@@ -8,15 +8,17 @@
 
 #include "broker/env/tls.h"
 #include "broker/config/sasl_config.h"
+#include "broker/rpc/node_tokens.h"
 #include "common/base/assert.h"
 #include "common/base/logger_limit.h"
 #include "common/base/mem.h"
 #include "common/client/sasl_client.h"
+#include "common/secrets/read_file.h"
 
 /* The limit on a frame until the peer has proved to be a node. Afterwards there is none, because a
  * leader may hold a batch of any size, whatever this node's settings are. */
 enum { HANDSHAKE_MAX_FRAME_BYTES = 1 << 20 };
-enum { HANDSHAKE_TIMEOUT_MS = 5000, LOGIN_WARNING_INTERVAL_MS = 30000 };
+enum { HANDSHAKE_TIMEOUT_MS = 5000, LOGIN_WARNING_INTERVAL_MS = 30000, TOKEN_POLL_MS = 20 };
 
 struct queued_request {
     struct list node; /* Entry in the client's `waiting`, `in_flight` or `failed` list. */
@@ -144,7 +146,8 @@ static void fill_random(void *env, uint8_t *to, size_t size)
 }
 
 /* Reads the credentials from the settings, which can change dynamically. Unchanged credentials are
- * kept, because they cache SCRAM's slow key derivation. On an error the previous ones remain. */
+ * kept, because they cache SCRAM's slow key derivation. On an error the previous ones remain.
+ * ERR_IN_USE means that an OAuth token is being requested. */
 static enum err update_credentials(struct node_client *client, struct err_text *text)
 {
     struct sasl_login login;
@@ -159,13 +162,21 @@ static enum err update_credentials(struct node_client *client, struct err_text *
                                                  .is_token =
                                                      jaas_option_is_true(&login.jaas, "tokenauth"),
                                                  .kerberos = login.kerberos};
-    if (!client_credentials_match(client->credentials, &options)) {
+    char *token = NULL;
+    enum err error = ERR_NONE;
+    if (login.mechanism == SASL_OAUTHBEARER) {
+        error = node_tokens_get(&client->channel, &login.jaas, &token, text);
+        options.user = "(OAuth token)";
+        options.password = token;
+    }
+    if (error == ERR_NONE && !client_credentials_match(client->credentials, &options)) {
         client_credentials_free(client->credentials);
-        enum err error = client_credentials_new(&options, &client->credentials, text);
+        error = client_credentials_new(&options, &client->credentials, text);
         ASSERT(error == ERR_NONE);
     }
+    password_free(token);
     jaas_free(&login.jaas);
-    return ERR_NONE;
+    return error;
 }
 
 static void warn_of_login_failure(struct node_client *client, const char *why)
@@ -183,7 +194,7 @@ static struct client_sasl *start_sasl(void *ctx, const char *host)
 {
     struct node_client *client = ctx;
     struct err_text text;
-    if (update_credentials(client, &text) != ERR_NONE) {
+    if (update_credentials(client, &text) == ERR_ACCESS) {
         warn_of_login_failure(client, text.text);
     }
     return client_sasl_start(client->credentials, host);
@@ -247,8 +258,16 @@ static void open_connection(struct node_client *client)
 {
     ASSERT(!client->conn_open);
     struct err_text text;
-    if (security_protocol_uses_sasl(client->channel.protocol) && client->credentials == NULL &&
-        update_credentials(client, &text) != ERR_NONE) {
+    enum err error =
+        security_protocol_uses_sasl(client->channel.protocol) && client->credentials == NULL
+            ? update_credentials(client, &text)
+            : ERR_NONE;
+    if (error == ERR_IN_USE) {
+        client->reconnect_at_ms = env_now_ms(client->env) + TOKEN_POLL_MS;
+        return;
+    }
+    if (error != ERR_NONE) {
+        warn_of_login_failure(client, text.text);
         fail_connection(client, ERR_ACCESS, text.text);
         return;
     }

@@ -1,6 +1,7 @@
 /* Creates, stops and frees a node. */
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
+#include "broker/rpc/node_tokens.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/log/batch_cache.h"
@@ -123,6 +124,7 @@ void broker_free(struct broker *broker)
     }
     controller_client_close(&broker->controller_client);
     quorum_client_free(broker->peers);
+    node_tokens_free(broker->settings);
     if (broker->quorum != NULL) {
         quorum_free(broker->quorum);
     }

@@ -1,11 +1,9 @@
 #include "common/client/http_request.h"
 
 #include "common/base/assert.h"
-#include "common/base/config.h"
 
-CURL *http_request_new(const struct settings *s, long timeout_ms)
+CURL *http_request_new(const char *proxy, long timeout_ms)
 {
-    const char *proxy = settings_string(s, "socks5");
     CURL *request = curl_easy_init();
     ASSERT(request != NULL);
     curl_easy_setopt(request, CURLOPT_PROTOCOLS_STR, "http,https");

@@ -4,10 +4,8 @@
 
 #include <curl/curl.h>
 
-struct settings;
-
-/* Returns a request that uses the socks5 setting and follows no redirects. Free the result with
- * curl_easy_cleanup(). */
-CURL *http_request_new(const struct settings *s, long timeout_ms);
+/* Returns a request that uses a SOCKS5 proxy, unless that is NULL, and follows no redirects. Free
+ * the result with curl_easy_cleanup(). */
+CURL *http_request_new(const char *proxy, long timeout_ms);
 
 #endif

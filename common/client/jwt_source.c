@@ -75,15 +75,18 @@ static bool read_template(struct jwt_source *source, const char *path, struct er
     return is_valid;
 }
 
-static bool read_key(struct jwt_source *source, const struct settings *s, struct err_text *text)
+static bool read_key(struct jwt_source *source, const struct oauth_settings *s,
+                     struct err_text *text)
 {
-    const char *path = settings_string(s, ASSERTION "private.key.file");
+    const char *path =
+        OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.private.key.file");
     char *pem = NULL;
     size_t size = 0;
     err_set(text, "it is not set; set it or " ASSERTION "file");
     if (path != NULL && file_read(path, &pem, &size, text) == ERR_NONE) {
         EVP_PKEY *key = net_tls_read_private_key(
-            pem, size, settings_string(s, ASSERTION "private.key.passphrase"));
+            pem, size,
+            OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.private.key.passphrase"));
         source->key = key == NULL ? NULL : jose_openssl_jwk_from_EVP_PKEY(NULL, key);
         EVP_PKEY_free(key);
         err_set(text,
@@ -96,29 +99,34 @@ static bool read_key(struct jwt_source *source, const struct settings *s, struct
     return source->key != NULL;
 }
 
-struct jwt_source *jwt_source_of_assertion(const struct settings *s, struct err_text *text)
+struct jwt_source *jwt_source_of_assertion(const struct oauth_settings *s, struct err_text *text)
 {
-    const char *file = settings_string(s, ASSERTION "file");
-    const char *template = settings_string(s, ASSERTION "template.file");
+    const char *file = OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.file");
+    const char *template =
+        OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.template.file");
     if (file != NULL) {
         return jwt_source_of_file(file);
     }
     struct jwt_source *source = mem_zalloc(sizeof *source);
     *source = (struct jwt_source){
         .header = json_object(),
-        .claims = json_pack("{s:s*,s:s*,s:s*}", "aud", settings_string(s, ASSERTION "claim.aud"),
-                            "iss", settings_string(s, ASSERTION "claim.iss"), "sub",
-                            settings_string(s, ASSERTION "claim.sub")),
-        .lifetime_s = settings_int(s, ASSERTION "claim.exp.seconds"),
-        .leeway_s = settings_int(s, ASSERTION "claim.nbf.seconds"),
-        .has_id = settings_bool(s, ASSERTION "claim.jti.include")};
+        .claims = json_pack(
+            "{s:s*,s:s*,s:s*}", "aud",
+            OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.claim.aud"), "iss",
+            OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.claim.iss"), "sub",
+            OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.claim.sub")),
+        .lifetime_s =
+            OAUTH_SETTING(settings_int, s, "sasl.oauthbearer.assertion.claim.exp.seconds"),
+        .leeway_s = OAUTH_SETTING(settings_int, s, "sasl.oauthbearer.assertion.claim.nbf.seconds"),
+        .has_id = OAUTH_SETTING(settings_bool, s, "sasl.oauthbearer.assertion.claim.jti.include")};
     err_set(text, "the " ASSERTION "claim.* settings must be UTF-8 text");
     bool is_valid = source->claims != NULL &&
                     (template == NULL || read_template(source, template, text)) &&
                     read_key(source, s, text);
     json_object_set_new(source->header, "typ", json_string("JWT"));
-    json_object_set_new(source->header, "alg",
-                        json_string(settings_string(s, ASSERTION "algorithm")));
+    json_object_set_new(
+        source->header, "alg",
+        json_string(OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.algorithm")));
     return keep_if(is_valid, source);
 }
 

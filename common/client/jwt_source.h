@@ -8,12 +8,26 @@
 
 struct jwt_source;
 
+/* The source of the sasl.oauthbearer.* settings. */
+struct oauth_settings {
+    const struct settings *values;
+    /* Returns the name under which a setting applies, such as one with a listener's prefix. If this
+     * is NULL, the plain names are used. */
+    const char *(*key_of)(const void *ctx, const char *name);
+    const void *ctx;
+    const char *socks5;  /* The proxy for the token endpoint, or NULL. */
+    bool encodes_header; /* sasl.oauthbearer.header.urlencode, which only clients have */
+};
+
+#define OAUTH_SETTING(getter, s, name)                                                             \
+    getter((s)->values, (s)->key_of != NULL ? (s)->key_of((s)->ctx, name) : (name))
+
 /* The constructors retain no argument. On failure they return NULL and set `text`. */
 
 /* The file is read again for every token. */
 struct jwt_source *jwt_source_of_file(const char *path);
 /* Uses the sasl.oauthbearer.assertion.* settings. */
-struct jwt_source *jwt_source_of_assertion(const struct settings *s, struct err_text *text);
+struct jwt_source *jwt_source_of_assertion(const struct oauth_settings *s, struct err_text *text);
 /* Uses the unsecuredLogin* options. */
 struct jwt_source *jwt_source_of_unsecured(const struct jaas *jaas, struct err_text *text);
 void jwt_source_free(struct jwt_source *source); /* Accepts NULL. */

@@ -1,6 +1,7 @@
 /* Happy path: a token file is read again, or an unsecured token made, for every login. A token from
  * an endpoint is replaced by a thread halfway through its lifetime, before connections
- * re-authenticate (KIP-368).
+ * re-authenticate (KIP-368). A node must not block, so there the thread also obtains the first
+ * token, and reads a token file every second.
  *
  * Failure modes: a failed refresh is retried with backoff, and the old token stays in use until it
  * expires. After that, logins fail with the error of the last attempt. */
@@ -168,12 +169,17 @@ static void *keep_refreshing(void *ctx)
 {
     struct oauth_login *l = ctx;
     time_t backoff = 0;
+    if (l->credentials == NULL) {
+        refresh(l);
+    }
     while (!l->stopping) {
         struct timespec due;
         clock_gettime(CLOCK_REALTIME, &due);
         pthread_mutex_lock(&l->lock);
         backoff = l->error.text[0] == '\0' ? 0 : MIN(2 * backoff + 1, MAX_BACKOFF_S);
-        due.tv_sec += backoff > 0 ? backoff : MAX((l->expires - due.tv_sec) / 2, 1);
+        due.tv_sec += l->request == NULL ? 1
+                      : backoff > 0      ? backoff
+                                         : MAX((l->expires - due.tv_sec) / 2, 1);
         while (!l->stopping && pthread_cond_timedwait(&l->stop, &l->lock, &due) == 0) {
         }
         pthread_mutex_unlock(&l->lock);
@@ -185,10 +191,10 @@ static void *keep_refreshing(void *ctx)
 }
 
 /* Returns a setting, or else the JAAS option that Kafka used for it before 4.1. */
-static const char *setting_or_option(const struct settings *s, const char *setting,
+static const char *setting_or_option(const struct oauth_settings *s, const char *setting,
                                      const struct jaas *jaas, const char *option)
 {
-    const char *value = settings_string(s, setting);
+    const char *value = OAUTH_SETTING(settings_string, s, setting);
     value = value != NULL ? value : jaas_option(jaas, option);
     return value != NULL && value[0] != '\0' ? value : NULL;
 }
@@ -202,22 +208,23 @@ static void set_credential(CURL *request, CURLoption option, const char *value, 
 
 /* Chooses the grant and how the client authenticates, as Kafka's ClientCredentialsJwtRetriever and
  * JwtBearerJwtRetriever do. */
-static bool prepare_grant(struct oauth_login *l, const struct settings *s, const struct jaas *jaas,
-                          struct err_text *text)
+static bool prepare_grant(struct oauth_login *l, const struct oauth_settings *s,
+                          const struct jaas *jaas, struct err_text *text)
 {
     const char *id =
         setting_or_option(s, "sasl.oauthbearer.client.credentials.client.id", jaas, "clientId");
     const char *secret = setting_or_option(s, "sasl.oauthbearer.client.credentials.client.secret",
                                            jaas, "clientSecret");
     const char *scope = setting_or_option(s, "sasl.oauthbearer.scope", jaas, "scope");
-    bool encode = settings_bool(s, "sasl.oauthbearer.header.urlencode");
+    bool encode = s->encodes_header;
     bool is_bearer =
-        strstr(settings_string(s, "sasl.oauthbearer.jwt.retriever.class"), "JwtBearer") != NULL;
+        strstr(OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.jwt.retriever.class"),
+               "JwtBearer") != NULL;
     append_encoded(&l->form, "grant_type=",
                    is_bearer ? "urn:ietf:params:oauth:grant-type:jwt-bearer"
                              : "client_credentials");
-    if (is_bearer || settings_has_value(s, "sasl.oauthbearer.assertion.file") ||
-        settings_has_value(s, "sasl.oauthbearer.assertion.claim.iss")) {
+    if (is_bearer || OAUTH_SETTING(settings_has_value, s, "sasl.oauthbearer.assertion.file") ||
+        OAUTH_SETTING(settings_has_value, s, "sasl.oauthbearer.assertion.claim.iss")) {
         append_encoded(&l->form, "&scope=", scope);
         if (!is_bearer) {
             append_encoded(&l->form, "&client_id=", id);
@@ -255,13 +262,13 @@ static const char *find_tls_option(const void *jaas, const char *name)
                                                                       : jaas_option(jaas, name);
 }
 
-static bool prepare_request(struct oauth_login *l, const struct settings *s,
+static bool prepare_request(struct oauth_login *l, const struct oauth_settings *s,
                             const struct jaas *jaas, struct err_text *text)
 {
-    CURL *request = l->request = http_request_new(s, TIMEOUT_S * 1000L);
+    CURL *request = l->request = http_request_new(s->socks5, TIMEOUT_S * 1000L);
     l->headers = curl_slist_append(NULL, "Accept: application/json");
     curl_easy_setopt(request, CURLOPT_HTTPHEADER, l->headers);
-    curl_easy_setopt(request, CURLOPT_URL, settings_string(s, URL_SETTING));
+    curl_easy_setopt(request, CURLOPT_URL, OAUTH_SETTING(settings_string, s, URL_SETTING));
     curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, on_progress);
@@ -278,10 +285,10 @@ static bool has_prefix(const char *text, const char *prefix)
     return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-static bool configure(struct oauth_login *l, const struct settings *s, const struct jaas *jaas,
-                      struct err_text *text)
+static bool configure(struct oauth_login *l, const struct oauth_settings *s,
+                      const struct jaas *jaas, struct err_text *text)
 {
-    const char *url = settings_string(s, URL_SETTING);
+    const char *url = OAUTH_SETTING(settings_string, s, URL_SETTING);
     bool is_unsecured = false;
     bytes_printf(&l->extensions, "%s", "");
     for (size_t i = 0; i < jaas->count; i++) {
@@ -306,7 +313,7 @@ static bool configure(struct oauth_login *l, const struct settings *s, const str
     return l->source != NULL;
 }
 
-/* The thread blocks all signals, because their handlers belong to the terminal's event loop. */
+/* The thread blocks all signals, because their handlers belong to the event loop. */
 static bool start_thread(struct oauth_login *l, struct err_text *text)
 {
     sigset_t all;
@@ -339,18 +346,30 @@ static bool obtain_first_token(struct oauth_login *l, struct err_text *text)
     return client_credentials_new(&o, &l->credentials, text) == ERR_NONE;
 }
 
-struct oauth_login *oauth_login_new(const struct settings *s, const struct jaas *jaas,
-                                    struct err_text *text)
+static struct oauth_login *create(const struct oauth_settings *s, const struct jaas *jaas,
+                                  bool waits, struct err_text *text)
 {
     struct oauth_login *l = mem_zalloc(sizeof *l);
     pthread_mutex_init(&l->lock, NULL);
     pthread_cond_init(&l->stop, NULL);
-    if (configure(l, s, jaas, text) && obtain_first_token(l, text) &&
-        (l->request == NULL || start_thread(l, text))) {
+    if (configure(l, s, jaas, text) && (!waits || obtain_first_token(l, text)) &&
+        ((waits && l->request == NULL) || start_thread(l, text))) {
         return l;
     }
     oauth_login_free(l);
     return NULL;
+}
+
+struct oauth_login *oauth_login_new(const struct oauth_settings *s, const struct jaas *jaas,
+                                    struct err_text *text)
+{
+    return create(s, jaas, true, text);
+}
+
+struct oauth_login *oauth_login_new_in_background(const struct oauth_settings *s,
+                                                  const struct jaas *jaas, struct err_text *text)
+{
+    return create(s, jaas, false, text);
 }
 
 void oauth_login_free(struct oauth_login *l)
@@ -396,25 +415,41 @@ static void free_failed_session(struct client_sasl *s)
     mem_free(CONTAINER_OF(s, struct failed_session, sasl));
 }
 
-struct client_sasl *oauth_login_start(struct oauth_login *l, const char *host)
+enum err oauth_login_token(struct oauth_login *l, char **out, struct err_text *text)
 {
-    struct failed_session *failed = NULL;
-    if (l->request == NULL) {
-        refresh(l);
-    }
+    enum err error = ERR_NONE;
     pthread_mutex_lock(&l->lock);
     if (l->error.text[0] != '\0' && time(NULL) >= l->expires) {
-        failed = mem_zalloc(sizeof *failed);
-        *failed = (struct failed_session){
-            {"OAUTHBEARER", "(no token)", fail_step, free_failed_session}, l->error};
+        err_set(text, "%s", l->error.text);
+        error = ERR_ACCESS;
+    } else if (l->token == NULL) {
+        err_set(text, "the first OAuth token has not arrived yet");
+        error = ERR_IN_USE;
     } else {
         struct bytes message = {0};
         bytes_printf(&message, "%s%s", l->token, (const char *)l->extensions.data);
-        client_credentials_set_password(l->credentials, (const char *)message.data);
-        password_free((char *)message.data);
+        *out = (char *)message.data;
     }
     pthread_mutex_unlock(&l->lock);
-    return failed != NULL ? &failed->sasl : client_sasl_start(l->credentials, host);
+    return error;
+}
+
+struct client_sasl *oauth_login_start(struct oauth_login *l, const char *host)
+{
+    struct err_text error;
+    char *token = NULL;
+    if (l->request == NULL) {
+        refresh(l);
+    }
+    if (oauth_login_token(l, &token, &error) != ERR_NONE) {
+        struct failed_session *failed = mem_alloc(sizeof *failed);
+        *failed = (struct failed_session){
+            {"OAUTHBEARER", "(no token)", fail_step, free_failed_session}, error};
+        return &failed->sasl;
+    }
+    client_credentials_set_password(l->credentials, token);
+    password_free(token);
+    return client_sasl_start(l->credentials, host);
 }
 
 const char *oauth_login_subject(const struct oauth_login *l)

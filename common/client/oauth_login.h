@@ -4,17 +4,22 @@
 #ifndef COMMON_CLIENT_OAUTH_LOGIN_H
 #define COMMON_CLIENT_OAUTH_LOGIN_H
 
+#include "common/client/jwt_source.h"
 #include "common/client/sasl.h"
 
-struct jaas;
-struct settings;
 struct oauth_login;
 
 /* Obtains the first token, which can block for a few seconds. `jaas` may be empty. No argument is
  * retained. On failure, returns NULL and sets `text`, which contains neither the secret nor a
  * token. */
-struct oauth_login *oauth_login_new(const struct settings *s, const struct jaas *jaas,
+struct oauth_login *oauth_login_new(const struct oauth_settings *s, const struct jaas *jaas,
                                     struct err_text *text);
+/* Does the same without waiting for a token. Such a login serves only oauth_login_token(). */
+struct oauth_login *oauth_login_new_in_background(const struct oauth_settings *s,
+                                                  const struct jaas *jaas, struct err_text *text);
+/* Stores the newest token, followed by its SASL extensions, in *out; free it with password_free().
+ * Returns ERR_IN_USE until the first attempt has ended, and ERR_ACCESS if no token is valid. */
+enum err oauth_login_token(struct oauth_login *l, char **out, struct err_text *text);
 /* Frees the login after all of its sessions. Accepts NULL. */
 void oauth_login_free(struct oauth_login *l);
 /* Creates a connection's SASL session with the newest token, without waiting for the network. If

@@ -21,7 +21,7 @@ struct sasl_mechanism_info {
     const char *name;
     enum jaas_module module;
     const char *module_class; /* the login module's full name, for messages */
-    /* An example of the JAAS options with which a node logs in, or NULL if nodes cannot. */
+    /* An example of the JAAS options with which a node logs in, or NULL if it needs none. */
     const char *node_options;
 };
 

@@ -71,9 +71,6 @@ static const struct limitation providers = {
     MIGRATION_WARNING,
     "only the file, directory and environment providers exist, and dynamic configs cannot use them",
     "Move every dynamic config that contains a ${...} variable to server.properties."};
-static const struct limitation oauth_login = {
-    MIGRATION_BLOCKER, "nodes do not request OAuth tokens",
-    "Use SCRAM, PLAIN, Kerberos or mutual TLS between nodes, and remove the setting."};
 static const struct limitation other_plugin = {
     MIGRATION_BLOCKER,
     "only the objects of Aiven's plug-in, with metadata in __remote_log_metadata, can be read",
@@ -93,10 +90,9 @@ static const struct limitation unknown = {
 static const struct limitation tiering_option = {
     MIGRATION_BLOCKER, "the built-in tiered storage does not have this option of the plug-in",
     "Return to the default value; `barnabasd --check-config` gives the reason."};
-static const struct limitation host_names = {MIGRATION_BLOCKER, "host names are not resolved",
-                                             "Replace the host names with IP addresses."};
 
 #define KAFKA "org.apache.kafka."
+#define OAUTH KAFKA "common.security.oauthbearer."
 
 /* The first rule whose pattern matches a name applies. */
 static const struct rule {
@@ -120,11 +116,11 @@ static const struct rule {
     {"replica.selector.class", &plugins,
      KAFKA "common.replica.LeaderSelector," KAFKA "common.replica.RackAwareReplicaSelector"},
     {"sasl.oauthbearer.jwt.retriever.class", &plugins,
-     KAFKA "common.security.oauthbearer.DefaultJwtRetriever"},
-    {"sasl.oauthbearer.jwt.validator.class", &plugins,
-     KAFKA "common.security.oauthbearer.DefaultJwtValidator"},
-    {"sasl.server.callback.handler.class", &plugins,
-     KAFKA "common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"},
+     OAUTH "DefaultJwtRetriever," OAUTH "ClientCredentialsJwtRetriever," OAUTH
+           "FileJwtRetriever," OAUTH "JwtBearerJwtRetriever"},
+    {"sasl.login.callback.handler.class", &plugins, OAUTH "OAuthBearerLoginCallbackHandler"},
+    {"sasl.oauthbearer.jwt.validator.class", &plugins, OAUTH "DefaultJwtValidator"},
+    {"sasl.server.callback.handler.class", &plugins, OAUTH "OAuthBearerValidatorCallbackHandler"},
     {"sasl.*.class", &plugins, ""},
     {"security.providers", &plugins, ""},
     {"ssl.engine.factory.class", &plugins, ""},
@@ -132,14 +128,6 @@ static const struct rule {
     {"ssl.trustmanager.algorithm", &plugins, "PKIX"},
     {"kafka.metrics.reporters", &reporters, ""},
     {"metric.reporters", &reporters, KAFKA "common.metrics.JmxReporter"},
-    {"sasl.oauthbearer.assertion.algorithm", &oauth_login, "RS256"},
-    {"sasl.oauthbearer.assertion.claim.exp.seconds", &oauth_login, "300"},
-    {"sasl.oauthbearer.assertion.claim.jti.include", &oauth_login, "false"},
-    {"sasl.oauthbearer.assertion.claim.nbf.seconds", &oauth_login, "60"},
-    {"sasl.oauthbearer.assertion.*", &oauth_login, ""},
-    {"sasl.oauthbearer.client.credentials.*", &oauth_login, ""},
-    {"sasl.oauthbearer.scope", &oauth_login, ""},
-    {"sasl.oauthbearer.token.endpoint.url", &oauth_login, ""},
     {"remote.log.metadata.manager.class.name", &other_plugin,
      KAFKA "server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager"},
     {"remote.log.storage.manager.class.name", &other_plugin,
@@ -191,21 +179,6 @@ static const struct rule *find_rule(const char *name)
     return NULL;
 }
 
-static bool has_host_name(char *limits)
-{
-    for (char *item; (item = next_item(&limits)) != NULL;) {
-        char *colon = strrchr(item, ':');
-        if (colon != NULL) {
-            *colon = '\0';
-        }
-        item[strcspn(item, "]")] = '\0';
-        if (acl_network_parse(item + (item[0] == '[')).size == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static const struct limitation *
 find_limitation(struct arena *arena, const char *name,
                 const struct describe_configs_response_config *config)
@@ -222,9 +195,6 @@ find_limitation(struct arena *arena, const char *name,
     }
     if (rule != NULL) {
         return is_accepted(arena, rule, value) ? NULL : rule->limitation;
-    }
-    if (strcmp(name, "max.connections.per.ip.overrides") == 0) {
-        return has_host_name(value) ? &host_names : NULL;
     }
     if (dynamic && (strcmp(name, "listeners") == 0 || strcmp(name, "advertised.listeners") == 0 ||
                     strcmp(name, "listener.security.protocol.map") == 0 ||
@@ -328,10 +298,10 @@ static void check_outbound(const struct node_check *n, const char *listener, con
     const char *name = listener_value(n, listener, setting);
     enum sasl_mechanism mechanism = sasl_mechanism_of(name);
     check_stores(n, listener);
-    if (listener_uses(n, listener, "SASL") && sasl_mechanisms[mechanism].node_options == NULL) {
+    if (listener_uses(n, listener, "SASL") && mechanism == SASL_UNSUPPORTED) {
         migration_report_add(
             n->report, MIGRATION_BLOCKER, n->object,
-            "Switch the traffic between nodes to SCRAM, PLAIN, Kerberos or mutual TLS.",
+            "Switch the traffic between nodes to SCRAM, PLAIN, OAuth, Kerberos or mutual TLS.",
             "%s is %s, which is not supported between nodes.", setting, name);
     }
 }

@@ -84,7 +84,8 @@ struct schema_registry *schema_registry_new(const struct settings *settings, int
     }
     struct schema_registry *r = mem_zalloc(sizeof *r);
     r->urls = settings_list(settings, "schema.registry.url");
-    CURL *request = r->request = http_request_new(settings, (long)timeout_ms);
+    CURL *request = r->request =
+        http_request_new(settings_string(settings, "socks5"), (long)timeout_ms);
     if (client_tls_apply(find_prefixed_setting, settings, request, &r->failure) != ERR_NONE) {
         err_wrap(&r->failure, "schema registry");
         r->retry_at_ms = INT64_MAX;

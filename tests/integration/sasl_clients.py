@@ -100,13 +100,24 @@ def key_set(*keys):
 
 
 class Provider(http.server.HTTPServer):
-    """Serves `keys` at the HTTPS address `url`, or status 503 while `keys` is None."""
+    """Serves `keys` at the HTTPS address `url`, or status 503 while `keys` is None. A POST with the client
+    credentials node:hush gets a token for "node", and is counted in `grants`.
+    """
 
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             keys = self.server.keys
-            body = key_set(*keys or []).encode()
-            self.send_response_only(503 if keys is None else 200)
+            self.respond(503 if keys is None else 200, key_set(*keys or []).encode())
+
+        def do_POST(self):
+            form = self.rfile.read(int(self.headers['Content-Length']))
+            if form != b'grant_type=client_credentials&scope=kafka' or base64.b64decode(self.headers['Authorization'][6:]) != b'node:hush':
+                return self.respond(401, b'{"error": "invalid_client"}')
+            self.server.grants += 1
+            return self.respond(200, json.dumps(dict(access_token=self.server.keys[0].token(sub='node'))).encode())
+
+        def respond(self, status, body):
+            self.send_response_only(status)
             self.send_header('Content-Length', str(len(body)))
             self.end_headers()
             self.wfile.write(body)
@@ -116,7 +127,7 @@ class Provider(http.server.HTTPServer):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(keystore)
         self.socket = context.wrap_socket(self.socket, server_side=True)
-        self.keys, self.url = keys, 'https://127.0.0.1:%d/keys' % self.server_port
+        self.keys, self.grants, self.url = keys, 0, 'https://127.0.0.1:%d/keys' % self.server_port
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def close(self):

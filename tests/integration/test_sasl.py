@@ -1,6 +1,7 @@
 """Tests SASL against real brokers: kcat's logins, refusals and their log lines, OAuth keys, and logins between nodes."""
 import hashlib
 import os
+import pathlib
 import struct
 import subprocess
 import time
@@ -9,6 +10,7 @@ import unittest
 from certificates import Authority
 from cluster_fixture import Broker, Cluster, free_ports, need, wait_for
 from kafka_client import Conn, text
+from record_batch_builder import batch_of
 from sasl_clients import (AUDIENCE, ISSUER, OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE, Provider, SaslConn, SigningKey,
                           bearer_message, key_set, scram_final)
 
@@ -191,6 +193,41 @@ class Nodes(unittest.TestCase):
             self.assertIn(cause, done.stderr)
             self.assertNotIn('hush', done.stderr)
         self.assertFalse(os.path.exists(os.path.join(broker.data, 'meta.properties')))
+
+    def test_oauth_on_every_listener(self):
+        authority, key = Authority(), SigningKey('key')
+        provider = Provider(authority.issue().keystore, [key])
+        self.addCleanup(provider.close)
+        jaas = 'listener.name.%%s.oauthbearer.sasl.jaas.config=%s clientId="node" clientSecret="%%s" ssl.truststore.location="%s";' % (
+            OAUTH_MODULE, authority.certificate)
+        cluster = Cluster(2, 'listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+                          'inter.broker.listener.name=PLAINTEXT', 'sasl.enabled.mechanisms=OAUTHBEARER',
+                          'sasl.mechanism.controller.protocol=OAUTHBEARER', 'sasl.mechanism.inter.broker.protocol=OAUTHBEARER',
+                          'sasl.oauthbearer.jwks.endpoint.url=' + provider.url, 'sasl.oauthbearer.expected.issuer=' + ISSUER,
+                          'sasl.oauthbearer.expected.audience=' + AUDIENCE, 'sasl.oauthbearer.scope=kafka',
+                          'listener.name.controller.oauthbearer.sasl.oauthbearer.token.endpoint.url=' + provider.url,
+                          jaas % ('plaintext', 'unused'), jaas % ('controller', 'hush'))
+        self.addCleanup(cluster.close)
+        first, second = cluster.brokers
+        token_file = pathlib.Path(first.root, 'token')
+        token_file.write_text(key.token(sub='node'))
+        for broker in cluster.brokers:
+            broker.settings.append('sasl.oauthbearer.token.endpoint.url=' + token_file.as_uri())
+            self.assertEqual(format_with(broker).returncode, 0)
+        second.settings.append(jaas % ('controller', 'hush-wrong'))
+        second.start(wait=False).wait_log('cannot obtain an OAuth token: the endpoint returned HTTP 401 (invalid_client)')
+        self.assertEqual(second.stop(), 0, second.log())
+        self.assertNotIn('hush', second.log())
+        second.settings.pop()
+        cluster.start()
+        with SaslConn(first.address, 'OAUTHBEARER') as conn:
+            conn.authenticate(bearer_message(key.token()))
+            self.assertEqual(conn.create_topic('t', 2, 2, [('min.insync.replicas', '2')]), 0)
+            wait_for('a replicated write', lambda: any(error == 0 for error, _ in conn.produce(
+                't', {partition: batch_of([b'replicated']) for partition in (0, 1)}).values()))
+        self.assertEqual(provider.grants, 2)  # All connections of a node share a token.
+        for broker in cluster.brokers:
+            self.assertNotRegex(broker.log(), 'hush|eyJ[a-zA-Z0-9]{22}')
 
     def test_scram_over_tls_on_every_listener(self):
         authority = Authority()

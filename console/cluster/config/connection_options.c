@@ -190,7 +190,11 @@ static enum err read_kerberos_login(struct connection_options *c, const struct s
 static enum err read_oauth_login(struct connection_options *c, const struct settings *s,
                                  const struct jaas *jaas, struct err_text *text)
 {
-    c->oauth = oauth_login_new(s, jaas, text);
+    struct oauth_settings settings = {.values = s,
+                                      .socks5 = settings_string(s, "socks5"),
+                                      .encodes_header =
+                                          settings_bool(s, "sasl.oauthbearer.header.urlencode")};
+    c->oauth = oauth_login_new(&settings, jaas, text);
     return c->oauth != NULL ? ERR_NONE : ERR_INVALID;
 }
 

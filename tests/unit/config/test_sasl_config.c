@@ -87,7 +87,9 @@ static void incomplete_settings_stop_the_start(void **state)
         {JWKS "ftp://a", "to start with https://"},
         {JWKS "file:/a", "expected.issuer"},
         {JWKS "file:/a\nsasl.oauthbearer.allow.unverified.issuer=true", "expected.audience"},
-        {BETWEEN "OAUTHBEARER", "not supported between nodes"},
+        {BETWEEN "NTLM", "NTLM is not supported"},
+        {BETWEEN "OAUTHBEARER", "set sasl.oauthbearer.token.endpoint.url"},
+        {BETWEEN "OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=https://a", "client.secret"},
         {BETWEEN "SCRAM-SHA-256", "username=\"NAME\""},
         {BETWEEN "PLAIN\n" JAAS PLAIN "username=a password=hush;", "add that mechanism"},
     };

@@ -27,7 +27,7 @@ static void unsupported_values_are_rejected(void **state)
     (void)state;
     static const char *const CASES[][2] = {
         {"ssl.provider", "Example"},
-        {"sasl.oauthbearer.client.credentials.client.secret", "hush"},
+        {"sasl.login.callback.handler.class", "hush"},
         {"listener.name.plaintext.ssl.provider", "Example"},
         {"listener.name.plaintext.plain.sasl.server.callback.handler.class", "hush"},
         {"create.topic.policy.class.name", "example.Policy"},

@@ -50,10 +50,13 @@ static const char *const partly_supported[][3] = {
     {"group.consumer.assignors", "range,uniform", "range,a.B"},
     {"group.share.assignors", "simple", "a.B"},
     {"group.streams.assignors", "sticky", "a.B"},
-    {"max.connections.per.ip.overrides", "10.0.0.1:5,[::1]:5", "10.0.0.1:5,localhost:5"},
     {"remote.log.storage.manager.class.name", "io.aiven.kafka.tieredstorage.RemoteStorageManager",
      "a.B"},
     {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector", "a.B"},
+    {"sasl.login.callback.handler.class",
+     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler", "a.B"},
+    {"sasl.oauthbearer.jwt.retriever.class",
+     "org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever", "a.B"},
     {"sasl.server.callback.handler.class",
      "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", "a.B"},
 };
@@ -143,8 +146,8 @@ static void test_partly_supported_settings(void **state)
 static void test_mechanisms(void **state)
 {
     static const char *const changes[] = {"listener.name.a.sasl.enabled.mechanisms=PLAIN,NTLM",
-                                          "sasl.mechanism.inter.broker.protocol=OAUTHBEARER",
-                                          "sasl.mechanism.controller.protocol=OAUTHBEARER"};
+                                          "sasl.mechanism.inter.broker.protocol=NTLM",
+                                          "sasl.mechanism.controller.protocol=NTLM"};
     const char *list[] = {"listener.name.a.sasl.enabled.mechanisms=PLAIN",
                           "sasl.mechanism.inter.broker.protocol=PLAIN",
                           "sasl.mechanism.controller.protocol=PLAIN",

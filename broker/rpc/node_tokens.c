@@ -1,0 +1,96 @@
+#include "broker/rpc/node_tokens.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "common/base/list.h"
+#include "common/base/mem.h"
+#include "common/client/oauth_login.h"
+#include "common/secrets/read_file.h"
+
+struct node_token {
+    struct list node;
+    const struct broker_settings *settings; /* Identifies the node; a test may run several. */
+    char *listener;
+    struct bytes options; /* The JAAS options that `login` uses. They can change dynamically. */
+    struct oauth_login *login;
+};
+
+static struct list tokens = {&tokens, &tokens};
+
+static void free_token(struct node_token *token)
+{
+    list_remove(&token->node);
+    oauth_login_free(token->login);
+    file_wipe((char *)token->options.data, token->options.size);
+    mem_free(token->listener);
+    mem_free(token);
+}
+
+static struct node_token *find_token(const struct channel_config *channel)
+{
+    LIST_FOREACH(node, &tokens) {
+        struct node_token *token = CONTAINER_OF(node, struct node_token, node);
+        if (token->settings == channel->settings &&
+            strcasecmp(token->listener, channel->listener) == 0) {
+            return token;
+        }
+    }
+    return NULL;
+}
+
+static const char *find_setting_key(const void *ctx, const char *name)
+{
+    const struct channel_config *channel = ctx;
+    return listener_setting_key(channel->settings, channel->listener, "OAUTHBEARER", name);
+}
+
+static struct bytes serialize_options(const struct jaas *jaas)
+{
+    struct bytes out = {0};
+    bytes_append(&out, "", 1);
+    for (size_t i = 0; i < jaas->count; i++) {
+        bytes_append(&out, jaas->options[i].name, strlen(jaas->options[i].name) + 1);
+        bytes_append(&out, jaas->options[i].value, strlen(jaas->options[i].value) + 1);
+    }
+    return out;
+}
+
+enum err node_tokens_get(const struct channel_config *channel, const struct jaas *jaas, char **out,
+                         struct err_text *text)
+{
+    struct node_token *token = find_token(channel);
+    struct bytes options = serialize_options(jaas);
+    if (token != NULL && token->options.size == options.size &&
+        memcmp(token->options.data, options.data, options.size) == 0) {
+        file_wipe((char *)options.data, options.size);
+        return oauth_login_token(token->login, out, text);
+    }
+    struct oauth_settings settings = {
+        .values = channel->settings->values, .key_of = find_setting_key, .ctx = channel};
+    struct oauth_login *login = oauth_login_new_in_background(&settings, jaas, text);
+    if (login == NULL) {
+        file_wipe((char *)options.data, options.size);
+        return ERR_ACCESS;
+    }
+    if (token != NULL) {
+        free_token(token);
+    }
+    token = mem_alloc(sizeof *token);
+    *token = (struct node_token){.settings = channel->settings,
+                                 .listener = mem_strdup(channel->listener),
+                                 .options = options,
+                                 .login = login};
+    list_push(&tokens, &token->node);
+    return oauth_login_token(login, out, text);
+}
+
+void node_tokens_free(const struct broker_settings *settings)
+{
+    LIST_FOREACH(node, &tokens) {
+        struct node_token *token = CONTAINER_OF(node, struct node_token, node);
+        if (token->settings == settings) {
+            free_token(token);
+        }
+    }
+}
