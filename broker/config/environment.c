@@ -101,11 +101,14 @@ static enum err put_line(void *ctx, int line, const char *key, const char *value
 }
 
 /* The image copies each value into a properties file, so escapes and continuation lines apply. A
- * PEM text of several lines, which Kafka could not use, is taken as it is. */
+ * PEM text or JAAS entry that continues without backslashes, which Kafka could not use, is taken as
+ * it is. */
 static void put_as_property(struct config_loader *loader, const char *name, const char *value,
                             const char *variable)
 {
-    if (starts_with(value, "-----BEGIN") && strchr(value, '\\') == NULL) {
+    bool continues = starts_with(value, "-----BEGIN") ||
+                     (ends_with(name, "sasl.jaas.config") && value[strcspn(value, ";\n")] == '\n');
+    if (continues && strchr(value, '\\') == NULL) {
         put(loader, name, value, variable);
         return;
     }
