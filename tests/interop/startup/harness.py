@@ -130,6 +130,7 @@ class Input:
     refusal: Refusal = None
     tolerance: str = None  # Why Barnabas starts and admits `clients` although Kafka does not.
     error: str = ""  # Text that Barnabas's output must contain.
+    runs: bool = True  # If false, the commands only format or check the node, and their success counts as a start.
 
     def all_settings(self):
         listeners = "CLIENT://127.0.0.1:@PORT@,INTERNAL://127.0.0.1:@INTERNAL_PORT@"
@@ -149,11 +150,12 @@ class Input:
         """Raises JavaError if Kafka does not start."""
         node.config.write_bytes(KAFKA_TUNING + self.properties_file(node))
         java.call("Startup.storageTool", ["format", "--cluster-id", CLUSTER_ID, "--config", node.config])
-        java.call("Startup.start", node.config)
+        if self.runs:
+            java.call("Startup.start", node.config)
 
     def barnabas_command(self, barnabasd, node):
         node.config.write_bytes(self.properties_file(node))
-        return [barnabasd, "--config", node.config]
+        return [barnabasd, *([] if self.runs else ["format", "--cluster-id", CLUSTER_ID]), "--config", node.config]
 
     def variables(self, node):
         return {name: node.expand(str(value)) for name, value in self.environment.items()}
@@ -212,9 +214,11 @@ def run_barnabas(context, case):
     with open(node.folder / "log", "w") as log, subprocess.Popen(
             case.barnabas_command(context.barnabasd, node), stdout=subprocess.PIPE, stderr=log, env=environment) as process:
         try:
-            verdict = try_clients(context, case, node) if wait_until_ready(process) else Verdict(False)
-            if verdict.starts:
+            if wait_until_ready(process):
+                verdict = try_clients(context, case, node)
                 process.terminate()
+            else:
+                verdict = Verdict(not case.runs and process.wait(TIMEOUT_SECONDS) == 0)
             process.communicate(timeout=TIMEOUT_SECONDS)
         finally:
             process.kill()
