@@ -191,6 +191,19 @@ static void add_jaas_option(struct config_loader *loader)
     }
 }
 
+static void add_truststore_options(struct config_loader *loader)
+{
+    static const char *const NAMES[] = {"javax.net.ssl.trustStore",
+                                        "javax.net.ssl.trustStorePassword"};
+    for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
+        const char *value =
+            jaas_find_property(&loader->arena, loader_java_options(loader), NAMES[i]);
+        if (value != NULL && loader_find(loader, NAMES[i]) == NULL) {
+            put(loader, NAMES[i], value, "KAFKA_OPTS");
+        }
+    }
+}
+
 /* Without `listeners`, the image binds each advertised port on all interfaces. */
 static void add_implied_listeners(struct config_loader *loader)
 {
@@ -239,6 +252,7 @@ static bool add_variables(struct config_loader *loader, bool is_bitnami)
 void loader_add_environment(struct config_loader *loader)
 {
     add_jaas_option(loader);
+    add_truststore_options(loader);
     bool has_settings = add_variables(loader, true);
     has_settings = add_variables(loader, false) || has_settings;
     for (size_t i = 0; i < sizeof SECRET_FILES / sizeof SECRET_FILES[0]; i++) {

@@ -89,13 +89,15 @@ static enum s3_credential_source find_provider(const char *name)
 
 static struct s3_config get_s3_config(const struct broker_settings *bs)
 {
+    bool has_ca_file = get_text(bs, CA_FILE) != NULL;
     struct s3_config s3 = {
         .bucket = get_text(bs, BUCKET),
         .region = get_text(bs, REGION),
         .endpoint_url = get_text(bs, ENDPOINT),
         .verify_certificate =
             settings_bool(bs->values, "rsm.config.storage.aws.certificate.check.enabled"),
-        .ca_file = get_text(bs, CA_FILE),
+        .ca_file = get_text(bs, has_ca_file ? CA_FILE : "javax.net.ssl.trustStore"),
+        .ca_file_password = has_ca_file ? NULL : get_text(bs, "javax.net.ssl.trustStorePassword"),
         .access_key_id = get_text(bs, ACCESS_KEY),
         .secret_access_key = get_text(bs, SECRET_KEY),
         .session_token = get_text(bs, SESSION_TOKEN),
@@ -325,7 +327,7 @@ void loader_check_remote_storage_files(struct config_loader *loader)
     }
     struct remote_storage_config config = remote_storage_config_get(loader->settings);
     if (config.store.kind == OBJECT_STORE_S3) {
-        check_file(loader, CA_FILE, config.store.s3.ca_file, NULL);
+        check_file(loader, CA_FILE, get_text(loader->settings, CA_FILE), NULL);
         check_file(loader, CREDENTIALS_FILE, config.store.s3.credentials_file, "S3 credentials");
     }
     for (int i = 0; i < config.key_pair_count; i++) {

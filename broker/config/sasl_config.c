@@ -377,15 +377,6 @@ static enum err check_jaas(const char *name, const char *config, bool dynamic,
     } else if (dynamic && jaas.module != sasl_mechanisms[mechanism].module) {
         problem = "the login module does not belong to the mechanism in the setting's name";
     }
-    for (size_t i = 0; i < jaas.count; i++) {
-        const struct jaas_option *option = &jaas.options[i];
-        bool is_pem_type =
-            starts_with(option->name, "ssl.truststore.") && strcmp(option->value, "PEM") == 0;
-        if (starts_with(option->name, "ssl.") && !is_pem_type &&
-            strcmp(option->name, "ssl.truststore.location") != 0) {
-            problem = "the only supported TLS option is ssl.truststore.location, with a PEM file";
-        }
-    }
     jaas_free(&jaas);
     if (problem != NULL) {
         err_set(text, "%s", problem);

@@ -86,8 +86,8 @@ const struct setting_def table_object_store[] = {
     TEXT("rsm.config.storage.s3.bucket.name", STRING, NULL, IMPLEMENTED, UNLISTED,
          "The S3 bucket for remote segments. It must exist."),
     TEXT("rsm.config.storage.s3.ca.file", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
-         "A PEM file with the certificates that are trusted for the S3 endpoint, in place of the "
-         "system's."),
+         "A file with the certificates that are trusted for the S3 endpoint, in place of "
+         "javax.net.ssl.trustStore or the system's."),
     TEXT("rsm.config.storage.s3.endpoint.url", STRING, NULL, IMPLEMENTED, UNLISTED,
          "The URL of an S3-compatible server, such as https://minio.example.com:9000. The default "
          "is Amazon S3."),

@@ -29,6 +29,12 @@ const struct setting_def table_security[] = {
     TEXT("java.security.auth.login.config", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
          "The path of a JAAS file, which Apache Kafka takes as a JVM option. Its KafkaServer "
          "section applies to the listeners that have no sasl.jaas.config."),
+    TEXT(
+        "javax.net.ssl.trustStore", STRING, NULL, IMPLEMENTED, OURS | UNLISTED,
+        "The trust store for TLS connections that have none of their own, which Apache Kafka takes "
+        "as a JVM option. The default is the system's CA certificates."),
+    TEXT("javax.net.ssl.trustStorePassword", PASSWORD, NULL, IMPLEMENTED, OURS | UNLISTED,
+         "The password of the file in javax.net.ssl.trustStore."),
     TEXT("principal.builder.class", CLASS,
          "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
          UNSUPPORTED(NO_PLUGINS), PER_BROKER | LISTENER,
@@ -188,9 +194,12 @@ const struct setting_def table_security[] = {
     TEXT("ssl.allow.san.changes", BOOL, "false", IMPLEMENTED, LISTENER,
          "Controls whether a dynamic key store update may remove subject alternative names (SANs) "
          "from the TLS certificate."),
+    TEXT("ssl.allow.weak.certificates", BOOL, "false", IMPLEMENTED, OURS | UNLISTED | LISTENER,
+         "Controls whether this node and its peers may use TLS certificates with SHA-1 signatures, "
+         "or with RSA or DSA keys of 1024 to 2047 bits, as Apache Kafka allows."),
     TEXT("ssl.cipher.suites", LIST, "", IMPLEMENTED, PER_BROKER | LISTENER,
-         "The cipher suites that TLS connections may use. If the list is empty, the defaults of "
-         "the TLS library apply."),
+         "The cipher suites that TLS connections may use. If the list is empty, the AES and "
+         "ChaCha20 suites with forward secrecy are used."),
     CHOICE("ssl.client.auth", STRING, "none", "required|requested|none", IMPLEMENTED,
            PER_BROKER | LISTENER,
            "Controls whether clients must present a TLS certificate to authenticate (mutual TLS)."),
@@ -218,7 +227,8 @@ const struct setting_def table_security[] = {
     TEXT("ssl.keystore.password", PASSWORD, NULL, IMPLEMENTED, PER_BROKER | LISTENER,
          "The password of the TLS key store file."),
     TEXT("ssl.keystore.type", STRING, "JKS", IGNORED, PER_BROKER | LISTENER,
-         "The file format of the TLS key store. Barnabas recognizes PEM, PKCS12 and JKS files by "
+         "The file format of the TLS key store. Barnabas recognizes PEM, PKCS12, JKS and JCEKS "
+         "files by "
          "their contents."),
     TEXT("ssl.principal.mapping.rules", STRING, "DEFAULT", IMPLEMENTED, LISTENER,
          "The rules that map the distinguished name in a client's TLS certificate to a principal "
@@ -240,7 +250,8 @@ const struct setting_def table_security[] = {
     TEXT("ssl.truststore.password", PASSWORD, NULL, IMPLEMENTED, PER_BROKER | LISTENER,
          "The password of the TLS trust store file."),
     TEXT("ssl.truststore.type", STRING, "JKS", IGNORED, PER_BROKER | LISTENER,
-         "The file format of the TLS trust store. Barnabas recognizes PEM, PKCS12 and JKS files by "
+         "The file format of the TLS trust store. Barnabas recognizes PEM, PKCS12, JKS and JCEKS "
+         "files by "
          "their contents."),
     TEXT("super.users", STRING, NULL, IMPLEMENTED, UNLISTED,
          "The principals that may perform every operation, regardless of ACLs, separated by "

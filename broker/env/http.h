@@ -7,6 +7,7 @@
 #define BROKER_ENV_HTTP_H
 
 #include "broker/env/env.h"
+#include "common/tls_config/tls_config.h"
 
 enum {
     HTTP_CANCEL_POLL_MS = 50,
@@ -19,7 +20,8 @@ struct http_request {
     const char *const *headers; /* "name: value" lines that end with NULL. May be NULL. */
     const void *body;           /* For PUT and POST. */
     size_t body_size;
-    const char *ca_file; /* The trusted certificates in PEM format, or NULL for the system's. */
+    struct tls_config
+        tls; /* Only the stores are used. Without a truststore, the system's CAs are. */
     bool skips_verification;
     bool bypasses_proxy;
     size_t max_response_bytes;        /* For the body of a response with a 2xx status. */
@@ -39,8 +41,8 @@ bool http_is_cancelled(const struct http_request *request);
 /* Sends one request, and appends the body of a 2xx response to `out`. Any status is a success.
  * After an error, `out` may have received a part of the body.
  *
- * Errors: ERR_CANCELLED, ERR_TIMEOUT, ERR_UNREACHABLE (no connection), ERR_INVALID (a bad URL or an
- * untrusted certificate), ERR_TOO_LARGE, ERR_UNSUPPORTED and ERR_IO. */
+ * Errors: ERR_CANCELLED, ERR_TIMEOUT, ERR_UNREACHABLE (no connection), ERR_INVALID (a bad URL, an
+ * unusable store or an untrusted certificate), ERR_TOO_LARGE, ERR_UNSUPPORTED and ERR_IO. */
 enum err http_send(struct env_fs *fs, const struct http_request *request,
                    struct http_response *response, struct bytes *out, struct err_text *text);
 /* Like http_send(), but any status other than 200 is an error. */

@@ -50,7 +50,8 @@ struct s3_config {
     const char *endpoint_url; /* NULL selects Amazon S3 in `region`. */
     bool path_style;          /* The bucket is in the path, and not in the host name. */
     bool verify_certificate;
-    const char *ca_file;
+    const char *ca_file; /* A truststore in any format. */
+    const char *ca_file_password;
     const char *access_key_id;
     const char *secret_access_key;
     const char *session_token;

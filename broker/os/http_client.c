@@ -7,14 +7,17 @@
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "broker/env/http.h"
 #include "broker/os/os_internal.h"
 #include "common/base/version.h"
+#include "common/net/tls.h"
 
 enum { CONNECT_TIMEOUT_MS = 10000, STALL_BYTES_PER_SECOND = 100, BUFFER_BYTES = 256 * 1024 };
 enum { IDLE_CONNECTIONS_MAX = 2 }; /* To the object store and to the source of its credentials. */
+enum { STORE_MAX_BYTES = 16 << 20, STORE_REUSE_SECONDS = 60 };
 
 struct transfer {
     const struct http_request *request;
@@ -26,10 +29,77 @@ struct transfer {
     char cause[CURL_ERROR_SIZE];
 };
 
+/* A request's stores as PEM, the only format in which libcurl reads both. */
+struct pem_stores {
+    struct bytes trusted;
+    struct bytes identity;
+    struct bytes reusable_path; /* The truststore, if the next request need not read it again. */
+    uint64_t expires_ns;
+};
+
 static _Thread_local CURLM *thread_connections;
+static _Thread_local struct pem_stores thread_stores;
+
+static void forget_stores(void)
+{
+    if (thread_stores.identity.data != NULL) {
+        explicit_bzero(thread_stores.identity.data, thread_stores.identity.size);
+    }
+    bytes_free(&thread_stores.trusted);
+    bytes_free(&thread_stores.identity);
+    bytes_free(&thread_stores.reusable_path);
+    thread_stores = (struct pem_stores){0};
+}
+
+static enum err read_store(void *fs, const char *path, struct bytes *out, struct err_text *text)
+{
+    return env_fs_read_file(fs, path, STORE_MAX_BYTES, out, text);
+}
+
+/* Parsing a large truststore takes longer than most requests to an object store. */
+static enum err load_stores(struct env_fs *fs, const struct http_request *request,
+                            struct err_text *text)
+{
+    const struct tls_config *stores = &request->tls;
+    struct pem_stores *pem = &thread_stores;
+    bool is_https = strncasecmp(request->url, "https:", 6) == 0;
+    bool has_truststore = tls_config_has_store(&stores->truststore) && !request->skips_verification;
+    bool has_keystore = tls_config_has_store(&stores->keystore);
+    const char *path = is_https && !has_keystore ? stores->truststore.path : NULL;
+    if (path != NULL && uv_hrtime() < pem->expires_ns &&
+        strcmp(path, (const char *)pem->reusable_path.data) == 0) {
+        return ERR_NONE;
+    }
+    forget_stores();
+    if (!is_https || (!has_truststore && !has_keystore)) {
+        return ERR_NONE;
+    }
+    struct tls_config config = {.keystore = stores->keystore,
+                                .truststore = stores->truststore,
+                                .key_password = stores->key_password,
+                                .enable_tls13 = true};
+    struct net_tls *tls = NULL;
+    if (net_tls_open(&config, read_store, fs, &tls, text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
+    net_tls_export_pem(tls, has_truststore ? &pem->trusted : NULL, &pem->identity);
+    net_tls_free(tls);
+    if (path != NULL) {
+        bytes_printf(&pem->reusable_path, "%s", path);
+        pem->expires_ns = uv_hrtime() + STORE_REUSE_SECONDS * UINT64_C(1000000000);
+    }
+    return ERR_NONE;
+}
+
+static void set_blob(CURL *curl, CURLoption option, const struct bytes *pem)
+{
+    struct curl_blob blob = {pem->data, pem->size, CURL_BLOB_COPY};
+    curl_easy_setopt(curl, option, pem->size > 0 ? &blob : NULL);
+}
 
 void os_http_close_connections(void)
 {
+    forget_stores();
     if (thread_connections != NULL) {
         curl_multi_cleanup(thread_connections);
         thread_connections = NULL;
@@ -104,10 +174,13 @@ static void set_options(struct transfer *transfer)
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, request->skips_verification ? 0L : 1L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, request->skips_verification ? 0L : 2L);
-    if (request->ca_file != NULL) {
-        curl_easy_setopt(curl, CURLOPT_CAINFO, request->ca_file);
+    if (thread_stores.trusted.size > 0) {
+        curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     }
+    set_blob(curl, CURLOPT_CAINFO_BLOB, &thread_stores.trusted);
+    set_blob(curl, CURLOPT_SSLCERT_BLOB, &thread_stores.identity);
+    set_blob(curl, CURLOPT_SSLKEY_BLOB, &thread_stores.identity);
     if (request->bypasses_proxy) {
         curl_easy_setopt(curl, CURLOPT_PROXY, "");
     }
@@ -175,7 +248,9 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
                              struct http_response *response, struct bytes *out,
                              struct err_text *text)
 {
-    (void)fs;
+    if (load_stores(fs, request, text) != ERR_NONE) {
+        return ERR_INVALID;
+    }
     struct transfer transfer = {
         .request = request, .response = response, .curl = curl_easy_init(), .out = out};
     if (transfer.curl != NULL && thread_connections == NULL) {
@@ -194,6 +269,9 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
     read_response(transfer.curl, response);
     curl_easy_cleanup(transfer.curl);
     curl_slist_free_all(headers);
+    if (code == CURLE_PEER_FAILED_VERIFICATION || thread_stores.identity.size > 0) {
+        forget_stores();
+    }
     if (code == CURLE_OK || (transfer.is_too_large && response->status / 100 != 2)) {
         return ERR_NONE;
     }

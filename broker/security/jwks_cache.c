@@ -1,6 +1,7 @@
 #include "broker/security/jwks_cache.h"
 
 #include "broker/env/http.h"
+#include "broker/security/tls_settings.h"
 #include "common/base/logger_limit.h"
 #include "common/base/mem.h"
 
@@ -33,20 +34,36 @@ struct jwks_cache {
     /* The worker owns the following fields while a load is running. */
     struct env_job job;
     struct jaas jaas;
+    struct tls_config_store default_truststore; /* Its settings are not dynamic. */
     struct bytes document;
     struct jwks *loaded;
     struct err_text why;
 };
 
+static const char *find_tls_option(const void *jaas, const char *name)
+{
+    return jaas_option(jaas, name);
+}
+
+/* The endpoint's stores are options of the listener's JAAS configuration (KIP-768). */
 static enum err download_document(struct jwks_cache *cache, struct env_fs *fs)
 {
     struct http_request request = {.method = "GET",
                                    .url = cache->config.jwks_url,
-                                   .ca_file = jaas_option(&cache->jaas, "ssl.truststore.location"),
                                    .max_response_bytes = DOCUMENT_MAX_BYTES,
                                    .timeout_ms = DOWNLOAD_TIMEOUT_MS,
                                    .cancelled = {&cache->stopping}};
-    return http_download(fs, &request, &cache->document, &cache->why);
+    struct arena arena = {0};
+    enum err error =
+        tls_config_read(find_tls_option, &cache->jaas, &arena, &request.tls, &cache->why);
+    if (!tls_config_has_store(&request.tls.truststore)) {
+        request.tls.truststore = cache->default_truststore;
+    }
+    if (error == ERR_NONE) {
+        error = http_download(fs, &request, &cache->document, &cache->why);
+    }
+    arena_free(&arena);
+    return error;
 }
 
 static void load_keys(struct env_job *job, struct env_fs *fs)
@@ -156,6 +173,7 @@ struct jwks_cache *jwks_cache_new(struct env *env, const struct broker_settings 
                                  .settings = settings,
                                  .listener = listener,
                                  .config = config,
+                                 .default_truststore = tls_settings_default_truststore(settings),
                                  .timer.fire = start_load,
                                  .job = {.run = load_keys, .done = on_loaded}};
     list_init(&cache->awaiting_next);

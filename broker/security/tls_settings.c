@@ -16,9 +16,13 @@ static const char *find_setting(const void *ctx, const char *name)
     return tls_config_find_setting(listener->settings->values, key_of(listener, name));
 }
 
-static bool is_set(const struct tls_config_store *store)
+struct tls_config_store tls_settings_default_truststore(const struct broker_settings *bs)
 {
-    return store->path != NULL || store->pem != NULL;
+    const char *path = settings_string(bs->values, "javax.net.ssl.trustStore");
+    const char *password = settings_string(bs->values, "javax.net.ssl.trustStorePassword");
+    return (struct tls_config_store){.path = path != NULL && path[0] != '\0' ? path : NULL,
+                                     .password =
+                                         password != NULL && password[0] != '\0' ? password : NULL};
 }
 
 /* Returns a description of the store that a listener lacks, or NULL. */
@@ -29,11 +33,11 @@ static const char *find_missing_store(const struct channel_config *listener,
         !metrics_config_is_listener(listener->settings, listener->listener)) {
         return NULL; /* This node only connects to the listener, so both stores are optional. */
     }
-    if (!is_set(&tls->keystore)) {
-        return "TLS needs a certificate: set ssl.keystore.location to a PEM or PKCS 12 file that "
-               "contains the private key and the certificate chain";
+    if (!tls_config_has_store(&tls->keystore)) {
+        return "TLS needs a certificate: set ssl.keystore.location to a PEM, PKCS 12 or JKS file "
+               "that contains the private key and the certificate chain";
     }
-    if (tls->request_client_certificate && !is_set(&tls->truststore)) {
+    if (tls->request_client_certificate && !tls_config_has_store(&tls->truststore)) {
         return "ssl.client.auth needs a truststore: set ssl.truststore.location to the CA that "
                "signs the clients' certificates";
     }
@@ -72,6 +76,11 @@ enum err tls_settings_read(const struct channel_config *listener, struct arena *
     /* Health checks have no certificate, so the metrics endpoint requires one only for /metrics. */
     out->tls.require_client_certificate =
         strcmp(client_auth, "required") == 0 && !metrics_config_is_listener(bs, listener->listener);
+    out->tls.truststore_may_be_empty = strcmp(client_auth, "required") != 0 && !out->connects_nodes;
+    if (!tls_config_has_store(&out->tls.truststore) &&
+        (out->tls.request_client_certificate || out->connects_nodes)) {
+        out->tls.truststore = tls_settings_default_truststore(bs);
+    }
     const char *mistake = find_missing_store(listener, &out->tls);
     if (mistake != NULL) {
         err_set(text, "%s", mistake);

@@ -10,6 +10,8 @@
  * `arena`. Returns ERR_INVALID if settings are missing or contradict each other. */
 enum err tls_settings_read(const struct channel_config *listener, struct arena *arena,
                            struct env_tls_config *out, struct err_text *text);
+/* Returns the truststore that replaces the system's CAs, like the JVM's. Its path may be NULL. */
+struct tls_config_store tls_settings_default_truststore(const struct broker_settings *bs);
 /* Returns the ssl.client.auth that applies to a listener: "none", "requested" or "required". */
 const char *tls_settings_client_auth(const struct channel_config *listener);
 /* Logs a warning for each ssl.* setting that does not apply where an operator may expect it to. */

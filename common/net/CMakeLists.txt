@@ -12,5 +12,6 @@ module(net
   LINKS PkgConfig::LIBUV)
 
 # TLS and SOCKS are a separate module, so that net itself does not depend on OpenSSL.
-module(net_layers SOURCES socks.c tls.c tls_certificate.c tls_context.c tls_jks.c tls_keystore.c tls_errors.c
+module(net_layers SOURCES socks.c tls.c tls_certificate.c tls_context.c tls_errors.c tls_keys.c tls_verify.c
+  tls_store.c tls_jks.c tls_pem.c tls_pkcs12.c
   USES tls_config base LINKS PkgConfig::OPENSSL)

@@ -37,10 +37,12 @@ static int on_verify(int verified, X509_STORE_CTX *store)
 {
     const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct tls_layer *t = SSL_get_ex_data(ssl, 0);
-    if (verified == 0 && t->verify_error != NULL && t->verify_error->text[0] == '\0') {
-        net_tls_describe_verify_error(store, t->is_server ? NULL : t->host, t->verify_error);
+    const char *host = t->is_server ? NULL : t->host;
+    bool is_accepted = net_tls_review_certificate(&t->context, store, verified != 0, host);
+    if (!is_accepted && t->verify_error != NULL && t->verify_error->text[0] == '\0') {
+        net_tls_describe_verify_error(store, host, t->verify_error);
     }
-    return verified;
+    return is_accepted;
 }
 
 /* Explains the error in OpenSSL's queue. */

@@ -16,34 +16,12 @@
 
 struct net_tls;
 
-/* The contents of a keystore or truststore, in PEM, PKCS 12 or JKS format. */
-struct net_tls_store {
-    const char *name; /* the store's name for error messages; NULL if none is configured */
-    const void *data;
-    size_t size;
-    const char *password;     /* the password of a PKCS 12 or JKS store, or NULL */
-    const char *key_password; /* the password of the private key, or NULL */
-};
-
-struct net_tls_options {
-    struct net_tls_store truststore; /* trusted CAs; defaults to the system's */
-    struct net_tls_store keystore;   /* certificate, chain and private key; optional for clients */
-    bool skip_hostname_verification; /* disables host name verification */
-    bool require_tls13;
-    bool forbid_tls13;
-    const char *cipher_suites;       /* comma-separated IANA names; NULL or "" for the defaults */
-    bool request_client_certificate; /* A server verifies the certificate if a client has one. */
-    bool require_client_certificate;
-};
-
-/* Creates a TLS context that connections can share. The options are not retained. Returns
- * ERR_INVALID if a store cannot be loaded, with a message that names the store. */
-enum err net_tls_new(const struct net_tls_options *options, struct net_tls **out,
-                     struct err_text *text);
 /* Appends a file's contents to `out`. The error message names the path. */
 typedef enum err (*net_tls_read_file)(void *ctx, const char *path, struct bytes *out,
                                       struct err_text *text);
-/* Like net_tls_new, for Kafka's settings. Also returns the errors of `read_file`. */
+/* Creates a TLS context that connections can share. `config` is not retained. Without a truststore,
+ * the system's CAs are trusted. Returns the errors of `read_file`, or ERR_INVALID with a message
+ * that names the store or the setting. */
 enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_file, void *ctx,
                       struct net_tls **out, struct err_text *text);
 /* Appends the stores as PEM, for a library that reads no other format: the trusted certificates,

@@ -164,6 +164,17 @@ static bool keeps_alt_names(const X509 *current, const X509 *next)
     return found;
 }
 
+struct own_check {
+    const struct net_tls *tls;
+    const char *host; /* "" to verify a server's certificate without its name, or NULL */
+};
+
+static int on_verify_own(int verified, X509_STORE_CTX *store)
+{
+    const struct own_check *check = X509_STORE_CTX_get_app_data(store);
+    return net_tls_review_certificate(check->tls, store, verified != 0, check->host);
+}
+
 /* Verifies the keystore's certificate as a node with the same truststore would. Returns an
  * X509_V_ code. */
 static int verify_own_certificate(const struct net_tls *tls, int purpose)
@@ -175,6 +186,9 @@ static int verify_own_certificate(const struct net_tls *tls, int purpose)
     X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(tls->ctx), SSL_CTX_get0_certificate(tls->ctx),
                         chain);
     X509_STORE_CTX_set_purpose(store, purpose);
+    struct own_check check = {tls, purpose == X509_PURPOSE_SSL_SERVER ? "" : NULL};
+    X509_STORE_CTX_set_app_data(store, &check);
+    X509_STORE_CTX_set_verify_cb(store, on_verify_own);
     int result = X509_verify_cert(store) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(store);
     X509_STORE_CTX_free(store);
     ERR_clear_error();

@@ -6,20 +6,44 @@
 #include "common/base/mem.h"
 #include "common/net/tls_internal.h"
 
+/* Java's default suites for TLS 1.2, except RSA key exchange, which lacks forward secrecy. */
+#define DEFAULT_CIPHERS                                                                            \
+    "ECDHE+AESGCM:ECDHE+CHACHA20:DHE+AESGCM:DHE+CHACHA20:ECDHE+AES:DHE+AES:!AESCCM:!aNULL:!PSK"
+
+/* At least 112 bits of security, whatever default OpenSSL was built with. */
+enum { MIN_SECURITY_LEVEL = 2 };
+/* A Java client aborts on a handshake message of over 32 KiB. */
+enum { MAX_AUTHORITY_NAMES_BYTES = 30000 };
+
+/* Java accepts these names in a list, and never negotiates the suites. */
+static bool is_disabled_in_java(const char *suite)
+{
+    static const char *const PARTS[] = {"_anon_",  "_NULL_", "_RC4_",  "_DES_",
+                                        "_DES40_", "_3DES_", "_ECDH_", "_SCSV"};
+    for (size_t i = 0; i < sizeof PARTS / sizeof PARTS[0]; i++) {
+        if (strstr(suite, PARTS[i]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Sorts IANA cipher suite names into OpenSSL's separate lists for TLS 1.2 and TLS 1.3. */
 static enum err translate_cipher_suites(const char *names, struct bytes *tls12, struct bytes *tls13,
                                         struct err_text *text)
 {
-    for (const char *at = names; *at != '\0'; at += strspn(at, ", ")) {
+    for (const char *at = names; *at != '\0'; at += strspn(at, ", \t")) {
         char name[100];
-        size_t size = strcspn(at, ", ");
+        size_t size = strcspn(at, ", \t");
         snprintf(name, sizeof name, "%.*s", (int)size, at);
         at += size;
+        if (is_disabled_in_java(name)) {
+            continue;
+        }
         const char *translated = OPENSSL_cipher_name(name);
-        if (strcmp(translated, "(NONE)") == 0 || strstr(name, "_anon_") != NULL ||
-            strstr(name, "_NULL_") != NULL) {
+        if (strcmp(translated, "(NONE)") == 0) {
             err_set(text,
-                    "ssl.cipher.suites: '%s' is unknown or insecure: `openssl ciphers -stdname` "
+                    "ssl.cipher.suites: '%s' is unknown: `openssl ciphers -stdname` "
                     "lists the valid names",
                     name);
             return ERR_INVALID;
@@ -30,13 +54,13 @@ static enum err translate_cipher_suites(const char *names, struct bytes *tls12, 
     return ERR_NONE;
 }
 
-static enum err set_versions_and_ciphers(SSL_CTX *ctx, const struct net_tls_options *o,
+static enum err set_versions_and_ciphers(SSL_CTX *ctx, const struct tls_config *o,
                                          struct err_text *text)
 {
-    bool use_tls12 = !o->require_tls13;
-    bool use_tls13 = !o->forbid_tls13;
+    bool use_tls12 = o->enable_tls12;
+    bool use_tls13 = o->enable_tls13;
     enum err e = ERR_NONE;
-    if (o->cipher_suites != NULL && o->cipher_suites[0] != '\0') {
+    if (o->cipher_suites != NULL) {
         struct bytes tls12 = {0};
         struct bytes tls13 = {0};
         e = translate_cipher_suites(o->cipher_suites, &tls12, &tls13, text);
@@ -47,12 +71,12 @@ static enum err set_versions_and_ciphers(SSL_CTX *ctx, const struct net_tls_opti
         bytes_free(&tls12);
         bytes_free(&tls13);
     } else {
-        SSL_CTX_set_cipher_list(ctx, "DEFAULT:!kRSA"); /* RSA key exchange lacks forward secrecy. */
+        SSL_CTX_set_cipher_list(ctx, DEFAULT_CIPHERS);
     }
     if (e == ERR_NONE && !use_tls12 && !use_tls13) {
         err_set(text,
                 "no TLS version is usable: ssl.enabled.protocols must include TLSv1.2 or TLSv1.3, "
-                "and ssl.cipher.suites must be empty or include a suite for that version");
+                "and ssl.cipher.suites must be empty or include a secure suite for that version");
         e = ERR_INVALID;
     }
     SSL_CTX_set_min_proto_version(ctx, use_tls12 ? TLS1_2_VERSION : TLS1_3_VERSION);
@@ -61,22 +85,76 @@ static enum err set_versions_and_ciphers(SSL_CTX *ctx, const struct net_tls_opti
     return e;
 }
 
-static enum err load_stores(SSL_CTX *ctx, const struct net_tls_options *o, struct err_text *text)
+static enum err use_trusted(SSL_CTX *ctx, const struct tls_store *store, bool may_be_empty,
+                            struct err_text *text)
 {
-    /* As in Java, every certificate of the truststore is a trust anchor, not only root CAs. */
-    X509_STORE_set_flags(SSL_CTX_get_cert_store(ctx), X509_V_FLAG_PARTIAL_CHAIN);
-    enum err e = ERR_NONE;
-    if (o->truststore.name != NULL) {
-        e = net_tls_load(ctx, &o->truststore, false, text);
-    } else if (SSL_CTX_set_default_verify_paths(ctx) != 1) {
-        err_set(text, "cannot read the system's CA certificates: set ssl.truststore.location");
-        e = ERR_IO;
+    int count = sk_X509_num(store->trusted);
+    if (count == 0 && !may_be_empty) {
+        err_set(text, "no certificate found: %s",
+                store->password == NULL ? "set ssl.truststore.password if the store has one"
+                                        : "add the CA with `keytool -importcert`");
+        return ERR_INVALID;
     }
-    return e == ERR_NONE && o->keystore.name != NULL ? net_tls_load(ctx, &o->keystore, true, text)
-                                                     : e;
+    int names_bytes = 0;
+    for (int i = 0; i < count; i++) {
+        names_bytes +=
+            2 + i2d_X509_NAME(X509_get_subject_name(sk_X509_value(store->trusted, i)), NULL);
+    }
+    for (int i = 0; i < count; i++) {
+        X509 *certificate = sk_X509_value(store->trusted, i);
+        /* A server names its CAs, so that a client with several certificates can choose one. */
+        if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), certificate) != 1 ||
+            (names_bytes <= MAX_AUTHORITY_NAMES_BYTES &&
+             SSL_CTX_add_client_CA(ctx, certificate) != 1)) {
+            err_set(text, "certificate %d cannot be used: remove it", i + 1);
+            return ERR_INVALID;
+        }
+    }
+    return ERR_NONE;
 }
 
-enum err net_tls_new(const struct net_tls_options *o, struct net_tls **out, struct err_text *text)
+static enum err load_store(const struct net_tls *tls, const struct tls_config *config,
+                           bool is_keystore, net_tls_read_file read_file, void *ctx,
+                           struct err_text *text)
+{
+    const struct tls_config_store *source = is_keystore ? &config->keystore : &config->truststore;
+    struct tls_store store = {.password = source->password,
+                              .key_password = is_keystore ? config->key_password : NULL,
+                              .is_keystore = is_keystore};
+    const char *name = is_keystore ? "ssl.keystore.key and ssl.keystore.certificate.chain"
+                                   : "ssl.truststore.certificates";
+    struct bytes contents = {0};
+    enum err e = ERR_NONE;
+    if (source->pem != NULL) {
+        bytes_append(&contents, source->pem, strlen(source->pem));
+    } else {
+        name = source->path;
+        e = read_file(ctx, source->path, &contents, text);
+    }
+    if (e == ERR_NONE) {
+        store.data = contents.data != NULL ? contents.data : (const uint8_t *)"";
+        store.size = contents.size;
+        const char *problem = tls_store_read(&store);
+        if (problem != NULL) {
+            err_set(text, "%s", problem);
+            e = ERR_INVALID;
+        } else {
+            e = is_keystore ? net_tls_use_keys(tls, &store, text)
+                            : use_trusted(tls->ctx, &store, config->truststore_may_be_empty, text);
+        }
+        if (e != ERR_NONE) {
+            err_wrap(text, "%s", name);
+        }
+        tls_store_free(&store);
+    }
+    if (contents.data != NULL) {
+        explicit_bzero(contents.data, contents.size);
+    }
+    bytes_free(&contents);
+    return e;
+}
+
+static SSL_CTX *create_context(void)
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_method());
     ASSERT(ctx != NULL);
@@ -89,68 +167,43 @@ enum err net_tls_new(const struct net_tls_options *o, struct net_tls **out, stru
     SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET);
     SSL_CTX_set_num_tickets(ctx, 0);
     SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
-    enum err e = set_versions_and_ciphers(ctx, o, text);
-    ERR_clear_error();
-    e = e != ERR_NONE ? e : load_stores(ctx, o, text);
-    if (e != ERR_NONE) {
-        SSL_CTX_free(ctx);
-        return e;
+    if (SSL_CTX_get_security_level(ctx) < MIN_SECURITY_LEVEL) {
+        SSL_CTX_set_security_level(ctx, MIN_SECURITY_LEVEL);
     }
-    struct net_tls tls = {.ctx = ctx, .any_name = o->skip_hostname_verification};
-    if (o->require_client_certificate) {
-        tls.server_verify_mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
-    } else {
-        tls.server_verify_mode = o->request_client_certificate ? SSL_VERIFY_PEER : SSL_VERIFY_NONE;
-    }
-    *out = mem_dup(&tls, sizeof tls);
-    return ERR_NONE;
-}
-
-/* Reads a store into `contents`, and points `out` at it. */
-static enum err read_store(const struct tls_config_store *store, const char *inline_name,
-                           net_tls_read_file read_file, void *ctx, struct bytes *contents,
-                           struct net_tls_store *out, struct err_text *text)
-{
-    if (store->pem != NULL) {
-        *out = (struct net_tls_store){inline_name, store->pem, strlen(store->pem), NULL, NULL};
-    } else if (store->path != NULL) {
-        enum err error = read_file(ctx, store->path, contents, text);
-        const void *data = contents->data != NULL ? (const void *)contents->data : "";
-        *out = (struct net_tls_store){store->path, data, contents->size, store->password, NULL};
-        return error;
-    }
-    return ERR_NONE;
+    /* As in Java, every certificate of the truststore is a trust anchor, not only root CAs. */
+    X509_STORE_set_flags(SSL_CTX_get_cert_store(ctx), X509_V_FLAG_PARTIAL_CHAIN);
+    return ctx;
 }
 
 enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_file, void *ctx,
                       struct net_tls **out, struct err_text *text)
 {
-    struct net_tls_options options = {
-        .skip_hostname_verification = !config->verify_host_name,
-        .require_tls13 = !config->enable_tls12,
-        .forbid_tls13 = !config->enable_tls13,
-        .cipher_suites = config->cipher_suites,
-        .request_client_certificate = config->request_client_certificate,
-        .require_client_certificate = config->require_client_certificate};
-    struct bytes keys = {0};
-    struct bytes trusted = {0};
-    enum err error =
-        read_store(&config->keystore, "ssl.keystore.key and ssl.keystore.certificate.chain",
-                   read_file, ctx, &keys, &options.keystore, text);
-    if (error == ERR_NONE) {
-        error = read_store(&config->truststore, "ssl.truststore.certificates", read_file, ctx,
-                           &trusted, &options.truststore, text);
+    struct net_tls tls = {.ctx = create_context(),
+                          .any_name = !config->verify_host_name,
+                          .has_truststore = tls_config_has_store(&config->truststore),
+                          .allow_weak_certificates = config->allow_weak_certificates};
+    if (config->require_client_certificate) {
+        tls.server_verify_mode = SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
+    } else if (config->request_client_certificate) {
+        tls.server_verify_mode = SSL_VERIFY_PEER;
     }
-    if (error == ERR_NONE) {
-        options.keystore.key_password = config->key_password;
-        error = net_tls_new(&options, out, text);
+    enum err e = set_versions_and_ciphers(tls.ctx, config, text);
+    if (e == ERR_NONE && tls.has_truststore) {
+        e = load_store(&tls, config, false, read_file, ctx, text);
+    } else if (e == ERR_NONE && SSL_CTX_set_default_verify_paths(tls.ctx) != 1) {
+        err_set(text, "cannot read the system's CA certificates: set ssl.truststore.location");
+        e = ERR_IO;
     }
-    if (keys.data != NULL) {
-        explicit_bzero(keys.data, keys.size);
+    if (e == ERR_NONE && tls_config_has_store(&config->keystore)) {
+        e = load_store(&tls, config, true, read_file, ctx, text);
     }
-    bytes_free(&keys);
-    bytes_free(&trusted);
-    return error;
+    ERR_clear_error();
+    if (e != ERR_NONE) {
+        SSL_CTX_free(tls.ctx);
+        return e;
+    }
+    *out = mem_dup(&tls, sizeof tls);
+    return ERR_NONE;
 }
 
 void net_tls_free(struct net_tls *tls)

@@ -75,6 +75,11 @@ void net_tls_describe_verify_error(X509_STORE_CTX *store, const char *host, stru
     }
     net_tls_format_name(X509_get_subject_name(certificate), subject);
     net_tls_format_name(X509_get_issuer_name(certificate), issuer);
+    bool is_weak = error == X509_V_ERR_EE_KEY_TOO_SMALL || error == X509_V_ERR_CA_KEY_TOO_SMALL ||
+                   error == X509_V_ERR_CA_MD_TOO_WEAK;
+    if (is_weak && !net_tls_is_strong_enough(certificate, false, why)) {
+        return;
+    }
     switch (error) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
         net_tls_format_date(X509_get0_notAfter(certificate), date);
@@ -169,6 +174,10 @@ enum err net_tls_describe_server_error(unsigned long error, struct err_text *why
                 "%s: compare the client's ssl.enabled.protocols and ssl.cipher.suites with the "
                 "listener's",
                 reason);
+        return ERR_UNSUPPORTED;
+    case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
+        err_set(why, "the client, or this host's OpenSSL policy, does not allow the type of the "
+                     "listener's key: use an RSA or EC key");
         return ERR_UNSUPPORTED;
     default:
         if (ERR_GET_REASON(error) >= SSL_AD_REASON_OFFSET &&

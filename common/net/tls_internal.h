@@ -4,23 +4,34 @@
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <openssl/pkcs12.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include "common/net/tls.h"
-
-enum { TLS_MAX_STORE_BYTES = 16 << 20 };
+#include "common/net/tls_store.h"
 
 struct net_tls {
     SSL_CTX *ctx;
     bool any_name;
+    bool has_truststore;
+    bool allow_weak_certificates;
     int server_verify_mode; /* OpenSSL's SSL_VERIFY flags for accepted connections */
 };
 
-/* Loads a keystore or a truststore into `ctx`. */
-enum err net_tls_load(SSL_CTX *ctx, const struct net_tls_store *s, bool is_keystore,
-                      struct err_text *text);
+/* Moves the usable keys of a keystore into the context. Returns ERR_INVALID if there are none. */
+enum err net_tls_use_keys(const struct net_tls *tls, struct tls_store *store,
+                          struct err_text *text);
+
+/* Decides on the current certificate of `store` in a verification callback, given OpenSSL's
+ * verdict, and sets the error of `store` accordingly. `host` is NULL for the chain of a client. */
+bool net_tls_review_certificate(const struct net_tls *tls, X509_STORE_CTX *store, bool verified,
+                                const char *host);
+/* Checks the key and the signature algorithm. `allow_weak` admits what Java does: SHA-1, and RSA
+ * and DSA keys from 1024 bits. `why` may be NULL. */
+bool net_tls_is_strong_enough(X509 *certificate, bool allow_weak, struct err_text *why);
+/* `usage` is XKU_SSL_SERVER or XKU_SSL_CLIENT. */
+bool net_tls_has_usage(X509 *certificate, uint32_t usage);
+bool net_tls_is_rsa_or_dsa(const EVP_PKEY *key);
 
 /* Explains why the current certificate of `store` failed verification for `host`. `host` is NULL
  * for the certificate of a client. */

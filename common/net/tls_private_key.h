@@ -1,4 +1,4 @@
-/* Reads a private key for code that uses OpenSSL itself. Implemented in tls_keystore.c. */
+/* Reads a private key for code that uses OpenSSL itself. Implemented in tls_pem.c. */
 #ifndef COMMON_NET_TLS_PRIVATE_KEY_H
 #define COMMON_NET_TLS_PRIVATE_KEY_H
 

@@ -1,8 +1,12 @@
 #include "common/tls_config/tls_config.h"
 
 #include <string.h>
+#include <strings.h>
 
-#include "common/base/buf.h"
+bool tls_config_has_store(const struct tls_config_store *store)
+{
+    return store->path != NULL || store->pem != NULL;
+}
 
 const char *tls_config_find_setting(const void *settings, const char *name)
 {
@@ -10,7 +14,8 @@ const char *tls_config_find_setting(const void *settings, const char *name)
     if (!settings_info_of(settings, name, &info)) {
         return NULL;
     }
-    return info.def->type == SETTING_LIST ? info.effective_text : settings_string(settings, name);
+    bool is_text = info.def->type != SETTING_LIST && info.def->type != SETTING_BOOL;
+    return is_text ? settings_string(settings, name) : info.effective_text;
 }
 
 /* Returns NULL for an empty value too, which lets a listener cancel a broker-wide setting. */
@@ -26,29 +31,6 @@ static const char *list_of(tls_config_lookup lookup, const void *ctx, const char
     const char *list = lookup(ctx, name);
     list = list == NULL ? "" : list + strspn(list, ", \t");
     return list[0] != '\0' ? list : NULL;
-}
-
-/* Restores the line breaks of PEM text, which a configuration value usually has lost. */
-static const char *restore_pem_lines(const char *value, struct arena *arena)
-{
-    static const char DASHES[] = "-----";
-    struct bytes out = {0};
-    bool in_label = false;
-    for (const char *at = value; *at != '\0'; at++) {
-        if (strncmp(at, DASHES, sizeof DASHES - 1) == 0) {
-            bytes_printf(&out, "%s%s%s", in_label ? "" : "\n", DASHES, in_label ? "\n" : "");
-            in_label = !in_label;
-            at += sizeof DASHES - 2;
-        } else if (at[0] == '\\' && at[1] == 'n') {
-            at++; /* Java properties files write a line break like this. */
-        } else if (in_label || strchr(" \t\r\n", *at) == NULL) {
-            bytes_append(&out, at, 1);
-        }
-    }
-    bytes_append(&out, "", 1);
-    const char *pem = arena_printf(arena, "%s", (const char *)out.data);
-    bytes_free(&out);
-    return pem;
 }
 
 /* Returns a description of the mistake, or NULL. */
@@ -74,11 +56,9 @@ static const char *read_stores(tls_config_lookup lookup, const void *ctx, struct
                "of them";
     }
     if (key != NULL) {
-        out->keystore.pem = restore_pem_lines(arena_printf(arena, "%s %s", key, chain), arena);
+        out->keystore.pem = arena_printf(arena, "%s\n%s", key, chain);
     }
-    if (trusted != NULL) {
-        out->truststore.pem = restore_pem_lines(trusted, arena);
-    }
+    out->truststore.pem = trusted;
     return NULL;
 }
 
@@ -86,7 +66,9 @@ enum err tls_config_read(tls_config_lookup lookup, const void *ctx, struct arena
                          struct tls_config *out, struct err_text *text)
 {
     const char *versions = list_of(lookup, ctx, "ssl.enabled.protocols");
+    const char *allow_weak = value_of(lookup, ctx, "ssl.allow.weak.certificates");
     *out = (struct tls_config){
+        .allow_weak_certificates = allow_weak != NULL && strcasecmp(allow_weak, "true") == 0,
         .cipher_suites = list_of(lookup, ctx, "ssl.cipher.suites"),
         .enable_tls12 = versions == NULL || strstr(versions, "TLSv1.2") != NULL,
         .enable_tls13 = versions == NULL || strstr(versions, "TLSv1.3") != NULL,

@@ -10,7 +10,7 @@
 
 /* A keystore or truststore. At most one of `path` and `pem` is set. Any field may be NULL. */
 struct tls_config_store {
-    const char *path; /* A PEM, PKCS 12 or JKS file. */
+    const char *path; /* A PEM, PKCS 12, JKS or JCEKS file. */
     const char *pem;
     const char *password;
 };
@@ -18,15 +18,19 @@ struct tls_config_store {
 struct tls_config {
     struct tls_config_store keystore;
     struct tls_config_store truststore;
-    const char *key_password;  /* The password of a PEM or JKS key, or NULL. */
+    const char *key_password;  /* NULL if the key has the store's password. */
     const char *cipher_suites; /* Comma-separated IANA names, or NULL for the defaults. */
     bool enable_tls12;
     bool enable_tls13;
     bool verify_host_name;
-    /* Only a server has these two. tls_config_read() sets them to false. */
+    bool allow_weak_certificates;
+    /* Only a server has these three. tls_config_read() sets them to false. */
     bool request_client_certificate;
     bool require_client_certificate;
+    bool truststore_may_be_empty;
 };
+
+bool tls_config_has_store(const struct tls_config_store *store);
 
 /* Returns the text of a setting such as "ssl.key.password", or NULL. Empty text counts as NULL. */
 typedef const char *(*tls_config_lookup)(const void *ctx, const char *name);

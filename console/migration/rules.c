@@ -258,14 +258,14 @@ static void check_stores(const struct node_check *n, const char *listener)
         const char *path = listener_value(n, listener, stores[i][0]);
         const char *type = listener_value(n, listener, stores[i][1]);
         if (path[0] != '\0' && strcasecmp(type, "PEM") != 0 && strcasecmp(type, "PKCS12") != 0 &&
-            strcasecmp(type, "JKS") != 0) {
+            strcasecmp(type, "JKS") != 0 && strcasecmp(type, "JCEKS") != 0) {
             migration_report_add(
                 n->report, MIGRATION_UNCHECKED, n->object,
                 "Unless `keytool -list -keystore FILE` shows JKS or PKCS12, convert it with "
                 "`keytool -importkeystore -srckeystore FILE -destkeystore NEW -deststoretype "
                 "PKCS12`. Then set the store's type to PKCS12.",
-                "%s is declared as %s, but only JKS, PKCS#12 and PEM files can be read.", path,
-                type);
+                "%s is declared as %s, but only JKS, JCEKS, PKCS#12 and PEM files can be read.",
+                path, type);
         }
     }
 }

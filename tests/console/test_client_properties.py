@@ -111,11 +111,11 @@ def keytool_cases():
             yield Case(lines, 'TLSv1.3 anonymous')
     yield Case(['security.protocol=SSL'], 'TLSv1.3 anonymous',
                options='-Djavax.net.ssl.trustStore=%s -Djavax.net.ssl.trustStorePassword=changeit' % path('a.p12'))
-    for kind, refusal in ('JKS', None), ('JCEKS', 'keytool -importkeystore'):
+    for kind in 'JKS', 'JCEKS':
         keytool('-importkeystore', '-srckeystore', pkcs12('source.p12'), '-srcstorepass', 'store', '-srcalias', '1', '-destkeystore', path(kind),
                 '-deststoretype', kind, '-deststorepass', 'changeit', '-destkeypass', 'another')
         yield Case([*SSL, 'ssl.keystore.type=' + kind, 'ssl.keystore.location=' + path(kind), 'ssl.keystore.password=changeit',
-                    'ssl.key.password=another'], 'TLSv1.3 alice', refusal)
+                    'ssl.key.password=another'], 'TLSv1.3 alice')
 
 
 def jaas(password):

@@ -1,29 +1,24 @@
-/* Fuzzes the JKS reader. Without the store's password the checksum is skipped, which lets mutated
- * inputs reach the key's decryption. The "key" in the corpus is encrypted filler text. */
-#include <openssl/err.h>
-
+/* Fuzzes the readers of key stores. Without the store's password the checksum is skipped, which
+ * lets mutated inputs reach the key's decryption. The "key" in the corpus is encrypted filler text.
+ */
 #include "common/base/assert.h"
-#include "common/net/tls_jks.h"
+#include "common/net/tls_store.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void read_store(struct net_tls_store store, bool is_keystore)
+static void read_store(struct tls_store store)
 {
-    STACK_OF(X509) *certificates = sk_X509_new_null();
-    EVP_PKEY *key = NULL;
-    if (jks_read(&store, certificates, is_keystore ? &key : NULL) == NULL) {
-        ASSERT(sk_X509_num(certificates) > 0 && (key != NULL) == is_keystore);
-    }
-    EVP_PKEY_free(key);
-    sk_X509_pop_free(certificates, X509_free);
-    ERR_clear_error();
+    tls_store_read(&store);
+    ASSERT(store.is_keystore ? sk_X509_num(store.trusted) == 0 : store.key_count == 0);
+    tls_store_free(&store);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size > 0) {
-        read_store((struct net_tls_store){"store", data, size, NULL, "secret"}, true);
-        read_store((struct net_tls_store){"store", data, size, "secret", NULL}, false);
+        read_store((struct tls_store){
+            .data = data, .size = size, .key_password = "secret", .is_keystore = true});
+        read_store((struct tls_store){.data = data, .size = size, .password = "secret"});
     }
     return 0;
 }

@@ -51,15 +51,19 @@ class Jks(unittest.TestCase):
             conn.leaders()
 
     def test_mutual_tls_with_the_console(self):
+        """Like OpenJDK 17's key managers, the console presents the key whose CA the broker names, although 'a' comes first."""
+        other = certificates.Authority('Other CA').issue()
+        two_keys = keytool(shutil.copy(self.client_store, self.client_store + '.two'), '-importkeystore', '-srckeystore', other.pkcs12(),
+                           '-srcstorepass', PASSWORD, '-srcalias', '1', '-destalias', 'a')
         broker = self.broker().start()
         with open(broker.root + '/client.properties', 'w') as file:
             file.write(f'security.protocol=SSL\nssl.truststore.location={self.truststore}\n'
-                       f'ssl.keystore.location={self.client_store}\nssl.keystore.password={PASSWORD}\n')
+                       f'ssl.keystore.location={two_keys}\nssl.keystore.password={PASSWORD}\n')
         os.chmod(file.name, 0o600)
         done = subprocess.run([cluster_fixture.BARNABAS, '-b', broker.address, '--command-config', file.name, 'broker', 'list'],
                               capture_output=True, text=True, timeout=120)
         self.assertIn(broker.address, done.stdout, done.stderr)
-        self.assertRaises(OSError, self.connect, broker, certificates.Authority('Other CA').issue())
+        self.assertRaises(OSError, self.connect, broker, other)
         self.assertEqual(broker.stop(), 0)
         self.assertNotIn('-secret', broker.log())
 
@@ -83,13 +87,11 @@ class Jks(unittest.TestCase):
     def test_unusable_stores(self):
         truncated = shutil.copy(self.keystore, self.keystore + '.truncated')
         os.truncate(truncated, os.path.getsize(truncated) - 1)
-        two_keys = self.import_key(shutil.copy(self.keystore, self.keystore + '.two'), self.ca.issue(), 'second', KEY_PASSWORD)
         for setting, message in (('ssl.keystore.password=wrong', 'node.jks: cannot open the store'),
                                  ('ssl.truststore.password=wrong', 'trust.jks: cannot open the store'),
                                  ('ssl.key.password=', 'ssl.key.password is wrong or missing'),
                                  ('ssl.keystore.location=' + self.truststore, 'no private key'),
-                                 ('ssl.keystore.location=' + truncated, 'damaged or incomplete'),
-                                 ('ssl.keystore.location=' + two_keys, 'several private keys')):
+                                 ('ssl.keystore.location=' + truncated, 'damaged or incomplete')):
             done = subprocess.run(self.broker(setting).arguments() + ['--check-config'], capture_output=True, text=True, timeout=60)
             self.assertIn(message, done.stderr)
             self.assertEqual(done.returncode, 2)

@@ -101,7 +101,7 @@ class Tls(unittest.TestCase):
                 (['ssl.keystore.location=' + self.ca.issue(days=-1).keystore], 2, 'expired on'),
                 (['ssl.keystore.location='], 2, 'TLS needs a certificate'),
                 (['ssl.keystore.location=/missing.pem'], 2, '/missing.pem'),
-                ([file_with('a.jceks', '\xce\xce\xce\xce\0\0\0\2')], 2, 'keytool -importkeystore'),
+                ([file_with('a.bcfks', 'another format')], 2, 'keytool -importkeystore'),
                 ([file_with('b.pem', read(self.ca.key) + read(self.node.certificate))], 2, 'does not match'),
                 ([file_with('c.pem', read(self.node.keystore) + read(self.ca.certificate)[:200])], 2, 'incomplete'),
                 (['ssl.keystore.location=' + self.node.pkcs12(), 'ssl.keystore.password=wrong'], 2, 'password is wrong'),

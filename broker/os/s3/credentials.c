@@ -194,7 +194,7 @@ static enum err assume_role(struct search *search, const char *role, const char 
         .url = get_variable("AWS_ENDPOINT_URL_STS", amazon_url),
         .body = form,
         .body_size = strlen(form),
-        .ca_file = get_variable("AWS_CA_BUNDLE", NULL),
+        .tls.truststore.path = get_variable("AWS_CA_BUNDLE", NULL),
         .max_response_bytes = DOCUMENT_MAX_BYTES,
         .timeout_ms = STS_TIMEOUT_MS,
         .cancelled = {&search->call->store->cancelled, search->call->cancelled}};

@@ -362,7 +362,7 @@ static void copy_config(struct s3_store *self, const struct s3_config *config)
         &copy->bucket,           &copy->region,        &copy->endpoint_url,
         &copy->ca_file,          &copy->access_key_id, &copy->secret_access_key,
         &copy->credentials_file, &copy->session_token, &copy->server_side_encryption,
-        &copy->storage_class,    &copy->kms_key_id};
+        &copy->storage_class,    &copy->kms_key_id,    &copy->ca_file_password};
     for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++) {
         *strings[i] = *strings[i] != NULL ? arena_strdup(&self->arena, *strings[i]) : NULL;
     }

@@ -121,7 +121,7 @@ const struct setting_def client_config_defs[] = {
     SECRET("ssl.keystore.password", "password of the PKCS12 or JKS file"),
     SECRET("ssl.keystore.key", "the client's private key, as PEM text"),
     SECRET("ssl.keystore.certificate.chain", "the client's certificates, as PEM text"),
-    SECRET("ssl.key.password", "password of an encrypted PEM or JKS private key"),
+    SECRET("ssl.key.password", "password of the private key, if it is not the keystore's"),
     {.name = "ssl.endpoint.identification.algorithm",
      .type = SETTING_STRING,
      .default_text = "https",
@@ -135,6 +135,8 @@ const struct setting_def client_config_defs[] = {
         "allowed TLS versions; those before TLSv1.2 are never used"),
     ROW("ssl.protocol", SETTING_STRING, "TLSv1.3", "TLSv1.3|TLSv1.2|TLSv1.1|TLSv1|TLS|SSLv3|SSL",
         SETTING_ANY_CASE, "TLSv1.2 prevents the use of TLSv1.3"),
+    ROW("ssl.allow.weak.certificates", SETTING_BOOL, "false", NULL, SETTING_BARNABAS_ONLY,
+        "accept certificates with SHA-1 signatures or 1024-bit RSA keys, as Java does"),
     ROW("ssl.cipher.suites", SETTING_LIST, NULL, NULL, 0,
         "allowed cipher suites, by their IANA names"),
 

@@ -203,10 +203,10 @@ static void test_tls_over_socks(void **state)
     struct cert cert = cert_new("x", "DNS:kafka-1.internal", -60, 60, &ca);
     struct tls_server *server = tls_server_new(&(struct tls_server_options){.cert = &cert});
     char *pem = cert_pem(&ca, false, NULL);
-    struct net_tls_options o = {.truststore = {.name = "ca", .data = pem, .size = strlen(pem)}};
+    struct tls_config o = {.truststore.pem = pem, .enable_tls13 = true, .verify_host_name = true};
     struct net_tls *tls = NULL;
     struct proxy p = {.fd = -1};
-    assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
+    assert_int_equal(net_tls_open(&o, NULL, NULL, &tls, NULL), ERR_NONE);
     proxy_start(&p, tls_server_port(server));
     connect_via_proxy(f, &p, "kafka-1.internal", 9093, net_tls_layer(tls, "kafka-1.internal"));
     assert_string_equal(f->client.why, "");

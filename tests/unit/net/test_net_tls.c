@@ -37,20 +37,20 @@ static int teardown(void **state)
     return 0;
 }
 
-static struct net_tls_store store_of(const char *name, const char *pem, const char *password)
+static struct tls_config config_of(const char *trusted, const char *keystore)
 {
-    return (struct net_tls_store){name, pem, strlen(pem), NULL, password};
+    return (struct tls_config){.truststore.pem = trusted,
+                               .keystore.pem = keystore,
+                               .enable_tls12 = true,
+                               .enable_tls13 = true,
+                               .verify_host_name = true};
 }
 
 static struct net_tls *create_context(const struct tls_fixture *s, const char *keystore)
 {
-    struct net_tls_options o = {.truststore = store_of("ca.pem", s->ca_pem, NULL)};
+    struct tls_config o = config_of(s->ca_pem, keystore);
     struct net_tls *tls = NULL;
-    struct err_text text = {""};
-    if (keystore != NULL) {
-        o.keystore = store_of("client.pem", keystore, NULL);
-    }
-    assert_int_equal(net_tls_new(&o, &tls, &text), ERR_NONE);
+    assert_int_equal(net_tls_open(&o, NULL, NULL, &tls, NULL), ERR_NONE);
     return tls;
 }
 
@@ -181,15 +181,40 @@ static void test_hostname_verification_disabled(void **state)
 {
     struct tls_fixture *s = *state;
     struct tls_server *server = tls_server_new(&(struct tls_server_options){.cert = &s->good});
-    struct net_tls_options o = {.truststore = store_of("ca.pem", s->ca_pem, NULL),
-                                .skip_hostname_verification = true};
+    struct tls_config o = config_of(s->ca_pem, NULL);
+    o.verify_host_name = false;
     struct net_tls *tls = NULL;
-    assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
+    assert_int_equal(net_tls_open(&o, NULL, NULL, &tls, NULL), ERR_NONE);
     connect_tls(s, tls, tls_server_port(server), "kafka-1.example");
     assert_int_equal(s->f->client.connected, 1);
     side_close(&s->f->client, false);
     tls_server_end(server);
     net_tls_free(tls);
+}
+
+/* The verdicts are those of OpenJDK 17's HostnameChecker for a private CA. */
+static void test_wildcards(void **state)
+{
+    static const struct {
+        const char *host;
+        bool matches;
+    } CASES[] = {{"n1.kafka", true},  {"N1.a.B.svc", true}, {"a.n1.kafka", false}, {"kafka", false},
+                 {"n1.a.svc", false}, {"n1.other", false},  {"n1.kafka.x", false}};
+    struct tls_fixture *s = *state;
+    struct cert cert =
+        cert_new("x", "DNS:*.kafka,DNS:*.a.*.svc,DNS:*,DNS:n1.*", -HOUR, HOUR, &s->ca);
+    struct net_tls *tls = create_context(s, NULL);
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        struct tls_server *server = tls_server_new(&(struct tls_server_options){.cert = &cert});
+        connect_tls(s, tls, tls_server_port(server), CASES[i].host);
+        assert_int_equal(s->f->client.connected, CASES[i].matches);
+        if (CASES[i].matches) {
+            side_close(&s->f->client, false);
+        }
+        tls_server_end(server);
+    }
+    net_tls_free(tls);
+    cert_free(&cert);
 }
 
 static void test_old_protocols_are_refused(void **state)
@@ -241,11 +266,20 @@ static void test_a_listener_without_tls(void **state)
     net_tls_free(tls);
 }
 
-static void assert_bad_store(const struct net_tls_options *o, const char *message)
+/* `files` holds the contents of the truststore "t" and of the keystore "k". */
+static enum err read_file(void *files, const char *path, struct bytes *out, struct err_text *text)
+{
+    const struct bytes *file = (const struct bytes *)files + (strcmp(path, "k") == 0);
+    (void)text;
+    bytes_append(out, file->data, file->size);
+    return ERR_NONE;
+}
+
+static void assert_bad_store(struct tls_config o, struct bytes *files, const char *message)
 {
     struct net_tls *tls = NULL;
     struct err_text text = {""};
-    assert_int_equal(net_tls_new(o, &tls, &text), ERR_INVALID);
+    assert_int_equal(net_tls_open(&o, read_file, files, &tls, &text), ERR_INVALID);
     if (strstr(text.text, message) == NULL) {
         fail_msg("'%s' does not contain '%s'", text.text, message);
     }
@@ -260,22 +294,18 @@ static void test_stores(void **state)
     char *other_pem = cert_pem(&other, true, NULL);
     char both[8192];
     snprintf(both, sizeof both, "%s%s", keyless, other_pem);
-    struct net_tls_options o = {.truststore = store_of("t", "nothing", NULL)};
-    assert_bad_store(&o, "t: the format is not PEM, PKCS 12 or JKS");
-    o.truststore = store_of("t", "-----BEGIN PRIVATE KEY-----", NULL);
-    assert_bad_store(&o, "t: no certificate found");
-    o.truststore = (struct net_tls_store){"t", "\xce\xce\xce\xce\0\0\0\2", 8, NULL, NULL};
-    assert_bad_store(&o, "keytool -importkeystore");
-    o.truststore = store_of("t", s->ca_pem, NULL);
-    o.keystore = store_of("k", keyless, NULL);
-    assert_bad_store(&o, "k: cannot read the private key: it is missing, or encrypted");
-    o.keystore = store_of("k", locked, "wrong");
-    assert_bad_store(&o, "ssl.key.password is wrong");
-    o.keystore = store_of("k", both, NULL);
-    assert_bad_store(&o, "the private key does not match the first certificate");
+    assert_bad_store(config_of("nothing", NULL), NULL, "the format is not PEM, PKCS 12, JKS");
+    assert_bad_store(config_of("-----BEGIN CERTIFICATE-----", NULL), NULL, "incomplete");
+    assert_bad_store(config_of("-----BEGIN X----- -----END X-----", NULL), NULL,
+                     "ssl.truststore.certificates: no certificate found");
+    assert_bad_store(config_of(s->ca_pem, keyless), NULL, "no private key");
+    assert_bad_store(config_of(s->ca_pem, both), NULL, "does not match the first certificate");
+    struct tls_config o = config_of(s->ca_pem, locked);
+    o.key_password = "wrong";
+    assert_bad_store(o, NULL, "ssl.key.password is wrong");
+    o.key_password = "secret";
     struct net_tls *tls = NULL;
-    o.keystore = store_of("k", locked, "secret");
-    assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
+    assert_int_equal(net_tls_open(&o, NULL, NULL, &tls, NULL), ERR_NONE);
     net_tls_free(tls);
     mem_free(locked);
     mem_free(keyless);
@@ -290,12 +320,17 @@ static void test_pkcs12(void **state)
     uint8_t *trusted = NULL;
     size_t keystore_size = cert_pkcs12(&s->good, true, "secret", &keystore);
     size_t trusted_size = cert_pkcs12(&s->ca, false, "open", &trusted);
-    struct net_tls_options o = {.truststore = {"t", trusted, trusted_size, "wrong", NULL},
-                                .keystore = {"k", keystore, keystore_size, "secret", NULL}};
-    assert_bad_store(&o, "t: cannot open the store: the password is wrong or missing");
+    struct bytes files[] = {{.data = trusted, .size = trusted_size},
+                            {.data = keystore, .size = keystore_size}};
+    struct tls_config o = config_of(NULL, NULL);
+    o.keystore = (struct tls_config_store){.path = "k", .password = "secret"};
+    o.truststore.path = "t";
+    assert_bad_store(o, files, "t: no certificate found: set ssl.truststore.password");
+    o.truststore.password = "wrong";
+    assert_bad_store(o, files, "t: cannot open the store: the password is wrong or missing");
     o.truststore.password = "open";
     struct net_tls *tls = NULL;
-    assert_int_equal(net_tls_new(&o, &tls, NULL), ERR_NONE);
+    assert_int_equal(net_tls_open(&o, read_file, files, &tls, NULL), ERR_NONE);
     struct tls_server *server =
         tls_server_new(&(struct tls_server_options){.cert = &s->good, .client_ca = &s->ca});
     connect_tls(s, tls, tls_server_port(server), "localhost");
@@ -316,6 +351,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_resume_delivers_buffered_frames, setup, teardown),
         cmocka_unit_test_setup_teardown(test_certificate_errors, setup, teardown),
         cmocka_unit_test_setup_teardown(test_hostname_verification_disabled, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_wildcards, setup, teardown),
         cmocka_unit_test_setup_teardown(test_old_protocols_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(test_client_certificate, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_listener_without_tls, setup, teardown),

@@ -28,6 +28,8 @@ public class SettingsTable {
         intend("extra", "cluster.id", "super.users", "allow.everyone.if.no.acl.found");
         // Kafka takes these from Log4j's configuration and from a Java system property.
         intend("extra", "logger.format", "logger.level", "java.security.auth.login.config");
+        // Kafka takes its default truststore and the limits for certificates from the JVM.
+        intend("extra", "javax.net.ssl.trustStore", "javax.net.ssl.trustStorePassword", "ssl.allow.weak.certificates");
         // Kafka publishes its metrics through JMX.
         intend("extra", "metrics.listener");
         intend("extra", "metrics.security.protocol");
