@@ -22,6 +22,9 @@ function(unit_test name)
   program(${name} SOURCES ${sources} USES ${T_USES} test_rng LINKS ${T_LINKS} PkgConfig::CMOCKA)
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES TIMEOUT 300)
+  if(CMAKE_CROSSCOMPILING_EMULATOR)
+    set_tests_properties(${name} PROPERTIES TIMEOUT 3000)
+  endif()
 endfunction()
 
 # Each test is labelled with the name of its folder, for ctest -L. The label "slow" keeps a test out of the quick run.

@@ -66,7 +66,7 @@ jobs:
           - name: The image under Podman
             script: image.sh
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
       - name: Let ordinary users create namespaces, as Debian does

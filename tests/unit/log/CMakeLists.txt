@@ -44,6 +44,8 @@ unit_test(test_log_random_ops SOURCES test_log_random_ops.c random_ops_reads.c r
   fixture.c USES log simenv env wire base)
 program(write_log_for_kafka SOURCES write_log_for_kafka.c txn_batches.c fixture.c compaction_checker.c USES log simenv env wire base LINKS PkgConfig::CMOCKA)
 program(read_log_from_kafka SOURCES read_log_from_kafka.c USES log simenv env wire base)
-set_tests_properties(test_log_crash_points test_log_random_ops PROPERTIES TIMEOUT 900)
+if(NOT CMAKE_CROSSCOMPILING_EMULATOR)
+  set_tests_properties(test_log_crash_points test_log_random_ops PROPERTIES TIMEOUT 900)
+endif()
 # See tests/exhaustive_tests.sh.
 set_tests_properties(test_log_crash_points PROPERTIES LABELS slow)
