@@ -127,7 +127,9 @@ static char *next_line(char *to, int capacity, void *ctx)
     }
     int size =
         r->content_end - r->content < capacity ? (int)(r->content_end - r->content) : capacity;
-    snprintf(to, (size_t)capacity, "%s%.*s", r->indented ? " " : "", size, r->content);
+    /* The inih of Debian 13 takes a full buffer for a line that is too long, and skips what
+     * follows. */
+    snprintf(to, (size_t)capacity - 1, "%s%.*s", r->indented ? " " : "", size, r->content);
     return to;
 }
 

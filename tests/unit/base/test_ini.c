@@ -111,6 +111,10 @@ static void long_lines(void **state)
     memcpy(data, "a=", 2);
     assert_int_equal(read_text(data, sizeof data, entries, &text), ERR_NONE);
     assert_int_equal(strlen(entries), strlen("1 [] \n") + sizeof data);
+    /* Debian 13's inih skips the input that follows a line that fills its buffer. */
+    memcpy(data + sizeof data - 4, "\nb=1", 4);
+    assert_int_equal(read_text(data, sizeof data, entries, &text), ERR_NONE);
+    assert_non_null(strstr(entries, "x\n2 [] b=1\n"));
     memcpy(data + 2000, " ;", 2);
     assert_int_equal(read_text(data, sizeof data, entries, &text), ERR_INVALID);
     data[1] = '\0';
