@@ -122,6 +122,18 @@ static void drop_uncommitted(struct controller *controller)
     }
 }
 
+/* Releases what only the active controller has. */
+static void drop_active_state(struct controller *controller)
+{
+    sessions_end(controller);
+    placement_reset(controller);
+    leader_rebalance_stop(controller);
+    delegation_tokens_stop(controller);
+    drop_uncommitted(controller);
+    image_free(controller->image);
+    controller->image = NULL;
+}
+
 void controller_free(struct controller *controller)
 {
     if (controller == NULL) {
@@ -132,12 +144,7 @@ void controller_free(struct controller *controller)
     }
     tasks_drop(controller);
     env_post_cancel(controller->env, &controller->completion);
-    sessions_end(controller);
-    placement_reset(controller);
-    leader_rebalance_stop(controller);
-    delegation_tokens_stop(controller);
-    drop_uncommitted(controller);
-    image_free(controller->image);
+    drop_active_state(controller);
     image_free(controller->committed);
     env_post_cancel(controller->env, &controller->free_discarded);
     while (controller->discarded_count > 0) {
@@ -219,13 +226,7 @@ void controller_deactivate(struct controller *controller)
                 controller->config.node_id, controller->epoch, image_offset(controller->committed));
     ASSERT(controller->image != NULL);
     controller->epoch = -1;
-    sessions_end(controller);
-    placement_reset(controller);
-    leader_rebalance_stop(controller);
-    delegation_tokens_stop(controller);
-    drop_uncommitted(controller);
-    image_free(controller->image);
-    controller->image = NULL;
+    drop_active_state(controller);
     calls_reject_waiting(controller);
 }
 

@@ -531,11 +531,8 @@ bool replicas_logs_opened(const struct replica_manager *manager)
     return manager->opening == 0;
 }
 
-void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), void *ctx)
+static void stop_background_work(struct replica_manager *manager)
 {
-    ASSERT(manager->closed == NULL);
-    manager->closed = done;
-    manager->closed_ctx = ctx;
     env_timer_cancel(manager->env, &manager->maintenance);
     env_timer_cancel(manager->env, &manager->isolation.timer);
     isr_sender_stop(manager);
@@ -544,6 +541,14 @@ void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), vo
     full_followers_stop(manager);
     peer_contacts_stop(manager);
     dir_moves_stop(manager);
+}
+
+void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), void *ctx)
+{
+    ASSERT(manager->closed == NULL);
+    manager->closed = done;
+    manager->closed_ctx = ctx;
+    stop_background_work(manager);
     for (int i = 0; i < manager->dir_count; i++) {
         log_dir_begin_shutdown(manager->dirs[i]);
     }
@@ -593,16 +598,9 @@ void replicas_free(struct replica_manager *manager)
     }
     dir_preferences_free(manager);
     fetchers_stop(manager);
-    isr_sender_stop(manager);
-    leader_recoveries_stop(manager);
-    handoff_stop(manager);
-    full_followers_stop(manager);
-    peer_contacts_stop(manager);
-    dir_moves_stop(manager);
+    stop_background_work(manager);
     image_free(manager->image);
     metadata_update_free(&manager->update);
-    env_timer_cancel(manager->env, &manager->maintenance);
-    env_timer_cancel(manager->env, &manager->isolation.timer);
     env_post_cancel(manager->env, &manager->opened_post);
     env_post_cancel(manager->env, &manager->misplaced_post);
     env_post_cancel(manager->env, &manager->closed_post);
