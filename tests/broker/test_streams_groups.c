@@ -565,6 +565,24 @@ static void test_shutdown_request(void **state)
     group_fixture_free(f);
 }
 
+/* Source: the differential test with Kafka 4.4.0. */
+static void test_shutdown_request_ends_with_only_static_member(void **state)
+{
+    (void)state;
+    struct group_fixture *f = start(NULL);
+    request_t *join = join_of(f, "a");
+    request_t *leave = request_of(f, "a", -2, NO_LIST);
+    join->instance_id = leave->instance_id = wire_str("i");
+    leave->shutdown_application = true;
+    send_request(f, join);
+    EXPECT_TASKS(send_request(f, leave), -2, NO_LIST);
+    join->member_id = wire_str("b");
+    const response_t *out = send_request(f, join);
+    assert_int_equal(statuses_of(out), STATUS(SHUTDOWN_APPLICATION));
+    assert_int_equal(statuses_of(beat(f, "b", out->member_epoch, NO_LIST)), 0);
+    group_fixture_free(f);
+}
+
 static const response_t *beat_at_endpoint_epoch(struct group_fixture *f, int32_t member_epoch,
                                                 int32_t endpoint_epoch)
 {
@@ -765,6 +783,7 @@ int main(void)
         cmocka_unit_test(test_process_has_one_copy),
         cmocka_unit_test(test_large_group_is_assigned_on_worker),
         cmocka_unit_test(test_shutdown_request),
+        cmocka_unit_test(test_shutdown_request_ends_with_only_static_member),
         cmocka_unit_test(test_endpoints),
         cmocka_unit_test(test_static_member),
         cmocka_unit_test(test_client_tags),

@@ -277,11 +277,16 @@ static bool on_initial_delay_over(struct coordinator_timer *timer)
     return true;
 }
 
+static void forget_shutdown_request(struct streams_group *group)
+{
+    streams_group_set_string(group, &group->shutdown_requester, NULL);
+    modern_group_recharge(&group->modern);
+}
+
 static void start_group(struct heartbeat *h)
 {
     struct streams_group *group = h->group;
-    streams_group_set_string(group, &group->shutdown_requester, NULL);
-    modern_group_recharge(&group->modern);
+    forget_shutdown_request(group);
     if (h->settings.initial_rebalance_delay_ms > 0 && group->initial_delay.shard == NULL) {
         group->initial_delay.fire = on_initial_delay_over;
         coordinator_timer_after(&h->base.shard->base, &group->initial_delay,
@@ -401,6 +406,9 @@ static int16_t advance(struct heartbeat *h)
     const heartbeat_request *r = h->request;
     bool is_new = h->group == NULL;
     bool was_empty = is_new || h->group->modern.members == NULL;
+    bool replaces_only_member = h->base.member != NULL &&
+                                HASH_COUNT(h->group->modern.members) == 1 &&
+                                !wire_str_is(r->member_id, h->base.member->id);
     bool endpoint_changed = false;
     int16_t error = store_member(h, &endpoint_changed);
     if (error != KAFKA_NONE) {
@@ -430,6 +438,9 @@ static int16_t advance(struct heartbeat *h)
     }
     if (error == KAFKA_NONE) {
         fill_response(h, tasks_changed);
+    }
+    if (replaces_only_member) { /* For Kafka, the group is empty for a moment. */
+        forget_shutdown_request(h->group);
     }
     return error;
 }

@@ -101,11 +101,11 @@ def streams_group_heartbeat(s):
         body.update(s.pick({}, *[dict(zip(ROLES, member.assigned))] * 3), ShutdownApplication=s.chance(0.02))
         body.update(s.usually({}, dict(TaskEndOffsets=offsets), dict(TaskOffsets=offsets * 2)))
         if s.chance(0.15):
-            body.update(MemberEpoch=s.pick(-1, -2, member.epoch + 1, max(1, member.epoch - 1)), ShutdownApplication=s.chance(0.1))
+            body.update(MemberEpoch=s.pick(-1, -2, member.epoch + 1, max(1, member.epoch - 1)))
     changed_topology = dict(s.state.topology, Epoch=s.pick(0, 2)) if s.state.described else None
-    body.update(s.usually({}, dict(GroupId=s.pick('', ' ')), dict(MemberId=s.pick('', 'stranger'), MemberEpoch=1), dict(MemberEpoch=-3),
+    stranger = dict(MemberEpoch=-1, Topology=None, ShutdownApplication=True) if s.step % 2 else dict(MemberEpoch=1)
+    body.update(s.usually({}, dict(GroupId=s.pick('', ' ')), dict(MemberId=s.pick('', 'stranger'), **stranger), dict(MemberEpoch=-3),
                           dict(InstanceId=s.pick('', 'unknown'), MemberEpoch=max(1, member.epoch)), dict(RackId=''),
-                          dict(MemberId='stranger', MemberEpoch=-1, ShutdownApplication=True),
                           dict(RebalanceTimeoutMs=-1), dict(StandbyTasks=None), dict(Topology=changed_topology),
                           dict(zip(ROLES, ([dict(SubtopologyId=s.pick('1', '7'), Partitions=[2])], [], [])))))
     send_heartbeat(s, member, body)
