@@ -56,7 +56,8 @@ static void skip_pause(struct env_fs *fs, int64_t duration_ms)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct env_http_ops http = {respond, get_time, skip_pause};
+    static const struct env_http_ops http = {
+        .send = respond, .wall_ms = get_time, .sleep = skip_pause};
     static const struct env_fs_ops ops = {.http = &http};
     static const struct s3_config config = {.bucket = "b",
                                             .region = "r",

@@ -95,7 +95,8 @@ static void reopen(void)
 static int setup(void **state)
 {
     (void)state;
-    static const struct env_http_ops http = {send_scripted, get_time, advance_time};
+    static const struct env_http_ops http = {
+        .send = send_scripted, .wall_ms = get_time, .sleep = advance_time};
     static struct env_fs_ops ops;
     ops = *real_ops;
     ops.http = &http;
