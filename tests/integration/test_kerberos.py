@@ -144,7 +144,7 @@ class OneBroker(unittest.TestCase):
                                  (JAAS + kdc.jaas(SERVICE, kdc.keytab('ann')), 'principal kafka/127.0.0.1@.*klist -k'),
                                  (JAAS + KERBEROS_MODULE + ' useTicketCache=true;', 'a ticket cache cannot authenticate clients'),
                                  ('sasl.kerberos.service.name=', 'needs sasl.kerberos.service.name'),
-                                 ('sasl.kerberos.principal.to.local.rules=RULE:[1:$1', "rule 'RULE")):
+                                 ('listener.name.sasl_plaintext.sasl.kerberos.principal.to.local.rules=RULE:[1:$1', "rule 'RULE")):
             done = subprocess.run(self.broker.arguments() + ['--set', setting, '--check-config'], capture_output=True, text=True)
             self.assertEqual(done.returncode, 2)
             self.assertRegex(done.stderr, message)

@@ -59,6 +59,9 @@ static const char *const partly_supported[][3] = {
      "org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever", "a.B"},
     {"sasl.server.callback.handler.class",
      "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", "a.B"},
+    {"sasl.login.class", "org.apache.kafka.common.security.authenticator.DefaultLogin", "a.B"},
+    {"ssl.provider", "SunJSSE", "BC"},
+    {"ssl.trustmanager.algorithm", "SunX509", "Other"},
 };
 enum { PARTLY_SUPPORTED = sizeof partly_supported / sizeof *partly_supported };
 
@@ -145,7 +148,7 @@ static void test_partly_supported_settings(void **state)
 
 static void test_mechanisms(void **state)
 {
-    static const char *const changes[] = {"listener.name.a.sasl.enabled.mechanisms=PLAIN,NTLM",
+    static const char *const changes[] = {"listener.name.a.sasl.enabled.mechanisms=NTLM",
                                           "sasl.mechanism.inter.broker.protocol=NTLM",
                                           "sasl.mechanism.controller.protocol=NTLM"};
     const char *list[] = {"listener.name.a.sasl.enabled.mechanisms=PLAIN",
