@@ -25,7 +25,9 @@ const char *sasl_plain_check(const struct jaas *users, const char *user, const c
 {
     struct bytes option = {0};
     bytes_printf(&option, "user_%s", user);
-    const char *expected = jaas_option(users, (const char *)option.data);
+    /* As in Kafka, the options of another login module define no users. */
+    const char *expected =
+        users->module == JAAS_PLAIN ? jaas_option(users, (const char *)option.data) : NULL;
     bytes_free(&option);
     bool matches = passwords_equal(password, expected != NULL ? expected : "");
     if (expected == NULL) {

@@ -120,6 +120,15 @@ class Passwords(OneBroker):
         self.assertEqual(conn.authenticate(final), answer)
 
 
+class OtherLoginModule(OneBroker):
+    def test_defines_no_plain_users(self):
+        """Source: PlainServerCallbackHandler in Apache Kafka 4.4.0."""
+        self.broker.settings += ['sasl.enabled.mechanisms=PLAIN',
+                                 'listener.name.sasl_plaintext.plain.sasl.jaas.config=a.ScramLoginModule required user_bob="hush";']
+        self.broker.start()
+        self.assert_refused(self.connect('PLAIN'), b'\0bob\0hush', 'no such user')
+
+
 class Tokens(OneBroker):
     def start(self, url, *settings):
         self.broker.settings += ['sasl.enabled.mechanisms=OAUTHBEARER', 'sasl.oauthbearer.jwks.endpoint.url=' + url, *settings,
