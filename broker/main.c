@@ -272,6 +272,9 @@ int main(int argc, char **argv)
         return BROKER_EXIT_OK;
     }
     kerberos_apply_java_options();
+    /* libuv runs DNS lookups on half of its pool, by default two threads. The names of two stopped
+     * nodes would occupy both. */
+    (void)setenv("UV_THREADPOOL_SIZE", "16", 0);
     os_block_sighup(true);
     struct logger logger = os_logger(options.verbose ? LOGGER_DEBUG : LOGGER_INFO);
     struct os *os = os_open(&logger, &text);

@@ -1,6 +1,10 @@
 /* Outbound connections. Host names are resolved on libuv's thread pool, and each address is tried
  * in order. Every step runs from the event loop, so even an immediate failure is reported
- * asynchronously. */
+ * asynchronously.
+ *
+ * Connections to one host share a lookup. A lookup that has started cannot be cancelled, and the
+ * name of a stopped container can take seconds to fail, so retries would otherwise occupy all of
+ * the pool's threads and delay the connections to running hosts. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -11,18 +15,23 @@
 #include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
-/* A pending DNS lookup. It may outlive its connection. */
+/* A pending DNS lookup. It may outlive its connections. */
 struct lookup {
     uv_getaddrinfo_t req;
     struct net *net;
-    struct net_conn *conn; /* NULL once the connection has been closed */
+    struct list node;       /* in net->lookups, while connections can join */
+    struct list connectors; /* struct net_connector */
+    char host[];
 };
 
 struct net_connector {
-    struct net_addr numeric;
-    struct addrinfo *list; /* the resolved addresses */
-    struct addrinfo *next;
+    struct net_conn *conn;
+    struct net_addr *addresses;
+    size_t address_count;
+    size_t address_capacity;
+    size_t next_address;
     struct lookup *lookup;
+    struct list node; /* in lookup->connectors */
     uint16_t port;
     enum err reason; /* the error to report if every address of the host fails */
     /* The priority of the saved error: 2 for no response, 1 for connection refused, 0 for a local
@@ -40,6 +49,7 @@ struct net_conn *net_connect(struct net *net, const char *host, uint16_t port,
     struct net_conn *c = net_conn_new(net, max_frame_bytes, events, ctx);
     size_t size = strlen(host) + 1;
     c->connector = mem_zalloc(sizeof *c->connector + size);
+    c->connector->conn = c;
     c->connector->port = port;
     memcpy(c->connector->host, host, size);
     net_schedule(c);
@@ -53,12 +63,14 @@ void net_connector_free(struct net_conn *c)
         return;
     }
     if (d->lookup != NULL) {
-        d->lookup->conn = NULL;
-        uv_cancel((uv_req_t *)&d->lookup->req); /* has no effect if the DNS lookup has started */
+        struct lookup *lookup = d->lookup;
+        list_remove(&d->node);
+        if (list_empty(&lookup->connectors) && !list_empty(&lookup->node) &&
+            uv_cancel((uv_req_t *)&lookup->req) == 0) {
+            list_remove(&lookup->node);
+        }
     }
-    if (d->list != NULL) {
-        uv_freeaddrinfo(d->list);
-    }
+    mem_free(d->addresses);
     mem_free(d);
     c->connector = NULL;
 }
@@ -145,69 +157,96 @@ static bool try_address(struct net_conn *c, const struct sockaddr *addr, socklen
 static void try_next(struct net_conn *c)
 {
     struct net_connector *d = c->connector;
-    while (d->next != NULL) {
-        struct addrinfo *a = d->next;
-        d->next = a->ai_next;
-        if (try_address(c, a->ai_addr, a->ai_addrlen)) {
+    while (d->next_address < d->address_count) {
+        const struct net_addr *a = &d->addresses[d->next_address++];
+        if (try_address(c, (const struct sockaddr *)&a->storage, a->size)) {
             return;
         }
     }
     fail_connect(c, d->reason, d->why);
 }
 
+static void add_addresses(struct net_connector *d, const struct addrinfo *list)
+{
+    for (; list != NULL; list = list->ai_next) {
+        struct net_addr *a = MEM_PUSH(d->addresses, d->address_count, d->address_capacity);
+        *a = (struct net_addr){.size = list->ai_addrlen};
+        memcpy(&a->storage, list->ai_addr, a->size);
+        if (list->ai_family == AF_INET6) {
+            ((struct sockaddr_in6 *)&a->storage)->sin6_port = htons(d->port);
+        } else {
+            ((struct sockaddr_in *)&a->storage)->sin_port = htons(d->port);
+        }
+    }
+}
+
 static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
 {
     struct lookup *lookup = CONTAINER_OF(req, struct lookup, req);
     struct net *net = lookup->net;
-    struct net_conn *c = lookup->conn;
+    list_remove(&lookup->node);
+    /* The owner of a failed connection may close others that wait here. */
+    while (!list_empty(&lookup->connectors)) {
+        struct net_connector *d =
+            CONTAINER_OF(list_pop(&lookup->connectors), struct net_connector, node);
+        ASSERT(d->conn->state == NET_RESOLVING);
+        d->lookup = NULL;
+        if (status != 0 || list == NULL) {
+            fail_connect(d->conn, ERR_UNREACHABLE,
+                         status != 0 ? uv_strerror(status) : "the host name has no address");
+        } else {
+            add_addresses(d, list);
+            try_next(d->conn);
+        }
+    }
+    uv_freeaddrinfo(list);
     mem_free(lookup);
-    if (c == NULL) {
-        uv_freeaddrinfo(list);
-        net_release(net);
-        return;
-    }
-    ASSERT(c->state == NET_RESOLVING);
-    c->connector->lookup = NULL;
-    c->connector->list = list;
-    c->connector->next = list;
-    if (status != 0 || list == NULL) {
-        fail_connect(c, ERR_UNREACHABLE,
-                     status != 0 ? uv_strerror(status) : "the host name has no address");
-    } else {
-        try_next(c);
-    }
     net_release(net);
 }
 
-static void resolve(struct net_conn *c)
+/* Returns the host's pending lookup, or starts one. Returns NULL with a libuv error in *rc. */
+static struct lookup *look_up(struct net *net, const char *host, int *rc)
 {
-    struct net_connector *d = c->connector;
-    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    char port[8];
-    snprintf(port, sizeof port, "%u", (unsigned)d->port);
-    struct lookup *lookup = mem_zalloc(sizeof *lookup);
-    lookup->net = c->net;
-    lookup->conn = c;
-    int rc = uv_getaddrinfo(c->net->loop, &lookup->req, on_resolved, d->host, port, &hints);
-    if (rc != 0) {
-        mem_free(lookup);
-        fail_connect(c, ERR_UNREACHABLE, uv_strerror(rc));
-        return;
+    LIST_FOREACH(node, &net->lookups) {
+        struct lookup *pending = CONTAINER_OF(node, struct lookup, node);
+        if (strcmp(pending->host, host) == 0) {
+            return pending;
+        }
     }
-    c->net->refs++;
-    d->lookup = lookup;
-    c->state = NET_RESOLVING;
+    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
+    size_t size = strlen(host) + 1;
+    struct lookup *lookup = mem_zalloc(sizeof *lookup + size);
+    *rc = uv_getaddrinfo(net->loop, &lookup->req, on_resolved, host, NULL, &hints);
+    if (*rc != 0) {
+        mem_free(lookup);
+        return NULL;
+    }
+    lookup->net = net;
+    memcpy(lookup->host, host, size);
+    list_init(&lookup->connectors);
+    list_push(&net->lookups, &lookup->node);
+    net->refs++;
+    return lookup;
 }
 
 void net_connector_start(struct net_conn *c)
 {
     struct net_connector *d = c->connector;
+    struct net_addr numeric;
+    int rc = 0;
     ASSERT(c->state == NET_CONNECT_QUEUED && d != NULL);
-    if (!net_addr_parse(d->host, d->port, &d->numeric)) {
-        resolve(c);
-    } else if (!try_address(c, (const struct sockaddr *)&d->numeric.storage, d->numeric.size)) {
-        fail_connect(c, d->reason, d->why);
+    if (net_addr_parse(d->host, d->port, &numeric)) {
+        *MEM_PUSH(d->addresses, d->address_count, d->address_capacity) = numeric;
+        try_next(c);
+        return;
     }
+    d->lookup = look_up(c->net, d->host, &rc);
+    if (d->lookup == NULL) {
+        fail_connect(c, ERR_UNREACHABLE, uv_strerror(rc));
+        return;
+    }
+    list_push(&d->lookup->connectors, &d->node);
+    c->state = NET_RESOLVING;
 }
 
 void net_connector_writable(struct net_conn *c, int status)

@@ -178,6 +178,7 @@ struct net *net_new(struct uv_loop_s *loop, const struct logger *logger)
     list_init(&net->ready);
     list_init(&net->conns);
     list_init(&net->listeners);
+    list_init(&net->lookups);
     list_init(&net->dead);
     uv_prepare_init(loop, &net->prepare);
     uv_idle_init(loop, &net->idle);

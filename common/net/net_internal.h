@@ -55,8 +55,9 @@ struct net {
     struct list ready;
     struct list conns;
     struct list listeners;
-    struct list dead; /* closed connections, freed in the next loop iteration */
-    size_t refs;      /* active libuv handles and requests; the struct is freed at zero */
+    struct list lookups; /* pending DNS lookups (connect.c) */
+    struct list dead;    /* closed connections, freed in the next loop iteration */
+    size_t refs;         /* active libuv handles and requests; the struct is freed at zero */
     int64_t warned_ms;
     bool warned;
     bool notified; /* an owner has received an event since on_prepare began */

@@ -9,7 +9,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Overrides the C library's resolver to provide host names with two addresses. */
+static atomic_int slow_lookups;
+static atomic_bool slow_lookups_may_end;
+
+/* Overrides the C library's resolver to provide a slow name, and names with two addresses. */
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
                 struct addrinfo **out)
 {
@@ -21,6 +24,13 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     } names[] = {{"second-listens", {"127.0.0.2", "127.0.0.1"}},
                  {"first-refuses", {"127.0.0.2", "255.255.255.255"}},
                  {"first-unreachable", {"255.255.255.255", "127.0.0.2"}}};
+    if (strcmp(host, "slow") == 0) {
+        slow_lookups++;
+        while (!slow_lookups_may_end) {
+            usleep(1000);
+        }
+        return real("127.0.0.1", port, hints, out);
+    }
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strcmp(host, names[i].name) == 0) {
             int rc = real(names[i].addresses[0], port, hints, out);
@@ -91,6 +101,30 @@ static void a_name_is_resolved(void **state)
     side_send(&f->client, 5, 9); /* queued before the connection is established */
     UNTIL(f, f->client.connected && f->server.frames == 1);
     assert_pattern(f->server.kept[0]->data, 5, 0, 9);
+    fixture_free(f);
+}
+
+static void a_slow_name_does_not_delay_other_names(void **state)
+{
+    (void)state;
+    struct fixture *slow = fixture_new();
+    struct fixture *f = fixture_new();
+    for (int attempt = 0; attempt < 5; attempt++) {
+        side_connect(&slow->client, "slow", (uint16_t)(1 + attempt));
+        do {
+            fixture_spin(slow, 2);
+        } while (slow_lookups == 0);
+        side_close(&slow->client, false);
+    }
+    side_connect(&f->client, "localhost", net_listener_port(f->listener));
+    UNTIL(f, f->client.connected);
+
+    side_connect(&slow->client, "slow", net_listener_port(slow->listener));
+    fixture_spin(slow, 2);
+    slow_lookups_may_end = true;
+    UNTIL(slow, slow->client.connected);
+    assert_int_equal(slow_lookups, 1);
+    fixture_free(slow);
     fixture_free(f);
 }
 
@@ -426,6 +460,7 @@ int main(void)
         cmocka_unit_test(a_name_is_resolved),
         cmocka_unit_test(every_address_of_a_name_is_tried),
         cmocka_unit_test(refusal_takes_precedence_over_unreachable),
+        cmocka_unit_test(a_slow_name_does_not_delay_other_names),
         cmocka_unit_test(an_unknown_name_is_unreachable),
         cmocka_unit_test(connect_can_be_cancelled_at_any_stage),
         cmocka_unit_test(a_flushing_close_loses_nothing_though_the_peer_still_sends),
