@@ -34,11 +34,18 @@ static bool has_prefixed(const struct broker_settings *bs, const char *mechanism
     return strcmp(listener_setting_key(bs, METRICS_LISTENER, mechanism, name), name) != 0;
 }
 
+static bool requires_own_certificate(const struct broker_settings *bs)
+{
+    const char *key = listener_setting_key(bs, METRICS_LISTENER, NULL, "ssl.client.auth");
+    return has_prefixed(bs, NULL, "ssl.client.auth") &&
+           strcmp(settings_string(bs->values, key), "required") == 0;
+}
+
 static bool has_users(const struct broker_settings *bs)
 {
     struct jaas jaas = sasl_listener_jaas(bs, METRICS_LISTENER, SASL_PLAIN);
     bool found = false;
-    for (size_t i = 0; i < jaas.count; i++) {
+    for (size_t i = 0; jaas.module == JAAS_PLAIN && i < jaas.count; i++) {
         found |= strncmp(jaas.options[i].name, "user_", strlen("user_")) == 0;
     }
     jaas_free(&jaas);
@@ -53,6 +60,10 @@ static const char *find_mistake(const struct broker_settings *bs)
         return protocol == SECURITY_PLAINTEXT ? NULL
                                               : "the endpoint and the Kafka listener METRICS would "
                                                 "share their settings: rename that listener";
+    }
+    if (!security_protocol_uses_tls(protocol) && requires_own_certificate(bs)) {
+        return "the endpoint would not ask for the certificate that "
+               "listener.name.metrics.ssl.client.auth requires: use SSL or SASL_SSL";
     }
     if (!security_protocol_uses_sasl(protocol)) {
         return has_prefixed(bs, "PLAIN", "sasl.jaas.config")

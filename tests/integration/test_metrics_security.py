@@ -112,6 +112,8 @@ class MetricsSecurity(unittest.TestCase):
                 ('has no users: set listener.name.metrics.plain.sasl.jaas.config', 'metrics.security.protocol=SASL_PLAINTEXT'),
                 ('has no users', 'metrics.security.protocol=SASL_PLAINTEXT', users_setting()),
                 ('would not ask for the passwords', users_setting(a='b')),
+                ('would not ask for the certificate', 'listener.name.metrics.ssl.client.auth=required'),
+                ('has no users', 'metrics.security.protocol=SASL_PLAINTEXT', users_setting(a='b').replace('plain.PlainLogin', 'scram.ScramLogin')),
                 ('only PLAIN users', 'metrics.security.protocol=SASL_PLAINTEXT', users_setting(a='b'), 'listener.name.metrics.sasl.enabled.mechanisms=SCRAM-SHA-256'),
                 ('rename that listener', 'metrics.security.protocol=SSL', 'listeners=METRICS://127.0.0.1:0', 'inter.broker.listener.name=METRICS',
                  'listener.security.protocol.map=METRICS:PLAINTEXT')):
