@@ -174,6 +174,9 @@ static void set_options(struct transfer *transfer)
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, transfer);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, request->skips_verification ? 0L : 1L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, request->skips_verification ? 0L : 2L);
+    if (request->tls.enable_tls13 && !request->tls.enable_tls12) {
+        curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_3);
+    }
     if (thread_stores.trusted.size > 0) {
         curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
         curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);

@@ -56,6 +56,34 @@ static struct bytes serialize_options(const struct jaas *jaas)
     return out;
 }
 
+static bool has_option(const struct jaas *jaas, const char *name)
+{
+    const char *value = jaas_option(jaas, name);
+    return value != NULL && value[0] != '\0';
+}
+
+/* The login reads its truststore from the JAAS options, so the node's default is added to them. */
+static struct oauth_login *start_login(const struct channel_config *channel,
+                                       const struct jaas *jaas, struct err_text *text)
+{
+    const struct settings *values = channel->settings->values;
+    struct jaas extended = {.options = mem_alloc((jaas->count + 2) * sizeof *jaas->options)};
+    for (; extended.count < jaas->count; extended.count++) {
+        extended.options[extended.count] = jaas->options[extended.count];
+    }
+    if (!has_option(jaas, "ssl.truststore.location") &&
+        !has_option(jaas, "ssl.truststore.certificates")) {
+        extended.options[extended.count++] = (struct jaas_option){
+            "ssl.truststore.location", settings_string(values, "javax.net.ssl.trustStore")};
+        extended.options[extended.count++] = (struct jaas_option){
+            "ssl.truststore.password", settings_string(values, "javax.net.ssl.trustStorePassword")};
+    }
+    struct oauth_settings settings = {.values = values, .key_of = find_setting_key, .ctx = channel};
+    struct oauth_login *login = oauth_login_new_in_background(&settings, &extended, text);
+    mem_free(extended.options);
+    return login;
+}
+
 enum err node_tokens_get(const struct channel_config *channel, const struct jaas *jaas, char **out,
                          struct err_text *text)
 {
@@ -66,9 +94,7 @@ enum err node_tokens_get(const struct channel_config *channel, const struct jaas
         file_wipe((char *)options.data, options.size);
         return oauth_login_token(token->login, out, text);
     }
-    struct oauth_settings settings = {
-        .values = channel->settings->values, .key_of = find_setting_key, .ctx = channel};
-    struct oauth_login *login = oauth_login_new_in_background(&settings, jaas, text);
+    struct oauth_login *login = start_login(channel, jaas, text);
     if (login == NULL) {
         file_wipe((char *)options.data, options.size);
         return ERR_ACCESS;

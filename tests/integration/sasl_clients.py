@@ -124,9 +124,9 @@ class Provider(http.server.HTTPServer):
 
     def __init__(self, keystore, keys):
         super().__init__(('127.0.0.1', 0), self.Handler)
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(keystore)
-        self.socket = context.wrap_socket(self.socket, server_side=True)
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context.load_cert_chain(keystore)
+        self.socket = self.context.wrap_socket(self.socket, server_side=True)
         self.keys, self.grants, self.url = keys, 0, 'https://127.0.0.1:%d/keys' % self.server_port
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 

@@ -2,6 +2,7 @@
 import hashlib
 import os
 import pathlib
+import ssl
 import struct
 import subprocess
 import time
@@ -173,6 +174,16 @@ class Tokens(OneBroker):
         self.broker.wait_log('loaded 1 OAuth signing key')
         self.assert_invalid(key.token(), "no ES256 key with the token's key id 'ec'")
 
+    def test_key_set_is_not_read_over_a_disabled_tls_version(self):
+        authority = Authority()
+        provider = Provider(authority.issue().keystore, [SigningKey('key')])
+        self.addCleanup(provider.close)
+        provider.context.maximum_version = ssl.TLSVersion.TLSv1_2
+        self.start(provider.url, 'javax.net.ssl.trustStore=' + authority.certificate,
+                   'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=%s ssl.enabled.protocols="TLSv1.3";' % OAUTH_MODULE)
+        wait_for('the first request', lambda: 'OAuth signing key' in self.broker.log())
+        self.assertIn('protocol version', self.broker.log())
+
     def test_rotation_and_outage(self):
         authority, old, new = Authority(), SigningKey('old'), SigningKey('new')
         provider = Provider(authority.issue().keystore, [old])
@@ -207,15 +218,15 @@ class Nodes(unittest.TestCase):
         authority, key = Authority(), SigningKey('key')
         provider = Provider(authority.issue().keystore, [key])
         self.addCleanup(provider.close)
-        jaas = 'listener.name.%%s.oauthbearer.sasl.jaas.config=%s clientId="node" clientSecret="%%s" ssl.truststore.location="%s";' % (
-            OAUTH_MODULE, authority.certificate)
+        jaas = 'listener.name.%%s.oauthbearer.sasl.jaas.config=%s clientId="node" clientSecret="%%s" %%s;' % OAUTH_MODULE
+        truststore = 'ssl.truststore.location="%s"' % authority.certificate
         cluster = Cluster(2, 'listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
                           'inter.broker.listener.name=PLAINTEXT', 'sasl.enabled.mechanisms=OAUTHBEARER',
                           'sasl.mechanism.controller.protocol=OAUTHBEARER', 'sasl.mechanism.inter.broker.protocol=OAUTHBEARER',
                           'sasl.oauthbearer.jwks.endpoint.url=' + provider.url, 'sasl.oauthbearer.expected.issuer=' + ISSUER,
                           'sasl.oauthbearer.expected.audience=' + AUDIENCE, 'sasl.oauthbearer.scope=kafka',
                           'listener.name.controller.oauthbearer.sasl.oauthbearer.token.endpoint.url=' + provider.url,
-                          jaas % ('plaintext', 'unused'), jaas % ('controller', 'hush'))
+                          jaas % ('plaintext', 'unused', truststore), jaas % ('controller', 'hush', truststore))
         self.addCleanup(cluster.close)
         first, second = cluster.brokers
         token_file = pathlib.Path(first.root, 'token')
@@ -223,7 +234,8 @@ class Nodes(unittest.TestCase):
         for broker in cluster.brokers:
             broker.settings.append('sasl.oauthbearer.token.endpoint.url=' + token_file.as_uri())
             self.assertEqual(format_with(broker).returncode, 0)
-        second.settings.append(jaas % ('controller', 'hush-wrong'))
+        # The provider can reply only if the node trusts it, which this time depends on the default truststore.
+        second.settings += ['javax.net.ssl.trustStore=' + authority.certificate, jaas % ('controller', 'hush-wrong', '')]
         second.start(wait=False).wait_log('cannot obtain an OAuth token: the endpoint returned HTTP 401 (invalid_client)')
         self.assertEqual(second.stop(), 0, second.log())
         self.assertNotIn('hush', second.log())
