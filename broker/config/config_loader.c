@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
@@ -15,6 +16,7 @@
 #include "common/sasl/secret_text.h"
 
 #define KAFKA_DEFAULT_LOG_DIR "/tmp/kafka-logs"
+#define REVOCATION_PROPERTY   "com.sun.net.ssl.checkRevocation"
 
 void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,
                        ...)
@@ -405,6 +407,25 @@ static void read_jaas_file(struct config_loader *loader)
     bs->jaas_file = jaas_expand_properties(contents, loader_java_options(loader));
 }
 
+/* With this JVM option, Kafka refuses the revoked certificates that this node would accept. */
+static void check_revocation_option(struct config_loader *loader)
+{
+    const struct broker_settings *bs = loader->settings;
+    const char *value =
+        jaas_find_property(&loader->arena, loader_java_options(loader), REVOCATION_PROPERTY);
+    bool uses_tls = security_protocol_uses_tls(bs->controller_channel.protocol);
+    for (size_t i = 0; i < bs->listeners.count; i++) {
+        uses_tls = uses_tls || security_protocol_uses_tls(bs->listeners.items[i].protocol);
+    }
+    if (uses_tls && value != NULL && strcasecmp(value, "true") == 0) {
+        config_report_add(
+            loader->report, CONFIG_ERROR,
+            "the JVM option -D" REVOCATION_PROPERTY "=true is not supported, so "
+            "revoked certificates would be accepted: deny their principals with ACLs, "
+            "and remove the option from KAFKA_OPTS or the variable that has it");
+    }
+}
+
 static enum err note_keytab(void *loader, const struct kerberos_login *login, struct err_text *text)
 {
     (void)text;
@@ -429,6 +450,7 @@ bool broker_settings_load(struct broker_settings *bs, const struct config_source
         }
         size_t first = report->count;
         loader_check_remote_storage_files(&loader);
+        check_revocation_option(&loader);
         config_report_defer(report, first);
     }
     mem_free(loader.entries);

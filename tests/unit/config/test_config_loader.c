@@ -228,6 +228,19 @@ static void jaas_file_applies_to_listeners_without_a_setting(void **state)
     assert_problems(LIST("/j: line 1: expected SECTION"));
 }
 
+/* Source: the JSSE Reference Guide of Java 17, "PKIX TrustManager Support". */
+static void revocation_checks_are_not_dropped_silently(void **state)
+{
+    (void)state;
+    const char **files = LIST("s.properties", BASE);
+    const char **enabled = LIST("KAFKA_OPTS=-Dcom.sun.net.ssl.checkRevocation=true");
+    const char *tls = "listener.security.protocol.map=PLAINTEXT:SSL";
+    assert_true(load(files, enabled, NULL));
+    assert_true(load(files, LIST("KAFKA_OPTS=-Dcom.sun.net.ssl.checkRevocation=false"), tls));
+    assert_false(load(files, enabled, tls));
+    assert_problems(LIST("revoked certificates would be accepted"));
+}
+
 /* Source: the documentation of javax.security.auth.login.Configuration in Java 17. */
 static void jaas_file_expands_system_properties(void **state)
 {
@@ -349,6 +362,7 @@ int main(void)
         cmocka_unit_test(variables_are_resolved),
         cmocka_unit_test(placeholder_is_never_a_password),
         cmocka_unit_test(jaas_file_expands_system_properties),
+        cmocka_unit_test(revocation_checks_are_not_dropped_silently),
         cmocka_unit_test(jaas_file_applies_to_listeners_without_a_setting),
         cmocka_unit_test(jaas_entries_are_merged_in_order),
         cmocka_unit_test(harmless_mistakes_cause_only_a_warning),
