@@ -183,7 +183,9 @@ static void *check_whole(struct request *request, const struct access_check *che
                                : NULL;
 }
 
-struct wire_str api_element_name(const struct request *request, struct wire_value element)
+/* Returns the name of the resource in an element of a message, looking up a topic id if necessary.
+ * Returns a null string if the id is unknown. */
+static struct wire_str api_element_name(const struct request *request, struct wire_value element)
 {
     struct wire_str name = wire_value_name(element);
     if (name.size >= 0) {

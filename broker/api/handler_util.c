@@ -91,19 +91,14 @@ struct api_seen {
     UT_hash_handle hh;
 };
 
-bool api_seen_has(struct api_seen *set, const void *what)
-{
-    struct api_seen *seen = NULL;
-    HASH_FIND_PTR(set, &what, seen);
-    return seen != NULL;
-}
-
 bool api_seen(struct request *request, struct api_seen **set, const void *what)
 {
-    if (api_seen_has(*set, what)) {
+    struct api_seen *seen = NULL;
+    HASH_FIND_PTR(*set, &what, seen);
+    if (seen != NULL) {
         return true;
     }
-    struct api_seen *seen = arena_alloc(&request->arena, sizeof *seen);
+    seen = arena_alloc(&request->arena, sizeof *seen);
     seen->what = what;
     HASH_ADD_PTR(*set, what, seen);
     return false;

@@ -79,8 +79,6 @@ void api_create_topic(struct request *request, const char *name);
  * api_seen_free(). api_seen() adds a pointer and returns true if it was already present. */
 struct api_seen;
 bool api_seen(struct request *request, struct api_seen **set, const void *what);
-/* Returns true if the set contains the pointer `what`, without adding it. */
-bool api_seen_has(struct api_seen *set, const void *what);
 /* Like api_seen, for a set of byte strings. The set borrows `key` until it is freed. */
 bool api_seen_key(struct request *request, struct api_seen **set, const void *key, size_t size);
 void api_seen_free(struct api_seen **set);
@@ -95,9 +93,6 @@ bool api_is_this_node(const struct request *request, struct wire_str name);
  * fits in a Kafka protocol string. */
 enum { API_SHOWN_MAX = 1024 };
 
-/* Returns the name of the resource in an element of a message, looking up a topic id if necessary.
- * Returns a null string if the id is unknown. */
-struct wire_str api_element_name(const struct request *request, struct wire_value element);
 /* The `decide` and `edit` functions of struct access_check; see access_rules.c. */
 int16_t access_describe_config(struct request *request, void *element);
 int16_t access_replace_config(struct request *request, void *element);

@@ -115,11 +115,6 @@ void client_jobs_cancel(struct list *owner)
     }
 }
 
-bool client_job_is_cancelled(const struct client_job *job)
-{
-    return job->cancelled;
-}
-
 bool scheduler_drain(struct env *env, void (*drained)(void *ctx), void *ctx)
 {
     struct scheduler *scheduler = env->scheduler;

@@ -114,8 +114,6 @@ void client_job_submit(struct env *env, struct scheduler_client *client, struct 
 /* Prevents the call to `done`, which must not have begun. The job may be freed at once. */
 void client_job_cancel(struct client_job *job);
 void client_jobs_cancel(struct list *owner); /* Cancels every job in the list. */
-/* Lets a long `run` function stop early. Any thread may call this. */
-bool client_job_is_cancelled(const struct client_job *job);
 
 /* The rest of this header is for the server and for implementations of env. */
 

@@ -181,11 +181,6 @@ void memory_account_unref(struct memory_account *account)
     }
 }
 
-const char *memory_account_name(const struct memory_account *account)
-{
-    return account != NULL ? account->name : "";
-}
-
 int64_t memory_account_bytes(const struct memory_account *account, enum memory_use use)
 {
     return account != NULL ? account->use_bytes[use] : 0;

@@ -62,8 +62,6 @@ struct memory_account *memory_account_of(const struct env *env, const char *prin
                                          const char *host);
 struct memory_account *memory_account_ref(struct memory_account *account);
 void memory_account_unref(struct memory_account *account);
-/* Returns "User:alice" or "User:ANONYMOUS at 10.0.0.7", or "" for unowned data and for NULL. */
-const char *memory_account_name(const struct memory_account *account);
 /* Returns the bytes that are charged to the account for one use. */
 int64_t memory_account_bytes(const struct memory_account *account, enum memory_use use);
 

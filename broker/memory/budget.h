@@ -44,7 +44,9 @@ struct memory_usage {
 struct memory_usage memory_budget_usage(const struct env *env, enum memory_use use);
 
 struct memory_user {
-    const char *name; /* As from memory_account_name(); valid until a charge is released. */
+    /* "User:alice" or "User:ANONYMOUS at 10.0.0.7", or "" for unowned data. It is valid until a
+     * charge is released. */
+    const char *name;
     int64_t bytes;
 };
 

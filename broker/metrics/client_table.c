@@ -159,7 +159,8 @@ void client_set_software(struct client_binding *binding, struct wire_str name,
     }
 }
 
-struct client_entry *client_entry_of(const struct client_ref *ref)
+/* Returns the entry that counts the client's traffic now, or NULL for a zeroed reference. */
+static struct client_entry *client_entry_of(const struct client_ref *ref)
 {
     return ref->entry == NULL || is_current(ref) ? ref->entry : &ref->table->unlisted;
 }

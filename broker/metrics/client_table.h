@@ -117,8 +117,6 @@ void client_unbind(struct client_binding *binding, int64_t now_ms);
 void client_set_software(struct client_binding *binding, struct wire_str name,
                          struct wire_str version);
 
-/* Returns the entry that counts the client's traffic now, or NULL for a zeroed reference. */
-struct client_entry *client_entry_of(const struct client_ref *ref);
 void client_count_request(const struct client_ref *ref, int64_t bytes, bool is_from_node,
                           int64_t now_ms);
 void client_count_response(const struct client_ref *ref, int64_t bytes, int64_t now_ms);

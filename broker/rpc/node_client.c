@@ -22,7 +22,6 @@ enum { HANDSHAKE_TIMEOUT_MS = 5000, LOGIN_WARNING_INTERVAL_MS = 30000, TOKEN_POL
 
 struct queued_request {
     struct list node; /* Entry in the client's `waiting`, `in_flight` or `failed` list. */
-    struct node_client *client;
     struct client_request original;
     bool cancelled;
 };
@@ -368,7 +367,6 @@ void node_client_send(struct node_client *client, const struct client_request *r
 {
     ASSERT(request->done != NULL && request->timeout_ms > 0);
     struct queued_request *queued = mem_zalloc(sizeof *queued);
-    queued->client = client;
     queued->original = *request;
     list_push(&client->waiting, &queued->node);
     if (client->protocol != NULL && client_conn_ready(client->protocol)) {

@@ -303,7 +303,8 @@ void client_flood_name(const struct client_flood *flood, char out[TEXT_MAX])
     }
 }
 
-void client_flood_amount(const struct client_flood *flood, char out[TEXT_MAX])
+/* Appends "4200 requests/s, 93% of the broker's". */
+static void client_flood_amount(const struct client_flood *flood, char out[TEXT_MAX])
 {
     char amount[TEXT_MAX];
     if (flood->measure == CLIENT_REQUESTS) {

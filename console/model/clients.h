@@ -142,8 +142,6 @@ const struct client_flood *client_flood_of(const struct model *m,
 bool client_is_flooding(const struct model *m, const struct model_client *client);
 /* Appends "client crawler (alice at 10.0.0.7)". */
 void client_flood_name(const struct client_flood *flood, char out[TEXT_MAX]);
-/* Appends "4200 requests/s, 93% of the broker's". */
-void client_flood_amount(const struct client_flood *flood, char out[TEXT_MAX]);
 /* The functions of MODEL_REASON_FLOODING. The cause names the flood with the largest share. */
 int64_t clients_count_floods(const struct model *m);
 void clients_describe_floods(const struct model *m, struct model_cause *out);

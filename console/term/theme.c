@@ -83,12 +83,6 @@ enum style style_selected(enum style style)
                                      : STYLE_SELECTED;
 }
 
-const char *theme_name(enum theme_id theme)
-{
-    ASSERT((int)theme >= 0 && theme < THEME_COUNT);
-    return names[theme];
-}
-
 bool theme_by_name(const char *name, enum theme_id *theme)
 {
     name = strcmp(name, "color-blind") == 0 ? names[THEME_COLOR_BLIND] : name;

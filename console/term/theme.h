@@ -37,7 +37,6 @@ enum style style_selected(enum style style);
 
 enum theme_id { THEME_DARK, THEME_LIGHT, THEME_COLOR_BLIND, THEME_COUNT };
 #define THEME_NAMES "dark, light or colour-blind"
-const char *theme_name(enum theme_id theme);
 /* Returns false, and leaves *theme unchanged, if no theme has this name. */
 bool theme_by_name(const char *name, enum theme_id *theme);
 

@@ -4,7 +4,6 @@ severity and name the cause, and both must clear after the repair.
 Arguments select incidents by name. The full disk is a tmpfs in a private mount namespace.
 """
 import contextlib
-import json
 import os
 import signal
 import struct

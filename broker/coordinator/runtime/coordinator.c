@@ -1,5 +1,5 @@
-/* Loads and unloads shards as leadership changes, routes keys to them, and runs their timers,
- * turns and jobs. */
+/* Loads and unloads shards as leadership changes, routes keys to them, and runs their timers
+ * and turns. */
 #include "broker/coordinator/runtime/runtime_internal.h"
 
 enum { TIMER_RETRY_MS = 500 };
@@ -113,13 +113,6 @@ void coordinator_turn_cancel(struct coordinator_turn *turn)
     }
 }
 
-void coordinator_submit_job(struct coordinator_shard *shard, struct client_job *job,
-                            struct scheduler_client *client)
-{
-    ASSERT(shard->state == SHARD_ACTIVE);
-    client_job_submit(shard->coordinator->env, client, job, &shard->jobs);
-}
-
 /* Frees one piece of the last shard that was unloaded. */
 static void free_unloaded_piece(struct coordinator *coordinator)
 {
@@ -165,7 +158,6 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
     while (!list_empty(&shard->turns)) {
         coordinator_turn_cancel(CONTAINER_OF(shard->turns.next, struct coordinator_turn, node));
     }
-    client_jobs_cancel(&shard->jobs);
     ASSERT(list_empty(&shard->waits) && shard->load == NULL);
     shard->replica = NULL;
     shard->unload_error = error;
@@ -204,7 +196,6 @@ void coordinator_lead(struct coordinator *coordinator, struct replica *replica)
         (struct turn){.run = fire_expired_timers, .activity = coordinator->machine->topic};
     list_init(&shard->scans);
     list_init(&shard->turns);
-    list_init(&shard->jobs);
     HASH_ADD(hh, coordinator->shards, partition, sizeof shard->partition, shard);
     shard_load_start(shard);
 }

@@ -60,7 +60,7 @@ struct coordinator_machine {
     void (*unloading)(struct coordinator_shard *shard);
     /* Frees an item of an unloading shard, or a part of a large one, and fails the requests that it
      * has delayed with `error`. The runtime calls this in slices until no item is left. All waits
-     * have failed by then, and no timer, turn or job of the shard runs any more. */
+     * have failed by then, and no timer or turn of the shard runs any more. */
     void (*free_item)(void *item, int16_t error);
     /* Frees the shard, after its items. */
     void (*destroy)(struct coordinator_shard *shard);
@@ -92,7 +92,6 @@ struct coordinator_shard {
     struct list waits;
     struct list timers;
     struct list turns;
-    struct list jobs;
     struct list expired_timers;
     struct turn timer_turn;
     struct list scans;
@@ -230,11 +229,6 @@ struct coordinator_turn {
 void coordinator_turn_request(struct coordinator_shard *shard, struct coordinator_turn *turn,
                               struct scheduler_client *client);
 void coordinator_turn_cancel(struct coordinator_turn *turn);
-/* Submits a job from client_job_new() for `client` (NULL for the node). It is cancelled, and may be
- * freed, before the shard's `destroy`. A closed connection does not cancel it. The shard must be
- * active. */
-void coordinator_submit_job(struct coordinator_shard *shard, struct client_job *job,
-                            struct scheduler_client *client);
 
 /* One request to a coordinator. The caller owns and zeroes the struct, and keeps it at the same
  * address until `done` runs or the call is cancelled. `request` and `response` point to the API's

@@ -167,7 +167,6 @@ struct remote_metadata_status remote_metadata_status(const struct remote_metadat
         }
     }
     status.partitions = metadata->topic_partitions;
-    status.unloaded_partitions = metadata->topic_partitions - metadata->loaded_partitions;
     status.problem = remote_metadata_problem(metadata, failing);
     return status;
 }

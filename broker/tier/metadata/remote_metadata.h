@@ -199,8 +199,7 @@ bool remote_metadata_is_idle(const struct remote_metadata *metadata);
 void remote_metadata_free(struct remote_metadata *metadata);
 
 struct remote_metadata_status {
-    int32_t partitions;          /* Of the topic; 0 if it does not exist. */
-    int32_t unloaded_partitions; /* Those that the broker has not caught up with. */
+    int32_t partitions; /* Of the topic; 0 if it does not exist. */
     int64_t segments;
     int64_t unrecorded_segments; /* COPY_FINISHED, but the topic has lost their records. */
     int64_t replayed_records;    /* Since the start. */

@@ -34,7 +34,6 @@ enum growth {
     GROW_KEEP_SIZE, /* fallocate with FALLOC_FL_KEEP_SIZE. */
     GROW_FALLOCATE, /* fallocate that also extends the file size. */
     GROW_ZEROS,     /* The file is extended by writing zeros. */
-    GROWTHS
 };
 
 static const char *const growth_names[] = {"", "keep-size", "fallocate", "zero-filled"};

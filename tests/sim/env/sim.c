@@ -451,11 +451,6 @@ struct env *sim_node_env(struct sim_node *node)
     return &node->env;
 }
 
-const char *sim_node_name(const struct sim_node *node)
-{
-    return node->name;
-}
-
 const char *sim_node_host(const struct sim_node *node)
 {
     return node->host;

@@ -69,7 +69,6 @@ enum { SIM_NODES_MAX = 64 };
  * and `name` resolves to that address. */
 struct sim_node *sim_node_new(struct sim *sim, const char *name, const char *host);
 struct env *sim_node_env(struct sim_node *node);
-const char *sim_node_name(const struct sim_node *node);
 const char *sim_node_host(const struct sim_node *node);
 bool sim_node_up(const struct sim_node *node);
 

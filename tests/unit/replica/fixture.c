@@ -50,11 +50,6 @@ static void lost_leadership(void *ctx, const char *topic, int32_t partition)
     }
 }
 
-static void on_logs_opened(void *ctx)
-{
-    ((struct fixture *)ctx)->settled++;
-}
-
 static void on_dir(void *ctx, struct log_dir *dir, const struct log_dir_open_result *found)
 {
     struct fixture *f = ctx;
@@ -81,7 +76,6 @@ void fixture_open(struct fixture *f)
                                      .topic_settings = topic_settings,
                                      .became_leader = became_leader,
                                      .lost_leadership = lost_leadership,
-                                     .logs_opened = on_logs_opened,
                                      .rpc = f->links,
                                      .ctx = f};
     config.replication.leader_recovery_timeout_ms = f->leader_recovery_timeout_ms;

@@ -38,10 +38,9 @@ struct fixture {
     /* The flush.messages config of test topics whose names start with "any". */
     int64_t flush_messages;
     bool completed;
-    /* How often the became_leader, lost_leadership and logs_opened callbacks have run. */
+    /* How often the became_leader and lost_leadership callbacks have run. */
     int elected;
     int lost;
-    int settled;
 };
 
 enum { LOCAL_BROKER = 1 };
