@@ -36,7 +36,7 @@ def main():
     quorum, internal, unused = ('127.0.0.1:%d' % port for port in free_ports(3))
     voters = 'controller.quorum.voters=1@' + quorum
     controller = Apache(1, CLUSTER_ID, tools, 'process.roles=controller', 'listeners=CONTROLLER://' + quorum, voters, 'delegation.token.secret.key=secret',
-                        'sasl.login.class=org.apache.kafka.common.security.authenticator.DefaultLogin')
+                        'transaction.two.phase.commit.enable=true')
     authority = Authority()
     broker = Apache(2, CLUSTER_ID, tools, 'process.roles=broker', 'listeners=LISTENER,NODES://' + internal, voters,
                     'listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,NODES:SASL_SSL', 'inter.broker.listener.name=NODES',
@@ -57,11 +57,11 @@ def main():
     write_format_1_log(segment)
     broker.start()
     tools.until('old:0:1', 'GetOffsetShell', *at, '--topic', 'old')
-    login = 'BLOCKER sasl.login.class .* Affects node 1 Remedy'
-    check(broker.address, 2, login, r'BLOCKER listener\S+ ?\S+ is set, but Java plug-ins',
+    two_phase = 'BLOCKER transaction.two.phase.commit.enable .* Affects node 1 Remedy'
+    check(broker.address, 2, two_phase, r'BLOCKER listener\S+ ?\S+ is set, but Java plug-ins',
           'BLOCKER Records in .* Affects topic old Remedy',
           'UNCHECKED Listener NODES shows no signing keys', 'WARNING custom.setting')
-    check(quorum, 2, login, 'UNCHECKED Brokers and topics')
+    check(quorum, 2, two_phase, 'UNCHECKED Brokers and topics')
     check(unused, 3, 'UNCHECKED Cannot read')
     tools.close()
 
