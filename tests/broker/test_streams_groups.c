@@ -541,6 +541,20 @@ static void test_large_group_is_assigned_on_worker(void **state)
     group_fixture_free(f);
 }
 
+/* Source: the differential test with Kafka 4.4.0. */
+static void test_revoked_task_returns_with_next_heartbeat(void **state)
+{
+    (void)state;
+    struct group_fixture *f = start(NULL);
+    EXPECT_TASKS(send_request(f, join_of(f, "a")), 2, 0xf);
+    send_request(f, join_of(f, "b"));
+    EXPECT_TASKS(beat(f, "a", 2, 0xf), 2, 0x3);
+    beat(f, "b", -1, NO_LIST);
+    EXPECT_TASKS(beat(f, "a", 2, 0x3), 4, NO_LIST);
+    EXPECT_TASKS(beat(f, "a", 4, 0x3), 4, 0xf);
+    group_fixture_free(f);
+}
+
 static void test_shutdown_request(void **state)
 {
     (void)state;
@@ -782,6 +796,7 @@ int main(void)
         cmocka_unit_test(test_standbys),
         cmocka_unit_test(test_process_has_one_copy),
         cmocka_unit_test(test_large_group_is_assigned_on_worker),
+        cmocka_unit_test(test_revoked_task_returns_with_next_heartbeat),
         cmocka_unit_test(test_shutdown_request),
         cmocka_unit_test(test_shutdown_request_ends_with_only_static_member),
         cmocka_unit_test(test_endpoints),

@@ -41,10 +41,9 @@ static bool is_unreleased(const struct modern_member *member, struct partition_i
         tasks_count_copies(&own->assigned, task) + tasks_count_copies(&own->revoking, task)) {
         return true;
     }
-    return task_role(task) == ROLE_ACTIVE &&
-           multiset_count(held, &task, sizeof task) >
-               (partition_set_find(&own->assigned, task) != NULL) +
-                   (partition_set_find(&own->revoking, task) != NULL);
+    /* As in Kafka, a member gets an active task that it has just revoked one heartbeat later. */
+    return task_role(task) == ROLE_ACTIVE && multiset_count(held, &task, sizeof task) >
+                                                 (partition_set_find(&own->assigned, task) != NULL);
 }
 
 /* A member that reports nothing still owns what it was given. One that has yet to apply a change of
