@@ -10,7 +10,7 @@ endif()
 
 add_library(barnabas_flags INTERFACE)
 target_compile_options(barnabas_flags INTERFACE ${BARNABAS_WARNINGS} -fno-strict-aliasing)
-target_compile_definitions(barnabas_flags INTERFACE _GNU_SOURCE BARNABAS_VERSION="0.1.0")
+target_compile_definitions(barnabas_flags INTERFACE _GNU_SOURCE)
 target_include_directories(barnabas_flags INTERFACE ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/generated)
 # Plain char is signed on x86-64, where most tests run, but unsigned on arm64 and others.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
