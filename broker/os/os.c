@@ -303,6 +303,7 @@ struct env_fs *os_fs(struct os *os)
 int os_run(struct os *os)
 {
     ASSERT(!os->drained);
+    os->turns.read_at_us = 0; /* The work before the loop has delayed no client. */
     while (!os->drained) {
         uv_run(&os->loop, UV_RUN_ONCE);
         if (os_inline_is_enabled(os)) {

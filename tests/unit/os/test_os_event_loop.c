@@ -526,6 +526,25 @@ static void lines_carry_time_or_the_journals_priority(void **state)
     assert_int_equal(got[23], 'Z');
 }
 
+static void count_long_turn(void *ctx, const struct logger_record *record)
+{
+    *(int *)ctx += strstr(record->message, "held the event loop") != NULL;
+}
+
+/* Commands such as verify and --check-config do all their work before the loop runs. */
+static void work_before_the_loop_is_not_a_long_turn(void **state)
+{
+    (void)state;
+    int count = 0;
+    struct logger logger = {.level = LOGGER_WARN, .sink = count_long_turn, .ctx = &count};
+    struct os *os = os_open(&logger, NULL);
+    int64_t end_us = env_thread_cpu_us(os_env(os)) + 110000;
+    while (env_thread_cpu_us(os_env(os)) < end_us) {
+    }
+    os_free(os);
+    assert_int_equal(count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -534,6 +553,7 @@ int main(void)
         cmocka_unit_test(a_stop_waits_for_jobs_and_what_they_submit),
         cmocka_unit_test(threads_start_with_the_first_job_and_end_with_the_os),
         cmocka_unit_test(an_os_never_run_is_freed),
+        cmocka_unit_test(work_before_the_loop_is_not_a_long_turn),
         cmocka_unit_test(after_a_stop_connections_are_silent_and_handles_stale),
         cmocka_unit_test(a_stale_handle_does_not_affect_a_reused_slot),
         cmocka_unit_test(shutdown_flushes_queued_output),
