@@ -31,6 +31,7 @@ struct admin_client {
     uint32_t max_response_bytes;
     bool read_only;
     bool has_lost_connection;
+    bool has_received_frame;
     uv_timer_t rejection_timer;
     /* Requests rejected by read-only mode whose error callbacks have not run yet. */
     struct list rejections;
@@ -96,6 +97,7 @@ static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
     struct cluster_link *link = ctx;
     struct admin_client *a = cluster_link_ctx(link);
     (void)conn;
+    a->has_received_frame = true;
     cluster_link_frame(link, frame, now_ms(a));
     arm_timer(a);
 }
@@ -106,6 +108,16 @@ static void on_closed(void *ctx, struct net_conn *conn, enum err reason, const c
     struct admin_client *a = cluster_link_ctx(link);
     (void)conn;
     a->has_lost_connection = true;
+    /* A TLS listener of Barnabas closes a plaintext connection without sending an alert. */
+    struct err_text hint;
+    if (reason == ERR_CLOSED && !a->has_received_frame &&
+        !connection_options_use_tls(a->connection)) {
+        err_set(&hint,
+                "%s without a response: the listener may require TLS (set security.protocol to SSL "
+                "or SASL_SSL)",
+                why);
+        why = hint.text;
+    }
     cluster_link_closed(link, reason, why, now_ms(a));
     arm_timer(a);
 }

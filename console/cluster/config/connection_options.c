@@ -374,6 +374,11 @@ struct net_conn *connection_options_connect(struct connection_options *c, struct
     return conn;
 }
 
+bool connection_options_use_tls(const struct connection_options *c)
+{
+    return c != NULL && c->tls != NULL;
+}
+
 const char *connection_options_user(const struct connection_options *c)
 {
     if (c != NULL && c->oauth != NULL) {

@@ -32,6 +32,8 @@ struct net_conn *connection_options_connect(struct connection_options *c, struct
                                             uint32_t max_frame_bytes,
                                             const struct net_conn_events *events, void *ctx);
 
+/* Accepts NULL. */
+bool connection_options_use_tls(const struct connection_options *c);
 /* Returns the name under which brokers know the console, unless they are configured to derive it
  * differently: the SASL user, the token's subject, the certificate's subject or "ANONYMOUS".
  * Returns NULL for an opaque token, a delegation token or a Kerberos principal. */
