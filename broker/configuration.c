@@ -3,25 +3,21 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "broker/config/config_loader.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/os/log_output.h"
+#include "broker/rpc/node_tokens.h"
 #include "broker/security/sasl_server.h"
+#include "common/secrets/read_file.h"
 #include "common/secrets/secrets.h"
 
 static enum err read_file(void *ctx, const char *path, struct bytes *out, struct err_text *text)
 {
     enum { CONFIG_MAX_BYTES = 1 << 20 };
-    struct stat status;
-    /* A pipe has size 0, so it would be read as an empty file. A reload could not read it again. */
-    if (stat(path, &status) == 0 && S_ISFIFO(status.st_mode)) {
-        err_set(text, "%s is a pipe: write its contents to a regular file", path);
-        return ERR_INVALID;
-    }
-    return env_fs_read_file(ctx, path, CONFIG_MAX_BYTES, out, text);
+    enum err error = file_refuse_pipe(path, text);
+    return error != ERR_NONE ? error : env_fs_read_file(ctx, path, CONFIG_MAX_BYTES, out, text);
 }
 
 static void warn_if_exposed(struct config_report *report, const char *path, const char *what)
@@ -147,24 +143,33 @@ static void print_message(void *ctx, const struct logger_record *record)
     fprintf(stderr, "%s %s\n", logger_level_name(record->level), record->message);
 }
 
+static void check_files(struct os *os, const struct broker_settings *settings,
+                        struct config_report *report)
+{
+    struct err_text text = {""};
+    if (listener_tls_check_all(os_env(os), settings, &text) != ERR_NONE) {
+        config_report_add(report, CONFIG_ERROR, "%s", text.text);
+    }
+    if (sasl_check_keytabs(settings, &text) != ERR_NONE) {
+        config_report_add(report, CONFIG_ERROR, "%s", text.text);
+    }
+    if (node_tokens_check(settings, &text) != ERR_NONE) {
+        config_report_add(report, CONFIG_ERROR, "%s", text.text);
+    }
+}
+
 struct broker_settings *configuration_load_initial(struct os *os, const struct options *options,
                                                    struct logger *logger)
 {
     struct config_report report = {0};
     struct broker_settings *settings = read_sources(os, options, &report);
-    struct err_text text = {""};
     if (options->check_config || options->print_config) {
         logger->sink = print_message;
     } else {
         configuration_apply_logging(settings, options, logger);
     }
-    if (options->check_config && report.has_topology &&
-        listener_tls_check_all(os_env(os), settings, &text) != ERR_NONE) {
-        config_report_add(&report, CONFIG_ERROR, "%s", text.text);
-    }
-    if (options->check_config && report.has_topology &&
-        sasl_check_keytabs(settings, &text) != ERR_NONE) {
-        config_report_add(&report, CONFIG_ERROR, "%s", text.text);
+    if (options->check_config && report.has_topology && !report.has_unresolved_variable) {
+        check_files(os, settings, &report);
     }
     if (report.totals[CONFIG_ERROR] == 0) {
         log_notes(settings, options, logger);

@@ -281,6 +281,9 @@ static bool apply_entry(struct config_loader *loader, const struct config_entry 
     struct err_text text = {""};
     bool is_unused = is_lenient && leniency_is_unused(loader, entry->name);
     const char *value = resolve_variables(loader, entry, &text);
+    if (value == NULL && !is_unused) {
+        loader->report->has_unresolved_variable = true;
+    }
     if (value != NULL && is_lenient) {
         value = leniency_adjust(loader, entry, def, value);
     }
@@ -302,7 +305,9 @@ static bool apply_entry(struct config_loader *loader, const struct config_entry 
         return true;
     }
     report_error(loader, &text);
-    if (loader->report->is_formatting && def != NULL && def->type == SETTING_PASSWORD) {
+    bool is_secret = (def != NULL && def->type == SETTING_PASSWORD) ||
+                     strstr(entry->value, "${CREDENTIALS_DIRECTORY}") != NULL;
+    if (loader->report->is_formatting && is_secret) {
         config_report_defer(loader->report, loader->report->count - 1);
         return true;
     }
@@ -407,6 +412,27 @@ static void read_jaas_file(struct config_loader *loader)
     bs->jaas_file = jaas_expand_properties(contents, loader_java_options(loader));
 }
 
+/* This is only a warning, because the node may have no TLS connection without a truststore. */
+static void check_default_truststore(struct config_loader *loader)
+{
+    static const char NAME[] = "javax.net.ssl.trustStore";
+    const struct settings *values = loader->settings->values;
+    const char *path = settings_string(values, NAME);
+    if (path == NULL || path[0] == '\0') {
+        return;
+    }
+    struct bytes file = {0};
+    struct err_text text = {""};
+    enum err error = loader->sources->read_file(loader->sources->ctx, path, &file, &text);
+    bytes_free(&file);
+    if (error != ERR_NONE && error != ERR_TOO_LARGE) {
+        config_report_add(loader->report, CONFIG_WARNING,
+                          "%s: %s: %s; TLS connections that have no other truststore will fail. "
+                          "Correct the path, or remove the setting to trust the system's CAs",
+                          settings_origin(values, NAME), NAME, text.text);
+    }
+}
+
 /* With this JVM option, Kafka refuses the revoked certificates that this node would accept. */
 static void check_revocation_option(struct config_loader *loader)
 {
@@ -445,6 +471,7 @@ bool broker_settings_load(struct broker_settings *bs, const struct config_source
     if (is_complete) {
         choose_defaults(&loader);
         read_jaas_file(&loader);
+        check_default_truststore(&loader);
         if (broker_settings_check_all(bs, has_topology, report) == ERR_NONE && has_topology) {
             (void)sasl_each_keytab(bs, note_keytab, &loader, NULL);
         }

@@ -48,6 +48,8 @@ struct config_report {
     size_t totals[CONFIG_SEVERITIES];
     bool has_topology;  /* The roles, listeners and voters are valid, despite any other errors. */
     bool is_formatting; /* copied from the sources */
+    /* A setting lacks its value, so the checks that need secrets and their files are skipped. */
+    bool has_unresolved_variable;
 };
 
 void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,

@@ -181,6 +181,9 @@ static bool is_endpoint_url(const char *url)
 
 static void check_credentials(const struct checker *checker, const struct s3_config *s3)
 {
+    if (checker->report->has_unresolved_variable) {
+        return;
+    }
     bool has_key = s3->access_key_id != NULL;
     bool has_provider = get_text(checker->settings, PROVIDER) != NULL;
     require(checker, !has_key || s3->secret_access_key != NULL, ACCESS_KEY,

@@ -148,6 +148,31 @@ static void protocol_map(const struct broker_settings *bs, struct bytes *map)
     }
 }
 
+/* As in Kafka, the last entry of a name counts, so a mistake can turn a listener's security off. */
+static void check_protocol_conflicts(const struct broker_settings *bs, struct config_report *report)
+{
+    static const char KEY[] = "listener.security.protocol.map";
+    const char *map = settings_string(bs->values, KEY);
+    char *entries = mem_strdup(map);
+    for (char *rest = entries; rest != NULL;) {
+        const char *entry = strsep(&rest, ",");
+        entry += strspn(entry, " \t\r\n");
+        char name[ENDPOINT_NAME_BYTES];
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(entry, ": \t\r\n"), entry);
+        enum security_protocol own = SECURITY_PLAINTEXT;
+        enum security_protocol last = SECURITY_PLAINTEXT;
+        if (listener_protocol_find(entry, name, &own, NULL) == ERR_NONE &&
+            listener_protocol_find(map, name, &last, NULL) == ERR_NONE && own != last) {
+            config_report_add(report, CONFIG_WARNING,
+                              "%s: %s: listener %s has both %s and %s, and the last entry applies: "
+                              "remove the wrong one",
+                              settings_origin(bs->values, KEY), KEY, name,
+                              security_protocol_name(own), security_protocol_name(last));
+        }
+    }
+    mem_free(entries);
+}
+
 static bool every_interface(const struct endpoint *e)
 {
     return e->host[0] == '\0' || strcmp(e->host, "0.0.0.0") == 0 || strcmp(e->host, "::") == 0;
@@ -553,6 +578,7 @@ static bool check_topology(struct broker_settings *bs, struct config_report *rep
         return false;
     }
     find_controller_names(bs);
+    check_protocol_conflicts(bs, report);
     struct bytes buffer = {0};
     protocol_map(bs, &buffer);
     const char *map = (const char *)buffer.data;

@@ -1,5 +1,7 @@
 #include "broker/connections/listener_tls.h"
 
+#include <string.h>
+
 #include "broker/security/ssl_principal_mapper.h"
 #include "broker/security/tls_settings.h"
 #include "broker/connections/client_connection.h"
@@ -23,6 +25,11 @@ static enum err load_listener(struct env *env, const struct channel_config *list
         env_tls_reload(env, &config);
     } else if (error == ERR_NONE) {
         error = env_tls_load(env, &config, text);
+        const char *path = tls_settings_default_truststore(listener->settings).path;
+        if (error != ERR_NONE && path != NULL && path == config.tls.truststore.path &&
+            strstr(text->text, path) != NULL) {
+            err_wrap(text, "javax.net.ssl.trustStore");
+        }
     }
     arena_free(&arena);
     return error;

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "broker/config/sasl_config.h"
 #include "common/base/list.h"
 #include "common/base/mem.h"
 #include "common/client/oauth_login.h"
@@ -62,9 +63,10 @@ static bool has_option(const struct jaas *jaas, const char *name)
     return value != NULL && value[0] != '\0';
 }
 
-/* The login reads its truststore from the JAAS options, so the node's default is added to them. */
-static struct oauth_login *start_login(const struct channel_config *channel,
-                                       const struct jaas *jaas, struct err_text *text)
+/* The login reads its truststore from the JAAS options, so the node's default is added to them. The
+ * result borrows its strings; the caller frees only its array of options. */
+static struct jaas add_default_truststore(const struct channel_config *channel,
+                                          const struct jaas *jaas)
 {
     const struct settings *values = channel->settings->values;
     struct jaas extended = {.options = mem_alloc((jaas->count + 2) * sizeof *jaas->options)};
@@ -78,7 +80,20 @@ static struct oauth_login *start_login(const struct channel_config *channel,
         extended.options[extended.count++] = (struct jaas_option){
             "ssl.truststore.password", settings_string(values, "javax.net.ssl.trustStorePassword")};
     }
-    struct oauth_settings settings = {.values = values, .key_of = find_setting_key, .ctx = channel};
+    return extended;
+}
+
+static struct oauth_settings oauth_settings_of(const struct channel_config *channel)
+{
+    return (struct oauth_settings){
+        .values = channel->settings->values, .key_of = find_setting_key, .ctx = channel};
+}
+
+static struct oauth_login *start_login(const struct channel_config *channel,
+                                       const struct jaas *jaas, struct err_text *text)
+{
+    struct jaas extended = add_default_truststore(channel, jaas);
+    struct oauth_settings settings = oauth_settings_of(channel);
     struct oauth_login *login = oauth_login_new_in_background(&settings, &extended, text);
     mem_free(extended.options);
     return login;
@@ -109,6 +124,32 @@ enum err node_tokens_get(const struct channel_config *channel, const struct jaas
                                  .login = login};
     list_push(&tokens, &token->node);
     return oauth_login_token(login, out, text);
+}
+
+static bool check_login(const struct channel_config *channel, struct err_text *text)
+{
+    struct sasl_login login;
+    if (!security_protocol_uses_sasl(channel->protocol) ||
+        sasl_channel_login(channel, &login, NULL) != ERR_NONE) {
+        return true; /* sasl_check_settings() reports an incomplete login. */
+    }
+    struct jaas extended = add_default_truststore(channel, &login.jaas);
+    struct oauth_settings settings = oauth_settings_of(channel);
+    bool is_valid =
+        login.mechanism != SASL_OAUTHBEARER || oauth_login_check(&settings, &extended, text);
+    if (!is_valid) {
+        err_wrap(text, "the OAuth login to listener %s", channel->listener);
+    }
+    mem_free(extended.options);
+    jaas_free(&login.jaas);
+    return is_valid;
+}
+
+enum err node_tokens_check(const struct broker_settings *settings, struct err_text *text)
+{
+    bool is_valid = check_login(&settings->inter_broker_channel, text) &&
+                    check_login(&settings->controller_channel, text);
+    return is_valid ? ERR_NONE : ERR_INVALID;
 }
 
 void node_tokens_free(const struct broker_settings *settings)

@@ -13,6 +13,9 @@
  * ERR_ACCESS if there is no valid token. */
 enum err node_tokens_get(const struct channel_config *channel, const struct jaas *jaas, char **out,
                          struct err_text *text);
+/* Checks the stores and the assertion key of the node's OAuth logins, without requesting a token.
+ * Returns ERR_INVALID with the first problem in `text`. The listeners must have been parsed. */
+enum err node_tokens_check(const struct broker_settings *settings, struct err_text *text);
 /* Frees the tokens of the node that has these settings. May wait a second for a request to end. */
 void node_tokens_free(const struct broker_settings *settings);
 

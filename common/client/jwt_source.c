@@ -83,7 +83,8 @@ static bool read_key(struct jwt_source *source, const struct oauth_settings *s,
     char *pem = NULL;
     size_t size = 0;
     err_set(text, "it is not set; set it or " ASSERTION "file");
-    if (path != NULL && file_read(path, &pem, &size, text) == ERR_NONE) {
+    if (path != NULL && file_refuse_pipe(path, text) == ERR_NONE &&
+        file_read(path, &pem, &size, text) == ERR_NONE) {
         EVP_PKEY *key = net_tls_read_private_key(
             pem, size,
             OAUTH_SETTING(settings_string, s, "sasl.oauthbearer.assertion.private.key.passphrase"));

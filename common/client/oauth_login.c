@@ -346,12 +346,29 @@ static bool obtain_first_token(struct oauth_login *l, struct err_text *text)
     return client_credentials_new(&o, &l->credentials, text) == ERR_NONE;
 }
 
-static struct oauth_login *create(const struct oauth_settings *s, const struct jaas *jaas,
-                                  bool waits, struct err_text *text)
+static struct oauth_login *allocate(void)
 {
     struct oauth_login *l = mem_zalloc(sizeof *l);
     pthread_mutex_init(&l->lock, NULL);
     pthread_cond_init(&l->stop, NULL);
+    return l;
+}
+
+bool oauth_login_check(const struct oauth_settings *s, const struct jaas *jaas,
+                       struct err_text *text)
+{
+    struct oauth_login *l = allocate();
+    bool has_file = OAUTH_SETTING(settings_has_value, s, "sasl.oauthbearer.assertion.file");
+    bool is_valid =
+        configure(l, s, jaas, text) && (l->request == NULL || has_file || set_form(l, text));
+    oauth_login_free(l);
+    return is_valid;
+}
+
+static struct oauth_login *create(const struct oauth_settings *s, const struct jaas *jaas,
+                                  bool waits, struct err_text *text)
+{
+    struct oauth_login *l = allocate();
     if (configure(l, s, jaas, text) && (!waits || obtain_first_token(l, text)) &&
         ((waits && l->request == NULL) || start_thread(l, text))) {
         return l;

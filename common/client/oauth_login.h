@@ -17,6 +17,10 @@ struct oauth_login *oauth_login_new(const struct oauth_settings *s, const struct
 /* Does the same without waiting for a token. Such a login serves only oauth_login_token(). */
 struct oauth_login *oauth_login_new_in_background(const struct oauth_settings *s,
                                                   const struct jaas *jaas, struct err_text *text);
+/* Reads the login's stores and signs an assertion, without contacting the endpoint. Files with a
+ * token or a finished assertion are not read, because another program may write them later. */
+bool oauth_login_check(const struct oauth_settings *s, const struct jaas *jaas,
+                       struct err_text *text);
 /* Stores the newest token, followed by its SASL extensions, in *out; free it with password_free().
  * Returns ERR_IN_USE until the first attempt has ended, and ERR_ACCESS if no token is valid. */
 enum err oauth_login_token(struct oauth_login *l, char **out, struct err_text *text);

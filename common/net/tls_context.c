@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/net/tls_internal.h"
+#include "common/secrets/read_file.h"
 
 /* Java's default suites for TLS 1.2, except RSA key exchange, which lacks forward secrecy. */
 #define DEFAULT_CIPHERS                                                                            \
@@ -129,7 +130,8 @@ static enum err load_store(const struct net_tls *tls, const struct tls_config *c
         bytes_append(&contents, source->pem, strlen(source->pem));
     } else {
         name = source->path;
-        e = read_file(ctx, source->path, &contents, text);
+        e = file_refuse_pipe(source->path, text);
+        e = e != ERR_NONE ? e : read_file(ctx, source->path, &contents, text);
     }
     if (e == ERR_NONE) {
         store.data = contents.data != NULL ? contents.data : (const uint8_t *)"";

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "common/base/mem.h"
 
@@ -21,6 +22,16 @@ void password_free(char *secret)
     if (secret != NULL) {
         file_wipe(secret, strlen(secret));
     }
+}
+
+enum err file_refuse_pipe(const char *path, struct err_text *text)
+{
+    struct stat status;
+    if (stat(path, &status) == 0 && S_ISFIFO(status.st_mode)) {
+        err_set(text, "%s is a pipe: write its contents to a regular file", path);
+        return ERR_INVALID;
+    }
+    return ERR_NONE;
 }
 
 enum err file_read(const char *path, char **data, size_t *size, struct err_text *text)

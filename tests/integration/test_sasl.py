@@ -214,6 +214,26 @@ class Nodes(unittest.TestCase):
             self.assertNotIn('hush', done.stderr)
         self.assertFalse(os.path.exists(os.path.join(broker.data, 'meta.properties')))
 
+    def test_check_config_reads_the_files_of_the_oauth_login(self):
+        authority = Authority()
+        pipe = os.path.join(authority.folder, 'pipe')
+        os.mkfifo(pipe)
+        jaas = 'listener.name.plaintext.oauthbearer.sasl.jaas.config=' + OAUTH_MODULE + ' ssl.truststore.location="%s";'
+        key = 'sasl.oauthbearer.assertion.private.key.file='
+        valid = ['listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT', 'sasl.enabled.mechanisms=OAUTHBEARER',
+                 'sasl.mechanism.inter.broker.protocol=OAUTHBEARER', 'sasl.oauthbearer.jwks.endpoint.url=https://127.0.0.1:1/',
+                 'sasl.oauthbearer.expected.issuer=' + ISSUER, 'sasl.oauthbearer.expected.audience=' + AUDIENCE,
+                 'sasl.oauthbearer.token.endpoint.url=https://127.0.0.1:1/', 'sasl.oauthbearer.assertion.claim.iss=node',
+                 'sasl.oauthbearer.assertion.algorithm=ES256', key + authority.key, jaas % authority.certificate]
+        for settings, status, message in (([], 0, ''), ([jaas % '/missing.pem'], 2, 'ssl.truststore.location: cannot read /missing.pem'),
+                                          ([key + authority.certificate], 2, 'holds no RSA or EC key'), ([key + pipe], 2, 'is a pipe'),
+                                          (['sasl.oauthbearer.assertion.algorithm=RS256'], 2, 'cannot sign the assertion')):
+            broker = Broker(*valid, *settings)
+            self.addCleanup(broker.close)
+            done = subprocess.run(broker.arguments() + ['--check-config'], capture_output=True, text=True, timeout=60)
+            self.assertIn(message, done.stderr)
+            self.assertEqual(done.returncode, status, done.stderr)
+
     def test_oauth_on_every_listener(self):
         authority, key = Authority(), SigningKey('key')
         provider = Provider(authority.issue().keystore, [key])

@@ -95,12 +95,16 @@ class Tls(unittest.TestCase):
             with open(os.path.join(self.ca.folder, name), 'wb') as file:
                 file.write(content.encode('latin-1'))
             return 'ssl.keystore.location=' + file.name
+        pipe = os.path.join(self.ca.folder, 'pipe')
+        os.mkfifo(pipe)
         for settings, status, message in (
                 (['ssl.keystore.location=' + self.ca.issue(days=5).keystore], 0, 'WARN listener PLAINTEXT: the certificate of broker expires on'),
                 (['listener.name.typo.ssl.client.auth=required'], 0, 'applies to no TLS listener'),
                 (['ssl.keystore.location=' + self.ca.issue(days=-1).keystore], 2, 'expired on'),
                 (['ssl.keystore.location='], 2, 'TLS needs a certificate'),
                 (['ssl.keystore.location=/missing.pem'], 2, '/missing.pem'),
+                (['ssl.keystore.location=' + pipe], 2, 'pipe is a pipe'),
+                (['ssl.truststore.location=', 'javax.net.ssl.trustStore=/missing.jks'], 2, 'PLAINTEXT: javax.net.ssl.trustStore: '),
                 ([file_with('a.bcfks', 'another format')], 2, 'keytool -importkeystore'),
                 ([file_with('b.pem', read(self.ca.key) + read(self.node.certificate))], 2, 'does not match'),
                 ([file_with('c.pem', read(self.node.keystore) + read(self.ca.certificate)[:200])], 2, 'incomplete'),
@@ -114,6 +118,16 @@ class Tls(unittest.TestCase):
             self.assertIn(message, done.stderr)
             self.assertEqual(done.returncode, status, done.stderr)
         self.assertEqual(Broker(ALL_TLS).start(wait=False).process.wait(60), 2)
+
+    def test_a_missing_credential_causes_no_other_error(self):
+        arguments = Broker(ALL_TLS, *self.ca.settings(self.node), 'ssl.keystore.location=${CREDENTIALS_DIRECTORY}/node.pem').arguments()
+        environment = {name: value for name, value in os.environ.items() if name != 'CREDENTIALS_DIRECTORY'}
+        done = subprocess.run(arguments + ['--check-config'], capture_output=True, text=True, timeout=60, env=environment)
+        self.assertEqual((done.returncode, done.stderr.count('ERROR')), (2, 1), done.stderr)
+
+    def test_the_console_suggests_tls(self):
+        command = [cluster_fixture.BARNABAS, '-b', self.start().address, '--timeout', '0.3', 'topic', 'list']
+        wait_for('the remedy', lambda: 'may require TLS' in subprocess.run(command, capture_output=True, text=True, timeout=60).stderr)
 
     def test_bad_clients_are_refused(self):
         broker = self.start('ssl.client.auth=required', 'ssl.principal.mapping.rules=RULE:^CN=(.*),O=Shop$/$1/L')

@@ -290,6 +290,10 @@ static void harmless_mistakes_cause_only_a_warning(void **state)
         {BASE "group.initial.rebalance.delay.ms=-1", "using 0"},
         {BASE "super.users=User:a", "without an authorizer"},
         {BASE "broker.session.timeout.ms=3000", "more than half"},
+        {BASE "javax.net.ssl.trustStore=/missing", "s.properties:3: javax.net.ssl.trustStore: "},
+        {BASE "listener.security.protocol.map=plaintext : SSL,PLAINTEXT:PLAINTEXT",
+         "plaintext has both SSL and PLAINTEXT"},
+        {BASE "listener.security.protocol.map=PLAINTEXT:PLAINTEXT, plaintext:plaintext", NULL},
         {BASE "process.roles=broker,controller,broker\nssl.provider=SunJSSE", NULL},
     };
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
@@ -331,6 +335,25 @@ static void formatting_needs_no_security_settings(void **state)
     is_formatting = false;
 }
 
+/* Only the service has systemd's credentials, but an operator formats a new disk from a shell. */
+static void formatting_needs_no_credentials(void **state)
+{
+    (void)state;
+    static const char file[] = BASE "ssl.keystore.location=${CREDENTIALS_DIRECTORY}/node.pem\n"
+                                    "remote.log.storage.system.enable=true\n"
+                                    "rsm.config.storage.s3.bucket.name=bucket\n"
+                                    "rsm.config.storage.s3.region=region\n"
+                                    "rsm.config.storage.aws.access.key.id=id\n"
+                                    "rsm.config.storage.aws.secret.access.key=${credential:s3}";
+    const char **problems = LIST("location: CREDENTIALS_DIRECTORY", "key: CREDENTIALS_DIRECTORY");
+    assert_false(load(LIST("s.properties", file), NULL, NULL));
+    assert_problems(problems);
+    is_formatting = true;
+    assert_true(load(LIST("s.properties", file), NULL, NULL));
+    assert_problems(problems);
+    is_formatting = false;
+}
+
 static void different_defaults_are_explained(void **state)
 {
     (void)state;
@@ -368,6 +391,7 @@ int main(void)
         cmocka_unit_test(harmless_mistakes_cause_only_a_warning),
         cmocka_unit_test(variables_have_the_syntax_of_properties),
         cmocka_unit_test(formatting_needs_no_security_settings),
+        cmocka_unit_test(formatting_needs_no_credentials),
         cmocka_unit_test(different_defaults_are_explained),
     };
     return cmocka_run_group_tests(tests, NULL, reset);
