@@ -71,7 +71,7 @@ class StaticQuorum(unittest.TestCase):
         self.wait_for_endpoints()
         self.roll(move_nodes, old_client)
 
-        for line in blocks('sh')[0].splitlines():
+        for line in blocks('sh')[-1].splitlines():
             self.cluster.command(*line.split()[1:], data=PASSWORD)
         self.cluster.bootstrap = self.localize(re.search('(?m)^bootstrap.servers=(.*)', GUIDE)[1])
         log_in(self.cluster, self.authority, 'billing')

@@ -182,7 +182,7 @@ serves_certificate() { openssl s_client -connect 127.0.0.1:9094 -CAfile /etc/bar
 check_security_features() {
     local modulus provider
     openssl rand -hex 16 | install -m 600 /dev/stdin /etc/barnabas/keystore-password
-    guide_block LoadCredential= | override barnabasd@secure
+    guide_block '\nLoadCredential=' | override barnabasd@secure
     openssl genrsa -out /run/key.pem 2048 && issue_certificate || fail 'cannot generate a certificate'
     modulus=$(openssl rsa -in /run/key.pem -noout -modulus | cut -d = -f 2 | basenc -d --base16 | basenc -w 0 --base64url)
     printf '{"keys": [{"kid": "1", "kty": "RSA", "e": "AQAB", "n": "%s"}]}' "${modulus//=/}" >/run/keys.json
