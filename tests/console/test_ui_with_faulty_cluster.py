@@ -537,13 +537,12 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertEqual(done.returncode, 3, done.stderr)
 
     def test_interrupted_command_reports_progress(self):
-        for begun, fault, message in ((False, {'api': 'ListPartitionReassignments', 'delay_ms': 5000}, 'nothing was sent'),
-                                   (True, {'api': 'AlterPartitionReassignments', 'mute': True}, 'requests already sent still take effect')):
-            with Mock(faults=[fault]) as mock, tempfile.TemporaryDirectory() as folder:
-                command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '20', 'broker', 'evacuate', '1'], stdout=subprocess.PIPE, text=True,
-                                           env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
-                command.stdout.readline()
-                while begun and mock.counts().get('AlterPartitionReassignments', 0) == 0:
+        for api, message in (('ListPartitionReassignments', 'nothing was sent'),
+                             ('AlterPartitionReassignments', 'requests already sent still take effect')):
+            with Mock(faults=[{'api': api, 'mute': True}]) as mock, tempfile.TemporaryDirectory() as folder:
+                command = subprocess.Popen([BARNABAS, '-b', mock.bootstrap, '--timeout', '120', 'broker', 'evacuate', '1'], stdout=subprocess.PIPE,
+                                           stderr=subprocess.STDOUT, text=True, env={**os.environ, 'XDG_STATE_HOME': folder, 'XDG_CONFIG_HOME': folder})
+                while command.poll() is None and mock.counts().get(api, 0) == 0:
                     time.sleep(0.05)
                 command.send_signal(signal.SIGINT)
                 self.assertIn(message, command.communicate(timeout=60)[0])
