@@ -314,7 +314,7 @@ static void test_deletion_completes_delayed_fetch(void **state)
     assert_false(is_waiting(p->follower));
     const struct fetch_response *out = raw_conn_receive(p->follower, WIRE_FETCH, 15, id, &p->arena);
     assert_int_equal(out->responses.items[0].partitions.items[0].error_code,
-                     KAFKA_UNKNOWN_TOPIC_ID);
+                     KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     fixture_free(p);
 }
 
