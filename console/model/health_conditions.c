@@ -435,7 +435,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                     .severity = MODEL_HEALTH_OK,
                                     .what = "leaders not preferred",
                                     .cause = "leadership moved while a broker was down",
-                                    .advice = "elect preferred leaders (e)",
+                                    .advice = "press e, or run `partition elect`",
                                     .view = "partitions",
                                     .of_partition = has_moved_leader},
     [MODEL_REASON_THROTTLED] = {.name = "throttled",
