@@ -89,6 +89,7 @@ static void apply_change(struct replica_manager *manager, const struct replica_c
     struct replica *replica = replicas_find(manager, &key->topic_id, key->partition);
     if (replica != NULL && change->kind != CHANGE_CONFIG) {
         replica->awaits_update = false;
+        env_post(manager->env, &replica->advance_post); /* The high watermark has waited. */
     }
     if (change->kind == CHANGE_DELETE) {
         dir_preference_remove(manager, &key->topic_id, key->partition);

@@ -72,7 +72,10 @@ static void complete_appends(struct replica *replica)
 
 bool replica_advance_high_watermark(struct replica *replica)
 {
-    if (!replica->leading || replica->isr.count < replica_min_isr(replica)) {
+    /* An update applies configs first. A lower min.insync.replicas must not be combined with a
+     * leadership or an ISR that the same update ends. */
+    if (!replica->leading || replica->awaits_update ||
+        replica->isr.count < replica_min_isr(replica)) {
         return false;
     }
     int64_t end = followers_min_end(replica);

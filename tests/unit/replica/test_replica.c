@@ -351,6 +351,47 @@ static void test_min_isr_before_leading(void **state)
     fixture_free(f);
 }
 
+/* One metadata update lowers min.insync.replicas, and takes the leadership from this broker or only
+ * changes the partition epoch. The event loop runs between the slices of the update. */
+static void test_lower_min_isr_waits_for_the_role(void **state)
+{
+    (void)state;
+    for (int is_replaced = 0; is_replaced < 2; is_replaced++) {
+        struct fixture *f = fixture_new(22);
+        f->min_isr = 2;
+        struct uuid id = fixture_topic(f, "orders", 1, pair, 2);
+        struct replica *replica = fixture_replica(f, id, 0);
+        struct record_list list = {0};
+        struct image_delta delta = {0};
+        struct wait wait;
+        put_isr(&list, id, 0, local_only, 1);
+        fixture_apply(f, &list);
+        assert_false(append(replica, &wait, 1, -1, -1));
+        fixture_wait(f, &wait.done);
+
+        put_isr(&list, id, 0, &pair[is_replaced], 1);
+        if (is_replaced) {
+            put_leader(&list, id, 0, 2);
+        }
+        f->min_isr = 1;
+        put_config(&list, IMAGE_RESOURCE_TOPIC, "orders", "min.insync.replicas", "1");
+        struct bytes batch = batch_of(&list, f->next_record, 1, false);
+        assert_int_equal(image_apply_batches(f->image, &delta, batch.data, batch.size, NULL),
+                         ERR_NONE);
+        replicas_begin_update(f->replicas, f->image, &delta);
+        do {
+            fixture_run(f, 10);
+        } while (!replicas_continue_update(f->replicas, &(int64_t){1}));
+        fixture_run(f, 10);
+        assert_int_equal(replica_high_watermark(replica),
+                         is_replaced ? 0 : log_end(replica_log(replica)));
+        image_delta_clear(&delta);
+        bytes_free(&batch);
+        record_list_free(&list);
+        fixture_free(f);
+    }
+}
+
 /* If the ISR shrinks after the append, the error is NOT_ENOUGH_REPLICAS_AFTER_APPEND, because the
  * record is in the log and a retry could duplicate it. */
 static void test_min_isr_after_append(void **state)
@@ -605,6 +646,7 @@ int main(void)
         cmocka_unit_test(test_epoch_change),
         cmocka_unit_test(test_min_isr),
         cmocka_unit_test(test_min_isr_before_leading),
+        cmocka_unit_test(test_lower_min_isr_waits_for_the_role),
         cmocka_unit_test(test_min_isr_after_append),
         cmocka_unit_test(test_deletion),
         cmocka_unit_test(test_delete_and_recreate),
