@@ -245,8 +245,11 @@ static void check_replica(void *ctx, struct replica *replica)
     }
     isr_record_durable_end(&checker->isr, visit->server, at, log_durable_end(replica_log(replica)));
     cursor->epoch = epoch;
-    /* An empty follower moves its start back if DeleteRecords has put that inside a batch. */
-    cursor->high = high > log_start(replica_log(replica)) ? high : 0;
+    /* An empty follower moves its start back if DeleteRecords has put that inside a batch. After a
+     * crash, a tiered log may have kept only its local start, and no leader epoch. */
+    const struct log *log = replica_log(replica);
+    int64_t first = log_last_epoch(log) < 0 ? log_local_start(log) : log_start(log);
+    cursor->high = high > first ? high : 0;
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     if (tracked->compacted) {
