@@ -1,5 +1,5 @@
-/* Connects a node to the HTTP endpoint that metrics.listener configures, and decides who may read
- * its metrics. */
+/* Connects a node to the HTTP endpoint that metrics.listener configures, and authenticates the
+ * requests for its metrics. */
 #ifndef BROKER_MONITORING_H
 #define BROKER_MONITORING_H
 

@@ -481,7 +481,7 @@ static enum err (*const listener_checks[SASL_MECHANISMS])(const struct broker_se
 };
 
 /* Kafka requires a JAAS entry for each mechanism, but of any login module. A mechanism whose own
- * module is missing admits nobody, and does not prevent the start. */
+ * module is missing rejects every login, and does not prevent the start. */
 static void check_mechanism(const struct broker_settings *bs, const char *listener,
                             enum sasl_mechanism mechanism, struct config_report *report)
 {

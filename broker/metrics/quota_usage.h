@@ -23,7 +23,7 @@ struct quota_usage {
     struct quota_amounts amounts;
 };
 
-/* Who shares a quota. A name is "" if the quota does not distinguish by it. */
+/* The clients that share a quota. A name is "" if the quota does not distinguish by it. */
 struct quota_holder {
     int kind; /* An enum quota_kind. */
     const char *user;

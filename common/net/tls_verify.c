@@ -19,7 +19,7 @@ bool net_tls_is_strong_enough(X509 *certificate, bool allow_weak, struct err_tex
     int digest = NID_undef;
     int signature_bits = 0;
     X509_get_signature_info(certificate, &digest, NULL, &signature_bits, NULL);
-    /* Nobody relies on the signature of a root certificate. */
+    /* A root certificate is trusted regardless of its signature. */
     bool has_weak_signature = signature_bits < STRONG_BITS && X509_self_signed(certificate, 0) != 1;
     bool has_weak_key = key == NULL || EVP_PKEY_get_security_bits(key) < STRONG_BITS;
     int key_bits = key != NULL ? EVP_PKEY_get_bits(key) : 0;
