@@ -163,8 +163,8 @@ cleanup() {
         tries=$((tries + 1))
         sleep 0.05
     done
-    kill -KILL $(jobs -p) 2>/dev/null
-    wait 2>/dev/null
+    # Bash 5.2 can miss the exit of a process substitution. A bare `wait` then blocks for as long as the brokers run.
+    for pid in $(jobs -p); do { kill -KILL "$pid"; wait "$pid"; } 2>/dev/null; done
     tries=0
     while :; do
         pid=$(for n in $BROKERS; do printf '%s ' "$(broker_pid "$n")"; done)
