@@ -156,7 +156,8 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
 {
     struct os *os = CONTAINER_OF(fs, struct os, fs);
     int open_flags = O_CLOEXEC | O_NOCTTY;
-    open_flags |= flags & ENV_OPEN_WRITE ? O_RDWR : O_RDONLY;
+    /* O_NONBLOCK has no effect on a regular file. Without it, a pipe would wait for a writer. */
+    open_flags |= flags & ENV_OPEN_WRITE ? O_RDWR : O_RDONLY | O_NONBLOCK;
     open_flags |= flags & ENV_OPEN_CREATE ? O_CREAT : 0;
     open_flags |= flags & ENV_OPEN_TRUNCATE ? O_TRUNC : 0;
     open_flags |= flags & ENV_OPEN_EXCLUSIVE ? O_EXCL : 0;
@@ -170,6 +171,11 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
         enum err e = errno_error(text, "stat", path);
         close(fd);
         return e;
+    }
+    if (S_ISFIFO(st.st_mode)) {
+        err_set(text, "%s is a pipe: write its contents to a regular file", path);
+        close(fd);
+        return ERR_INVALID;
     }
     if ((flags & (ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE)) && st.st_size == 0) {
         os_sync_forget(fs, &st);

@@ -187,7 +187,8 @@ static char *read_token(const char *path, struct err_text *text)
 {
     char *data = NULL;
     size_t size = 0;
-    if (file_read(path, &data, &size, text) != ERR_NONE) {
+    if (file_refuse_pipe(path, text) != ERR_NONE ||
+        file_read(path, &data, &size, text) != ERR_NONE) {
         return NULL;
     }
     char *token = jwt_copy_token(data);
