@@ -9,15 +9,15 @@
 #include "broker/connections/listener_tls.h"
 #include "broker/os/log_output.h"
 #include "broker/rpc/node_tokens.h"
+#include "broker/security/jwt.h"
 #include "broker/security/sasl_server.h"
-#include "common/secrets/read_file.h"
+#include "common/client/client_tls.h"
 #include "common/secrets/secrets.h"
 
 static enum err read_file(void *ctx, const char *path, struct bytes *out, struct err_text *text)
 {
     enum { CONFIG_MAX_BYTES = 1 << 20 };
-    enum err error = file_refuse_pipe(path, text);
-    return error != ERR_NONE ? error : env_fs_read_file(ctx, path, CONFIG_MAX_BYTES, out, text);
+    return env_fs_read_file(ctx, path, CONFIG_MAX_BYTES, out, text);
 }
 
 static void warn_if_exposed(struct config_report *report, const char *path, const char *what)
@@ -143,6 +143,35 @@ static void print_message(void *ctx, const struct logger_record *record)
     fprintf(stderr, "%s %s\n", logger_level_name(record->level), record->message);
 }
 
+static const char *find_jaas_option(const void *jaas, const char *name)
+{
+    return jaas_option(jaas, name);
+}
+
+/* Reads the listener's OAuth key set if it is a file, or else the stores for its download. */
+static bool check_key_set(struct os *os, const struct broker_settings *settings,
+                          const char *listener, struct err_text *text)
+{
+    struct oauth_config config = sasl_oauth_config(settings, listener);
+    bool is_valid = true;
+    if (config.jwks_path != NULL) {
+        struct bytes document = {0};
+        struct jwks *keys = read_file(os_fs(os), config.jwks_path, &document, text) == ERR_NONE
+                                ? jwks_parse(document.data, document.size, text)
+                                : NULL;
+        is_valid = keys != NULL;
+        jwks_free(keys);
+        bytes_free(&document);
+    } else if (config.jwks_url != NULL && strncmp(config.jwks_url, "https:", 6) == 0) {
+        struct jaas jaas = sasl_listener_jaas(settings, listener, SASL_OAUTHBEARER);
+        struct net_tls *tls = NULL;
+        is_valid = client_tls_open(find_jaas_option, &jaas, &tls, text) == ERR_NONE;
+        net_tls_free(tls);
+        jaas_free(&jaas);
+    }
+    return is_valid;
+}
+
 static void check_files(struct os *os, const struct broker_settings *settings,
                         struct config_report *report)
 {
@@ -155,6 +184,17 @@ static void check_files(struct os *os, const struct broker_settings *settings,
     }
     if (node_tokens_check(settings, &text) != ERR_NONE) {
         config_report_add(report, CONFIG_ERROR, "%s", text.text);
+    }
+    /* These are warnings, because the node starts and keeps trying to load the keys. */
+    for (size_t i = 0; i < settings->listeners.count; i++) {
+        const char *listener = settings->listeners.items[i].name;
+        if (security_protocol_uses_sasl(settings->listeners.items[i].protocol) &&
+            !check_key_set(os, settings, listener, &text)) {
+            config_report_add(report, CONFIG_WARNING,
+                              "listener %s will accept no OAuth token, because it cannot load "
+                              "sasl.oauthbearer.jwks.endpoint.url: %s",
+                              listener, text.text);
+        }
     }
 }
 

@@ -234,6 +234,27 @@ class Nodes(unittest.TestCase):
             self.assertIn(message, done.stderr)
             self.assertEqual(done.returncode, status, done.stderr)
 
+    def test_check_config_warns_of_a_key_set_that_cannot_be_loaded(self):
+        folder = Authority().folder
+        pipe, valid, invalid = (pathlib.Path(folder, name) for name in ('pipe', 'valid.json', 'invalid.json'))
+        os.mkfifo(pipe)
+        valid.write_text('{"keys": []}')
+        invalid.write_text('<html>')
+        stores = 'listener.name.clients.oauthbearer.sasl.jaas.config=' + OAUTH_MODULE + ' ssl.truststore.location="/missing.pem";'
+        for url, settings, cause in (('file:%s' % valid, [], None), ('https://127.0.0.1:1/', [], None), ('file:%s' % pipe, [], 'is a pipe'),
+                                     ('file:%s' % invalid, [], 'JSON'), ('https://127.0.0.1:1/', [stores], 'cannot read /missing.pem')):
+            broker = Broker('listeners=PLAINTEXT://127.0.0.1:1,CLIENTS://127.0.0.1:2', 'sasl.enabled.mechanisms=OAUTHBEARER',
+                            'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CLIENTS:SASL_PLAINTEXT', *settings,
+                            'sasl.oauthbearer.expected.issuer=' + ISSUER, 'sasl.oauthbearer.expected.audience=' + AUDIENCE,
+                            'sasl.oauthbearer.jwks.endpoint.url=' + url)
+            self.addCleanup(broker.close)
+            done = subprocess.run(broker.arguments() + ['--check-config'], capture_output=True, text=True, timeout=60)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            if cause is None:
+                self.assertNotIn('OAuth', done.stderr)
+            else:
+                self.assertRegex(done.stderr, 'WARN listener CLIENTS will accept no OAuth token.*' + cause)
+
     def test_oauth_on_every_listener(self):
         authority, key = Authority(), SigningKey('key')
         provider = Provider(authority.issue().keystore, [key])
