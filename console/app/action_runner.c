@@ -204,6 +204,7 @@ static void advance(struct runner *p)
 {
     struct action *a = p->action;
     if (!p->run->quiet) {
+        p->progress.prints_title = !p->run->plan_printed;
         print_progress(&p->progress, a, clock_ms());
     }
     if (a->plan.copies_data) {

@@ -84,6 +84,9 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
         print_progress_end(p);
         fprintf(stderr, "barnabas: paused: %s\n", text_sanitize(a->copy.pause_reason, text));
     }
+    if (p->prints_title && !copies) {
+        text_add(status, "%s: ", a->plan.title);
+    }
     text_add(status, "%d of %d done", t.done, t.done + t.failed + t.left);
     if (copies) {
         text_add(status, ", %s", copy_progress_bytes(a, text));

@@ -9,6 +9,7 @@
 
 /* What has been printed so far. Zero-initialize it. */
 struct progress_printer {
+    bool prints_title; /* In: no plan was printed, so the progress must name the action. */
     int done;
     int64_t printed_ms;
     int64_t paused_ms;

@@ -157,7 +157,7 @@ class Restart(unittest.TestCase):
         traffic, before = self.start_five()
         self.kill_console_in_command(3)
         self.spawn(*self.command)
-        first_batch = r'barnabas: \d+ of \d+ done'
+        first_batch = r'barnabas: .*Evacuate the leaders of broker \d: \d+ of \d+ done'
         for patterns in ([r'\[1/5\].*moved the leadership'], [r'\[1/5\].*restored', first_batch], [r'\[2/5\].*: restarted'], None,
                          [r'\[4/5\].*caught up', first_batch], [r'\[5/5\].*running']):
             if patterns is None:
