@@ -14,11 +14,13 @@ limits, so a run of under an hour does not judge the memory or the open files.
 import os
 import random
 import re
+import shutil
 import statistics
 import sys
 import threading
 import time
 import unittest
+from pathlib import Path
 
 # Setting ROUNDS selects the long mode of test_network_faults, which uses Kafka's default timeouts.
 os.environ.setdefault('ROUNDS', '1')
@@ -30,6 +32,7 @@ import soak_features  # noqa: E402
 import test_network_faults as faults  # noqa: E402
 
 SOAK_S = int(os.environ.get('SOAK_SECONDS', '7200'))
+LOGS = 'build/soak-logs'
 SAMPLE_S = 5
 PARTS = 24
 WARMUP_PARTS = PARTS // 4
@@ -127,6 +130,7 @@ class Soak(faults.Namespaces):
         self.servers = netns_cluster_fixture.Cluster(3, 'min.insync.replicas=2', *SETTINGS)
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
+        self.addCleanup(self.save_logs)
         secured = soak_features.configure(self.servers)
         first = self.servers.broker(1)
         self.heap = os.path.join(first.root, 'heap')
@@ -149,6 +153,17 @@ class Soak(faults.Namespaces):
             self.run_client(['kcat', '-b', self.servers.bootstrap, '-G', 'soak', '-q', '-f', '', 'h'], 'g%d' % i, faults.signal.SIGTERM)
         self.features = soak_features.Features(self, secured)
 
+    def save_logs(self):
+        shutil.rmtree(LOGS, ignore_errors=True)
+        os.makedirs(LOGS)
+        for broker in self.servers.brokers:
+            Path(LOGS, 'broker-%d.log' % broker.node_id).write_text(self.whole_log(broker))
+        print("the brokers' logs are in " + LOGS)
+
+    @staticmethod
+    def whole_log(broker):
+        return ''.join(cluster_fixture.read(os.path.join(broker.root, 'log.%d' % run)) for run in range(1, broker.starts + 1))
+
     def leader_and_controller(self):
         return [broker for broker in super().leader_and_controller() if broker.node_id != 1] or [self.servers.broker(2)]
 
@@ -164,13 +179,8 @@ class Soak(faults.Namespaces):
 
     def errors(self):
         """Returns the ERROR lines of all brokers, across restarts."""
-        found = []
-        for broker in self.servers.brokers:
-            for run_number in range(1, broker.starts + 1):
-                for line in cluster_fixture.read(os.path.join(broker.root, 'log.%d' % run_number)).split('\n'):
-                    if re.match(r'\S+Z ERROR ', line):
-                        found.append('broker %d: %s' % (broker.node_id, line))
-        return found
+        return ['broker %d: %s' % (broker.node_id, line) for broker in self.servers.brokers
+                for line in re.findall(r'(?m)^\S+Z ERROR .*', self.whole_log(broker))]
 
     def check_usage(self, usage):
         if len(usage.rows) < PARTS:

@@ -33,6 +33,8 @@ FAULT_S = 20 if ROUNDS else 2.5
 # Time limits after a fault for ISR recovery and for producer progress. Producers get longer because TCP
 # retransmission backs off for about as long as the outage lasted. The short run shares the machine, so it checks no speed.
 IN_SYNC_S, HEAL_S = (15, 40) if ROUNDS else (60, 60)
+# A follower whose link has failed repeatedly stays out of the ISR for replica.lag.time.max.ms (broker/replica/peer_contact.c).
+UNSTABLE_LINK, UNSTABLE_LINK_S = 'The link has failed before', 30
 # Limit on controller elections per fault. An isolated voter must not keep raising the epoch (KIP-996).
 MAX_ELECTIONS = 4
 
@@ -283,13 +285,15 @@ class Namespaces(unittest.TestCase):
     def inject(self, fault):
         before = sum(self.acked().values())
         epoch = self.epoch()
+        logged = {broker.log_path: len(broker.log()) for broker in self.servers.brokers}
         label, undo = fault(self)
         lasts = 0.3 if fault is Namespaces.kill_all else FAULT_S
         time.sleep(lasts)
         meanwhile = sum(self.acked().values()) - before
         undo()
         started = time.monotonic()
-        self.servers.wait_in_sync('h', PARTITIONS, seconds=IN_SYNC_S)
+        is_unstable = any(UNSTABLE_LINK in broker.log()[logged.get(broker.log_path, 0):] for broker in self.servers.brokers)
+        self.servers.wait_in_sync('h', PARTITIONS, seconds=IN_SYNC_S + UNSTABLE_LINK_S * is_unstable)
         in_sync = time.monotonic() - started
         self.wait_more('every producer makes progress after: ' + label)
         elections = self.epoch() - epoch
