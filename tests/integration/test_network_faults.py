@@ -7,6 +7,7 @@ recover after each fault, client histories must pass history_checker.py, and rep
 import glob
 import os
 import random
+import re
 import signal
 import subprocess
 import threading
@@ -37,6 +38,10 @@ IN_SYNC_S, HEAL_S = (15, 40) if ROUNDS else (60, 60)
 UNSTABLE_LINK, UNSTABLE_LINK_S = 'The link has failed before', 30
 # Limit on controller elections per fault. An isolated voter must not keep raising the epoch (KIP-996).
 MAX_ELECTIONS = 4
+# librdkafka 2.0.2 counts a failed request as finished before it queues the records again
+# (rd_kafka_msgbatch_handle_Produce_result). The new leader's thread can then send the following batch first, and the
+# broker's correct refusal is fatal. An age under retry.backoff.ms (100) shows that the failed batch was not retried.
+SKIPPED_OWN_BATCH = re.compile(r'Fatal error: .* sequence desynchronization .* last partition error _TRANSPORT .*, \d\d?ms ago')
 
 
 class Client:
@@ -123,6 +128,7 @@ class Namespaces(unittest.TestCase):
         # The idempotent producers a and b keep the default 60 s timeout, because librdkafka 2.0 mishandles
         # sequence numbers with a shorter one. Producer c has short timeouts, so that it keeps writing while a
         # broker hangs.
+        self.ended_writers = {}
         self.writers = {'a': self.write('a', 'enable.idempotence=true'),
                         'b': self.write('b', 'enable.idempotence=true'),
                         'c': self.write('c', 'message.timeout.ms=3000', 'socket.timeout.ms=3000', 'retries=0')}
@@ -159,11 +165,23 @@ class Namespaces(unittest.TestCase):
         """Returns {producer name: number of acknowledged records}."""
         return {name: writer.acked() for name, writer in self.writers.items()}
 
+    def replace_ended_writers(self):
+        """Replaces the producers that SKIPPED_OWN_BATCH has ended. Their acknowledged records are still verified."""
+        for name, writer in list(self.writers.items()):
+            if writer.process.poll() is not None and SKIPPED_OWN_BATCH.search(writer.stderr()):
+                print('writer %s skipped one of its batches and ended; writer %s2 replaces it' % (name, name))
+                self.ended_writers[name] = self.writers.pop(name)
+                self.writers[name + '2'] = self.write(name + '2', *(arg for arg in writer.args if '=' in arg))
+
     def wait_more(self, why):
         """Waits until every producer has received new acknowledgements."""
         at = self.acked()
+
+        def have_written():
+            self.replace_ended_writers()
+            return all(now > at.get(name, 0) + PER_SECOND // 4 for name, now in self.acked().items())
         try:
-            self.servers.until(why, lambda: all(now > at[name] + PER_SECOND // 4 for name, now in self.acked().items()), HEAL_S)
+            self.servers.until(why, have_written, HEAL_S)
         except AssertionError as error:
             raise AssertionError('\n'.join([str(error)] + ['writer %s: %s\n%s' % (name, writer.lines()[-3:], writer.stderr())
                                                             for name, writer in self.writers.items()]))
@@ -319,14 +337,15 @@ class Namespaces(unittest.TestCase):
         for client in self.readers.values():
             self.servers.until('the consumer reaches the end of the log', lambda: len(client.lines()) >= len(final))
             client.end()
-        writers = [history_checker.Writer(name, client.lines(), idempotent=name != 'c') for name, client in self.writers.items()]
+        writers = [history_checker.Writer(name, client.lines(), idempotent=name != 'c')
+                   for name, client in (self.writers | self.ended_writers).items()]
         reads = {name: history_checker.parse_reads(client.lines()) for name, client in self.readers.items()}
         found = history_checker.verify(writers, reads, final)
         self.assertEqual(found, {}, '\n' + history_checker.explain(found) + '\n' + self.servers.logs())
         for writer in writers:
             print('writer %s: %d sent, %d acknowledged, %d failed, %d unknown' %
                   (writer.name, len(writer.sent), len(writer.acked), len(writer.failed), len(writer.unknown)))
-            if writer.idempotent:
+            if writer.idempotent and writer.name not in self.ended_writers:
                 self.assertEqual(len(writer.acked), len(writer.sent), 'an idempotent producer failed a delivery')
 
     def check_topics(self):
