@@ -4,18 +4,16 @@
 
 The faults and history checks are those of test_network_faults.py, except that broker 1 is never killed. soak_features.py
 adds the other features and their checks. Broker 1's resident and allocated memory (heap_usage_reporter.c) may grow by at most
-1 % per hour, or in runs under two hours by 2 % or 1 MiB in total. Its open file count must be stable, and no broker may log an ERROR.
+1 MiB. Its open file count must be stable, and no broker may log an ERROR.
 
-Resident memory fluctuates by far more than 1 %. The test therefore skips the first quarter of the run as
-warm-up, fits a line through the low levels of short intervals, and checks the 95 % upper confidence bound of the
-slope. That bound is only tight enough after two hours. The logs and caches need a quarter of an hour to reach their
-limits, so a run of under an hour does not judge the memory or the open files.
+Memory use rises by up to 7 MiB for minutes at a time, and falls again. A leak raises the lowest level too, so the test
+compares the minimum of the second quarter of the run with that of the last. The logs and caches need a quarter of an
+hour to reach their limits, so a run of under an hour does not judge the memory or the open files.
 """
 import os
 import random
 import re
 import shutil
-import statistics
 import sys
 import threading
 import time
@@ -34,13 +32,8 @@ import test_network_faults as faults  # noqa: E402
 SOAK_S = int(os.environ.get('SOAK_SECONDS', '7200'))
 LOGS = 'build/soak-logs'
 SAMPLE_S = 5
-PARTS = 24
-WARMUP_PARTS = PARTS // 4
 JUDGED_RUN_S = 3600
-FULL_RUN_S = 7200
-# Student's t value for the one-sided 95 % confidence bound on memory growth, with PARTS - WARMUP_PARTS - 2
-# degrees of freedom.
-T_95 = 1.746
+MAX_GROWTH_KIB = 1024
 HEAP_USE = os.environ.get('HEAP_USE_LIBRARY', 'build/release/tests/integration/libheap_usage_reporter.so')
 # Disable glibc's per-thread caches: they count as allocated memory and keep growing for hours.
 NO_CACHES = 'GLIBC_TUNABLES=glibc.malloc.tcache_count=0'
@@ -60,8 +53,7 @@ class Usage(threading.Thread):
         self.pid = pid
         self.heap = heap
         self.stopping = threading.Event()
-        self.started = time.monotonic()
-        self.rows = []  # Samples of (seconds, resident KiB, open files, allocated KiB, open segments).
+        self.rows = []  # Samples of (resident KiB, other open files, allocated KiB, open segments).
 
     def files(self):
         folder = '/proc/%d/fd' % self.pid
@@ -78,7 +70,7 @@ class Usage(threading.Thread):
             files, segments = self.files()
             report = cluster_fixture.read(self.heap)
             resident = int(re.match(r'resident (\d+) KiB', report).group(1))
-            self.rows.append((time.monotonic() - self.started, resident, files, self.allocated(report), segments))
+            self.rows.append((resident, files - segments, self.allocated(report), segments))
 
     @staticmethod
     def allocated(report):
@@ -88,23 +80,10 @@ class Usage(threading.Thread):
                 for kind in ('fast', 'rest', 'mmap', 'current')}
         return (size['current'] + size['mmap'] - size['fast'] - size['rest']) / 1024
 
-    def levels(self, column):
-        """Splits the samples into PARTS consecutive intervals and returns the lowest decile of field `column` in each.
-        A leak raises that level, whereas the buffers of a passing read do not.
-        """
-        ends = [len(self.rows) * i // PARTS for i in range(PARTS + 1)]
-        return [sorted(row[column] for row in self.rows[a:b])[(b - a) // 10] for a, b in zip(ends, ends[1:])]
-
-    def trend(self, column):
-        """Returns the hourly growth of sample field `column`, by linear regression, and its 95 % upper confidence
-        bound.
-        """
-        values = self.levels(column)[WARMUP_PARTS:]
-        hours = [i * (self.rows[-1][0] - self.rows[0][0]) / PARTS / 3600 for i in range(len(values))]
-        slope, start = statistics.linear_regression(hours, values)
-        off = sum((value - start - slope * hour) ** 2 for hour, value in zip(hours, values)) / (len(values) - 2)
-        error = (off / statistics.variance(hours) / (len(values) - 1)) ** 0.5
-        return slope, slope + T_95 * error
+    def minima(self, column):
+        """Returns the minimum of sample field `column` in each quarter of the run."""
+        ends = [len(self.rows) * i // 4 for i in range(5)]
+        return [min(row[column] for row in self.rows[a:b]) for a, b in zip(ends, ends[1:])]
 
     def end(self):
         self.stopping.set()
@@ -141,6 +120,7 @@ class Soak(faults.Namespaces):
         with faults.Conn(self.servers.brokers[0].address) as conn:
             self.assertEqual(conn.create_topic('h', faults.PARTITIONS, 3), 0)
         self.servers.wait_in_sync('h', faults.PARTITIONS)
+        self.ended_writers = {}
         self.writers = {'a': self.write('a', 'enable.idempotence=true'),
                         'b': self.write('b', 'enable.idempotence=true', 'compression.codec=lz4'),
                         'c': self.write('c', 'message.timeout.ms=3000', 'socket.timeout.ms=3000', 'retries=0')}
@@ -183,28 +163,18 @@ class Soak(faults.Namespaces):
                 for line in re.findall(r'(?m)^\S+Z ERROR .*', self.whole_log(broker))]
 
     def check_usage(self, usage):
-        if len(usage.rows) < PARTS:
-            print('memory: too few samples')
-            return
-        memory = statistics.median(usage.levels(1)[WARMUP_PARTS:])
-        grows = []
-        for name, column in (('memory', 1), ('allocated', 3)):
-            slope, bound = usage.trend(column)
-            print('%s of broker 1 in KiB: ' % name + ' '.join('%d' % value for value in usage.levels(column)))
-            print('memory grows by %.2f %% per hour (95 %% upper confidence bound: %.2f %%)' % (
-                slope / memory * 100, bound / memory * 100))
-            in_all = slope * SOAK_S / 3600
-            too_much = bound > memory * 0.01 if SOAK_S >= FULL_RUN_S else in_all > max(memory * 0.02, 1024)
-            grows += [name] * too_much
-        files, segments = ([values[WARMUP_PARTS], values[-1]] for values in (usage.levels(2), usage.levels(4)))
-        print('open files %d, then %d; segments among them %d, then %d' % (*files, *segments))
+        names = ('resident KiB', 'other open files', 'allocated KiB', 'open segments')
+        resident, files, allocated, segments = minima = [usage.minima(column) for column in range(len(names))]
+        for name, values in zip(names, minima):
+            print('broker 1, lowest %s in each quarter: %s' % (name, ' '.join('%d' % value for value in values)))
         if SOAK_S < JUDGED_RUN_S:
             print('memory and open files were NOT JUDGED, because the run was shorter than %d s' % JUDGED_RUN_S)
             return
-        self.assertEqual(grows, [], 'kinds of memory that are not flat')
+        self.assertLessEqual(resident[3] - resident[1], MAX_GROWTH_KIB, 'growth of resident memory')
+        self.assertLessEqual(allocated[3] - allocated[1], MAX_GROWTH_KIB, 'growth of allocated memory')
+        self.assertLessEqual(files[3] - files[1], 12, 'growth of open files other than segments')
+        self.assertLessEqual(segments[3], segments[1] * 1.25 + 12, 'open segments')
         print('memory is flat')
-        self.assertLessEqual(abs(files[1] - segments[1] - files[0] + segments[0]), 12, 'open files other than segments')
-        self.assertLessEqual(segments[1], segments[0] * 1.25 + 12, 'open segments')
 
     def test_soak(self):
         usage = Usage(self.servers.broker(1).process.pid, self.heap)
