@@ -160,7 +160,8 @@ enum {
 };
 /* Draws the rows in `area`, with the parts that the TABLE_ flags in `parts` select. */
 void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned parts);
-/* Prints all rows that pass the filter, with every column at full width. */
+/* Prints all rows that pass the filter, and cuts no text. A cell that is far wider than the rest of
+ * its column shifts only its own row. */
 void table_print(struct table *t, FILE *to);
 /* Prints the filtered rows as CSV with a header line. Numbers are raw bytes, milliseconds or
  * records per second. Unknown numbers are empty fields. */
