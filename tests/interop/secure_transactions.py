@@ -20,7 +20,7 @@ INTER_BROKER_LOGIN = 'listener.name.plaintext.scram-sha-512.sasl.jaas.config='
 def start_cluster():
     cluster = SecureCluster(3, 'offsets.topic.num.partitions=1', 'transaction.state.log.num.partitions=1').start()
     cluster.command('user', 'create', 'broker', data=PASSWORD)
-    cluster.command('acl', 'allow', 'broker', 'cluster-action,describe-configs', 'cluster', '--confirm', 'cluster')
+    cluster.command('acl', 'allow', 'broker', 'cluster-action,describe,describe-configs', 'cluster', '--confirm', 'cluster')
     cluster.command('acl', 'allow', 'app', 'read', 'topic:orders', 'group:billing')
     cluster.command('acl', 'allow', 'app', 'write', 'topic:orders', 'transactional-id:shop')
     for broker in cluster.brokers:
