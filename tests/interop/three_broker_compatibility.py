@@ -503,8 +503,8 @@ def test_barnabas_joins_kafka():
         check_same([apache.segment('mixed', partition), first_segment(ours.data, 'mixed', partition)])
     check_groups(tools, ours.address, 'mixed', count, '2')
     assert not apache.errors(), apache.errors()[:10]
-    # Registration is rejected until the killed broker's session expires. The retries must back off.
-    assert 0 < ours.log().count('DUPLICATE_BROKER_REGISTRATION') < 30, ours.log()
+    # Registration is rejected until the killed broker's session expires, which may precede a slow restart. The retries must back off.
+    assert ours.log().count('DUPLICATE_BROKER_REGISTRATION') < 30, ours.log()
     tools.close()
     stop_and_check(ours)
     assert apache.stop() in (0, 143), apache.log()[-3000:]
