@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
+#include <time.h>
 #include <cmocka.h>
 #include <uv.h>
 
@@ -22,7 +23,31 @@ struct run {
     int rounds;
     int rounds_wanted;
     int snapshots;
+    bool stopped;
 };
+
+static int64_t simulated_ms = 1700000000000;
+
+/* Replaces the C library's function for libuv and the poller. Time passes only in run_loop(), so a
+ * slow machine cannot make a response late. */
+int clock_gettime(clockid_t clock, struct timespec *now)
+{
+    (void)clock;
+    *now = (struct timespec){simulated_ms / 1000, simulated_ms % 1000 * 1000000};
+    return 0;
+}
+
+/* Runs the event loop until r->stopped is set. Instead of sleeping, it advances the clock. */
+static void run_loop(struct run *r)
+{
+    r->stopped = false;
+    while (!r->stopped) {
+        int sleep_ms = uv_backend_timeout(&r->loop);
+        assert_true(uv_loop_alive(&r->loop) && sleep_ms >= 0);
+        simulated_ms += sleep_ms;
+        uv_run(&r->loop, UV_RUN_NOWAIT);
+    }
+}
 
 static void updated(void *ctx, const struct model *m)
 {
@@ -36,9 +61,8 @@ static void ended(void *ctx, const char *why)
 {
     struct run *r = ctx;
     snprintf(r->why, sizeof r->why, "%s", why);
-    /* On a slow machine, another poll can end before the loop has stopped. */
     if (++r->rounds >= r->rounds_wanted) {
-        uv_stop(&r->loop);
+        r->stopped = true;
     } else {
         poll_now(r->poll);
         poll_now(r->poll);
@@ -49,7 +73,7 @@ static const struct poll_events events = {updated, ended};
 
 static void stop_loop(uv_timer_t *timer)
 {
-    uv_stop(timer->loop);
+    CONTAINER_OF(timer->loop, struct run, loop)->stopped = true;
 }
 
 static void begin_with(struct run *r, struct poll_scope scope, int rounds)
@@ -61,7 +85,7 @@ static void begin_with(struct run *r, struct poll_scope scope, int rounds)
     assert_int_equal(poll_new(&r->loop, "x", NULL, 30, 1000, &events, r, &r->poll, &text),
                      ERR_NONE);
     poll_set_scope(r->poll, &scope);
-    uv_run(&r->loop, UV_RUN_DEFAULT);
+    run_loop(r);
 }
 
 static void begin(struct run *r, unsigned parts, int rounds)
@@ -74,7 +98,7 @@ static void run_next_poll(struct run *r)
 {
     r->rounds_wanted = r->rounds + 1;
     poll_set_interval(r->poll, POLL_MIN_GAP_MS);
-    uv_run(&r->loop, UV_RUN_DEFAULT);
+    run_loop(r);
 }
 
 static void end(struct run *r)
@@ -160,14 +184,14 @@ static void test_connection_error_marks_broker(void **state)
     /* A second poll fails too, which must not change the time at which the broker became
      * unresponsive. */
     r.rounds_wanted = 2;
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(model_find_broker(r.model, FOLLOWER)->unresponsive_since_ms, since_ms);
     poll_set_scope(r.poll,
                    &(struct poll_scope){.everything = true,
                                         .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS});
     r.rounds_wanted = 3;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_string_equal(model_broker_state(model_find_broker(r.model, FOLLOWER)), "up");
     end(&r);
 }
@@ -215,7 +239,7 @@ static void test_pending_broker_is_skipped(void **state)
     uv_timer_t limit;
     uv_timer_init(&r.loop, &limit);
     uv_timer_start(&limit, stop_loop, 20000, 0);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     uv_close((uv_handle_t *)&limit, NULL);
     assert_int_equal(r.rounds, 4);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, FOLLOWER, -2), 2);
@@ -244,7 +268,7 @@ static void test_slow_metadata_is_retried(void **state)
         &(struct client_result){.error_message = "", .response = &(struct metadata_response){0}});
     r.rounds_wanted = 2;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(lag_of(model_find_partition(r.model, "orders", 0), FOLLOWER), 30);
     end(&r);
 }
@@ -270,12 +294,12 @@ static void test_refresh_publishes_early(void **state)
     int before = r.snapshots;
     r.rounds_wanted = 2;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     int refresh_snapshots = r.snapshots - before;
     before = r.snapshots;
     r.rounds_wanted = 3;
     poll_set_interval(r.poll, POLL_MIN_GAP_MS);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(refresh_snapshots, r.snapshots - before + 1);
     end(&r);
 }
@@ -330,7 +354,7 @@ static void test_late_response_is_applied(void **state)
     respond_offsets(&fake->log[index_of(WIRE_LIST_OFFSETS, FOLLOWER, -2)]);
     r.rounds_wanted = 2;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(lag_of(model_find_partition(r.model, "orders", 0), FOLLOWER), 30);
     end(&r);
 }
@@ -349,7 +373,7 @@ static void test_timeout_invalidates_quorum_state(void **state)
     fake->quorum_hangs = true;
     r.rounds_wanted = 3;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     for (int i = 0; i < fake->count; i++) {
         struct sent_request *q = &fake->log[i];
         if (q->request.api_key == WIRE_DESCRIBE_QUORUM && !q->completed) {
@@ -362,7 +386,7 @@ static void test_timeout_invalidates_quorum_state(void **state)
     r.poll->draft->quorum.unanswered_ms = 0; /* Keeps the next result independent of timing. */
     r.rounds_wanted = 4;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(r.model->parts[MODEL_QUORUM].state, MODEL_FAILED);
     assert_string_equal(r.model->parts[MODEL_QUORUM].error, "DescribeQuorum: no answer");
     assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_UNKNOWN);
@@ -371,14 +395,14 @@ static void test_timeout_invalidates_quorum_state(void **state)
     r.poll->draft->quorum.unanswered_ms -= POLL_QUORUM_LOST_MS;
     r.rounds_wanted++;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_CRITICAL);
     assert_int_equal(r.model->quorum.leader, MODEL_NO_BROKER);
     assert_true(count_of(WIRE_DESCRIBE_QUORUM, FOLLOWER, 0) > 0); /* Another broker was tried. */
     fake->quorum_hangs = false;
     r.rounds_wanted++;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(model_evaluate_health(r.model), MODEL_HEALTH_WARNING);
     end(&r);
 }
@@ -418,14 +442,14 @@ static void test_new_partition_triggers_round(void **state)
     /* The poll interval is one hour, so only the newly visible partition can trigger this second
      * poll. */
     r.rounds_wanted = 2;
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(count_of(WIRE_LIST_OFFSETS, LEADER, -2), 1);
     /* A partition that already has data triggers no extra poll when it scrolls back into view. */
     scope.parts = 1u << MODEL_CLUSTER;
     poll_set_scope(r.poll, &scope);
     r.rounds_wanted = 3;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     int sent = fake->count;
     scope.parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS;
     poll_scope_add_partition(&scope, "orders", 0);
@@ -433,7 +457,7 @@ static void test_new_partition_triggers_round(void **state)
     uv_timer_t limit;
     uv_timer_init(&r.loop, &limit);
     uv_timer_start(&limit, stop_loop, (uint64_t)2 * POLL_MIN_GAP_MS, 0);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     uv_close((uv_handle_t *)&limit, NULL);
     assert_int_equal(fake->count, sent);
     end(&r);
@@ -461,13 +485,13 @@ static void test_outage_marks_snapshot_stale(void **state)
     fake->unreachable = true;
     r.rounds_wanted = 2;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     /* One failed poll does not yet mark the cluster as unreachable. */
     assert_int_equal(r.model->unreachable_ms, 0);
     r.rounds_wanted = 3;
     /* A failed poll must be retried promptly, even with a one-hour poll interval. */
     poll_set_interval(r.poll, 3600000);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_true(r.model->unreachable_ms >= taken_ms);
     assert_int_equal(r.model->taken_ms, taken_ms);
     assert_string_equal(r.model->unreachable_error, "1.2.3.4:9092: connection refused");
@@ -476,7 +500,7 @@ static void test_outage_marks_snapshot_stale(void **state)
     fake->unreachable = false;
     r.rounds_wanted = 4;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(r.model->unreachable_ms, 0);
     assert_null(r.model->parts[MODEL_CLUSTER].error);
     end(&r);
@@ -487,9 +511,9 @@ static void test_minimum_gap_between_rounds(void **state)
 {
     (void)state;
     struct run r;
-    uint64_t began = uv_hrtime();
+    int64_t began_ms = simulated_ms;
     begin(&r, 1u << MODEL_CLUSTER, 3);
-    assert_true(uv_hrtime() - began >= (uint64_t)2 * (POLL_MIN_GAP_MS - 20) * 1000000);
+    assert_int_equal(simulated_ms - began_ms, 2 * POLL_MIN_GAP_MS);
     /* Each poll sends Metadata, DescribeCluster and ListPartitionReassignments. */
     assert_int_equal(fake->count, 3 * 3);
     end(&r);
@@ -539,7 +563,7 @@ static void test_full_snapshot_takes_only_metadata(void **state)
     r.poll->draft->max_bytes = 1;
     r.rounds_wanted = 2;
     poll_now(r.poll);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    run_loop(&r);
     assert_int_equal(r.model->parts[MODEL_CLUSTER].state, MODEL_READ);
     assert_non_null(strstr(r.model->parts[MODEL_OFFSETS].error, "memory limit"));
     end(&r);
