@@ -109,6 +109,12 @@ enum err env_fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_te
     return fs->ops->sync_all(fs, file, text);
 }
 
+bool env_fs_take_write_error(struct env_fs *fs, struct env_file *file)
+{
+    disk_stall_note_operation(fs, DISK_SYNC);
+    return fs->ops->take_write_error(fs, file);
+}
+
 enum err env_fs_list(struct env_fs *fs, const char *path,
                      void (*each)(void *ctx, const char *name, bool is_dir), void *ctx,
                      struct err_text *text)

@@ -11,10 +11,7 @@ static void task_release(void *self)
     }
 }
 
-/* Creates the .barnabas-write-failed marker, which warns the next broker process that data in the
- * page cache may not be on disk. Errors are ignored. A file system that cannot create the marker
- * must be remounted, and that drops the page cache anyway. */
-static void mark_write_failure(struct env_fs *fs, const char *dir_path)
+void dir_mark_write_failure(struct env_fs *fs, const char *dir_path)
 {
     struct env_file *file = NULL;
     char *path = path_join(dir_path, DIR_WRITE_FAILED_FILE);
@@ -32,7 +29,7 @@ static void task_run(void *self, struct env_fs *fs)
     }
     task->ops->run(task, fs);
     if (task->error == ERR_IO) {
-        mark_write_failure(fs, task->dir->path);
+        dir_mark_write_failure(fs, task->dir->path);
     }
 }
 

@@ -541,6 +541,7 @@ const struct env_fs_ops os_fs_ops = {
     .rmdir = fs_rmdir,
     .sync_dir = fs_sync_dir,
     .sync_all = fs_sync_all,
+    .take_write_error = os_take_write_error,
     .list = fs_list,
     .lock = fs_lock,
     .space = fs_space,

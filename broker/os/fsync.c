@@ -1,5 +1,6 @@
-/* Contains all of the broker's calls to fdatasync, fsync and syncfs. Each call is registered with
- * env/fsync_error_tracker.h, so that no caller can miss a write error. */
+/* Contains all of the broker's calls to fdatasync, fsync and syncfs. Each call that makes data
+ * durable is registered with env/fsync_error_tracker.h, so that no caller can miss a write error.
+ */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -113,6 +114,14 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
     }
     os_sync_record_duration(os, start_us);
     return sync_tracker_end(&os->syncs.tracker, fs, &call, result, path, text);
+}
+
+/* The tracker would fail all later calls. It need not know of this one, because every other open
+ * file still receives the error from its own syncfs. */
+bool os_take_write_error(struct env_fs *fs, struct env_file *file)
+{
+    ASSERT(CONTAINER_OF(fs, struct os, fs)->env.can_sync_all);
+    return syncfs(os_file_fd(file)) != 0;
 }
 
 void os_sync_forget(struct env_fs *fs, const struct stat *st)

@@ -307,6 +307,18 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
     return e == ERR_NONE ? remnants_load(&t->remnants, fs, t->task.path, &t->task.text) : e;
 }
 
+/* The previous process may have ended before it saw or recorded a write error. If the error were
+ * left with the kernel, it would also take the directory offline at this run's first syncfs. */
+static enum err take_earlier_write_error(struct open_task *t, struct env_fs *fs)
+{
+    if (!t->found.clean_shutdown && env_can_sync_all(t->task.dir->env) &&
+        env_fs_take_write_error(fs, t->lock)) {
+        t->had_write_failure = true;
+        dir_mark_write_failure(fs, t->task.path);
+    }
+    return ERR_NONE;
+}
+
 static enum err replay_journal(struct open_task *t, struct env_fs *fs)
 {
     t->replay.dir_path = t->task.path;
@@ -397,7 +409,8 @@ static void open_run(struct task *task, struct env_fs *fs)
     enum err e = create_directories(fs, t->task.path, &task->text);
     static enum err (*const steps[])(struct open_task *, struct env_fs *) = {
         lock_directory,    read_meta,        read_write_failure_marker, read_durability_marker,
-        read_clean_marker, read_checkpoints, read_partitions,           replay_journal};
+        read_clean_marker, read_checkpoints, read_partitions,           take_earlier_write_error,
+        replay_journal};
     for (size_t i = 0; e == ERR_NONE && i < sizeof steps / sizeof *steps; i++) {
         e = steps[i](t, fs);
     }
@@ -495,7 +508,7 @@ static void open_finished(struct task *task)
         dir->had_write_failure = t->had_write_failure;
         if (t->had_write_failure) {
             logger_warn(env_logger(dir->env),
-                        "log directory %s had an I/O error in an earlier run; rewriting data that "
+                        "log directory %s had an I/O error before this start; rewriting data that "
                         "may not have reached the disk",
                         dir->path);
         }

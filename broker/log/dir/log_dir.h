@@ -248,6 +248,10 @@ void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry);
 char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
                       const char *suffix);
 void dir_close_step(struct env_post *post);
+/* Creates the .barnabas-write-failed marker, which warns the next broker process that data in the
+ * page cache may not be on disk. Errors are ignored. A file system that cannot create the marker
+ * must be remounted, and that drops the page cache anyway. Worker threads only. */
+void dir_mark_write_failure(struct env_fs *fs, const char *dir_path);
 /* Takes the directory and all its logs offline until the broker restarts. */
 void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text);
 /* Requests a write of the checkpoint files in `mask`. The write is durable once

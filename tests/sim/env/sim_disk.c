@@ -335,7 +335,10 @@ void sim_disk_crash(struct sim_disk *disk, bool power)
         inode->locked_by = NULL;
         inode->open_count = 0;
         inode->loaded_ms = 0;
-        inode->errors = inode->fs_errors = (struct sim_errors){0};
+        inode->errors = (struct sim_errors){0};
+        if (power) { /* The errors of a file system last until it is unmounted. */
+            inode->fs_errors = (struct sim_errors){0};
+        }
         if (power && !inode->is_dir) {
             sim_inode_power_fail(inode);
             inode->evicted_end = 0;

@@ -564,6 +564,7 @@ const struct env_fs_ops sim_fs_ops = {
     .rmdir = fs_rmdir,
     .sync_dir = sim_sync_dir,
     .sync_all = sim_sync_all,
+    .take_write_error = sim_take_write_error,
     .list = fs_list,
     .lock = fs_lock,
     .space = fs_space,

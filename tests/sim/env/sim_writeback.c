@@ -140,6 +140,15 @@ enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text 
     return end_sync(fs, SIM_SYNC_ALL, &call, e, must_fail, file->path, text);
 }
 
+/* Flushes nothing, because env.h does not promise that. */
+bool sim_take_write_error(struct env_fs *fs, struct env_file *base)
+{
+    struct sim_file *file = CONTAINER_OF(base, struct sim_file, base);
+    ASSERT(env_can_sync_all(&task_of(fs)->node->env));
+    file->fs_errors_at_open = file->mount->fs_errors.count;
+    return consume_error(&file->mount->fs_errors, &file->fs_error_cursor) != ERR_NONE;
+}
+
 /* Simulates fsync on a directory. Each call opens the directory again, so the simulated kernel does
  * not report errors from earlier calls. */
 enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text)

@@ -127,6 +127,29 @@ static void test_segment_roll_consumes_fdatasync_error(void **state)
     }
 }
 
+/* Linux 5.8 and later report an error to the first syncfs after it, even in another process
+ * (errseq_sample). The record is then only in the page cache, and recovery must write it again. */
+static void test_error_of_the_previous_process(void **state)
+{
+    (void)state;
+    struct log_set f = lose_a_write(LOGS, ENV_WORKER_COMMIT);
+    fixture_crash(f.fx, SIM_KILL);
+    free_logs(&f);
+    for (int run = 0; run < 2; run++) {
+        fixture_restart(f.fx);
+        open_logs(&f, ENV_WORKER_COMMIT);
+        assert_true(fixture_run(f.fx, 10000));
+        assert_int_equal(log_end(f.logs[0]), 2 + run);
+        append(&f, 0, LOGS, 1000);
+        set_flush_messages(&f, 1);
+        assert_true(fixture_run(f.fx, 10000));
+        assert_false(log_failed(f.logs[0]));
+        assert_int_equal(log_durable_end(f.logs[0]), 3 + run);
+        cut_power(&f);
+    }
+    fixture_free(f.fx);
+}
+
 /* Before Linux 5.8, syncfs does not report write errors and must not be used. Partition creation,
  * appends, epoch checkpoints and shutdown must be durable without it. */
 static void test_durable_without_syncfs(void **state)
@@ -162,6 +185,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_partition_creation_consumes_syncfs_error),
         cmocka_unit_test(test_segment_roll_consumes_fdatasync_error),
+        cmocka_unit_test(test_error_of_the_previous_process),
         cmocka_unit_test(test_durable_without_syncfs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

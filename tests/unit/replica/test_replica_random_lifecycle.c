@@ -157,8 +157,9 @@ static void fill_disk(struct scenario *s)
     if (random_below(s, 2) == 0) {
         sim_disk_limit(s->w->node, sim_disk_used(s->w->node) + (int64_t)random_below(s, 2000));
     } else {
-        sim_disk_fail(s->w->node, 1U << ops[random_below(s, 6)], NULL, 1 + random_below(s, 10),
-                      ERR_NO_SPACE, random_below(s, 3) != 0);
+        unsigned op = 1U << ops[random_below(s, 6)];
+        uint64_t nth = 1 + random_below(s, 10);
+        sim_disk_fail(s->w->node, op, NULL, nth, ERR_NO_SPACE, random_below(s, 3) != 0);
     }
 }
 
@@ -166,8 +167,11 @@ static void break_disk(struct scenario *s)
 {
     free_disk(s);
     s->broken = true;
-    sim_disk_fail(s->w->node, 1 + (unsigned)random_below(s, SIM_ANY_OP), NULL,
-                  1 + random_below(s, 40), ERR_IO, random_below(s, 2) == 0);
+    /* Each number is drawn in a statement of its own, because the order in which arguments are
+     * evaluated differs between platforms. */
+    unsigned ops = 1 + (unsigned)random_below(s, SIM_ANY_OP);
+    uint64_t nth = 1 + random_below(s, 40);
+    sim_disk_fail(s->w->node, ops, NULL, nth, ERR_IO, random_below(s, 2) == 0);
 }
 
 static void random_step(struct scenario *s)
@@ -247,6 +251,7 @@ static void stop(struct scenario *s)
     closed = false;
     log_dir_close(f->dir, 1, on_dir_closed, &closed);
     fixture_wait(f, &closed);
+    sim_node_crash(f->node, SIM_KILL); /* The process exits, and forgets its failed syncs. */
 }
 
 static void crash(struct scenario *s, enum sim_crash how)
@@ -280,10 +285,8 @@ static void restart_broker(struct scenario *s)
     f->dir = NULL;
     free_disk(s);
     s->broken = false;
-    if (how != 0) {
-        sim_node_restart(f->node);
-        f->env = sim_node_env(f->node);
-    }
+    sim_node_restart(f->node);
+    f->env = sim_node_env(f->node);
     fixture_open(f);
     if (random_below(s, 3) == 0) {
         fill_disk(s);
