@@ -215,11 +215,12 @@ enum err env_fs_sync_dir(struct env_fs *fs, const char *path, struct err_text *t
  * been opened before the writes. Several jobs may use the same `file`. After one failure, all
  * concurrent and later calls for that file system fail until the process exits. */
 enum err env_fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_text *text);
-/* Returns true if the file system of `file` has a write error that no syncfs has reported. Linux
- * keeps such an error after the process that wrote has ended, and even after fsync has reported it.
- * Afterwards env_fs_sync_all() reports only newer errors for `file`. Call it before the first write
- * that `file` is to cover. It may take as long as env_fs_sync_all(), and has its requirement. */
-bool env_fs_take_write_error(struct env_fs *fs, struct env_file *file);
+/* Returns a write error of the file system of `file` that no earlier process has received from
+ * syncfs, or ERR_NONE. Linux keeps such an error even after fsync has reported it. All concurrent
+ * and later calls for that file system return it too, but env_fs_sync_all() then reports only newer
+ * errors for `file`. Call it before the first write that `file` is to cover. It may take as long as
+ * env_fs_sync_all(), and requires env_can_sync_all(). */
+enum err env_fs_take_write_error(struct env_fs *fs, struct env_file *file, struct err_text *text);
 /* Calls `each` for every directory entry except "." and "..", sorted bytewise by name. */
 enum err env_fs_list(struct env_fs *fs, const char *path,
                      void (*each)(void *ctx, const char *name, bool is_dir), void *ctx,
@@ -462,7 +463,7 @@ struct env_fs_ops {
     enum err (*rmdir)(struct env_fs *fs, const char *path, struct err_text *text);
     enum err (*sync_dir)(struct env_fs *fs, const char *path, struct err_text *text);
     enum err (*sync_all)(struct env_fs *fs, struct env_file *file, struct err_text *text);
-    bool (*take_write_error)(struct env_fs *fs, struct env_file *file);
+    enum err (*take_write_error)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*list)(struct env_fs *fs, const char *path,
                      void (*each)(void *ctx, const char *name, bool is_dir), void *ctx,
                      struct err_text *text);

@@ -109,10 +109,10 @@ enum err env_fs_sync_all(struct env_fs *fs, struct env_file *file, struct err_te
     return fs->ops->sync_all(fs, file, text);
 }
 
-bool env_fs_take_write_error(struct env_fs *fs, struct env_file *file)
+enum err env_fs_take_write_error(struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
     disk_stall_note_operation(fs, DISK_SYNC);
-    return fs->ops->take_write_error(fs, file);
+    return fs->ops->take_write_error(fs, file, text);
 }
 
 enum err env_fs_list(struct env_fs *fs, const char *path,

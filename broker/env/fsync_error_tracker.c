@@ -113,7 +113,7 @@ enum err sync_tracker_end(struct sync_tracker *tracker, struct env_fs *fs, struc
     result = await_calls(tracker, fs, call->target, overlap_end);
     if (result != ERR_NONE) {
         err_set(text, "sync %s%s: a concurrent or earlier sync failed: %s",
-                call->target.kind == SYNC_FILE_SYSTEM ? "the file system of " : "", path,
+                sync_is_of_file_system(call->target.kind) ? "the file system of " : "", path,
                 err_name(result));
     }
     return result;

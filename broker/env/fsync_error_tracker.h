@@ -14,15 +14,25 @@
 
 #include "broker/env/env.h"
 
-enum sync_kind { SYNC_FILE, SYNC_DIRECTORY, SYNC_FILE_SYSTEM };
+enum sync_kind {
+    SYNC_FILE,
+    SYNC_DIRECTORY,
+    SYNC_FILE_SYSTEM,
+    SYNC_EARLIER_WRITES /* a file system, for env_fs_take_write_error() */
+};
 
 /* Identifies the file, directory or file system that is being synced. It uses device and inode
  * numbers, because the kernel tracks write errors independently of paths. */
 struct sync_target {
     enum sync_kind kind;
     uint64_t device;
-    uint64_t inode; /* 0 for SYNC_FILE_SYSTEM */
+    uint64_t inode; /* 0 for a file system */
 };
+
+static inline bool sync_is_of_file_system(enum sync_kind kind)
+{
+    return kind == SYNC_FILE_SYSTEM || kind == SYNC_EARLIER_WRITES;
+}
 
 /* An fsync, fdatasync or syncfs call in progress. The caller allocates this struct on its stack,
  * and only the tracker accesses the fields. */

@@ -435,6 +435,12 @@ static enum err fs_sync_all(struct env_fs *fs, struct env_file *file, struct err
     return os_sync(fs, SYNC_FILE_SYSTEM, f->fd, f->path, text);
 }
 
+static enum err fs_take_write_error(struct env_fs *fs, struct env_file *file, struct err_text *text)
+{
+    const struct os_file *f = os_file(file);
+    return os_sync(fs, SYNC_EARLIER_WRITES, f->fd, f->path, text);
+}
+
 struct entry {
     char *name;
     bool is_dir;
@@ -541,7 +547,7 @@ const struct env_fs_ops os_fs_ops = {
     .rmdir = fs_rmdir,
     .sync_dir = fs_sync_dir,
     .sync_all = fs_sync_all,
-    .take_write_error = os_take_write_error,
+    .take_write_error = fs_take_write_error,
     .list = fs_list,
     .lock = fs_lock,
     .space = fs_space,

@@ -1,6 +1,5 @@
-/* Contains all of the broker's calls to fdatasync, fsync and syncfs. Each call that makes data
- * durable is registered with env/fsync_error_tracker.h, so that no caller can miss a write error.
- */
+/* Contains all of the broker's calls to fdatasync, fsync and syncfs. Each call is registered with
+ * env/fsync_error_tracker.h, so that no caller can miss a write error. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -72,7 +71,7 @@ void os_syncs_fini(struct os *os)
 static struct sync_target target_of(enum sync_kind kind, const struct stat *st)
 {
     return (struct sync_target){
-        .kind = kind, .device = st->st_dev, .inode = kind == SYNC_FILE_SYSTEM ? 0 : st->st_ino};
+        .kind = kind, .device = st->st_dev, .inode = sync_is_of_file_system(kind) ? 0 : st->st_ino};
 }
 
 void os_sync_record_duration(struct os *os, int64_t start_us)
@@ -94,9 +93,10 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
         [SYNC_FILE] = {fdatasync, "sync"},
         [SYNC_DIRECTORY] = {fsync, "sync directory"},
         [SYNC_FILE_SYSTEM] = {syncfs, "sync the file system of"},
+        [SYNC_EARLIER_WRITES] = {syncfs, "sync the file system of"},
     };
     struct os *os = CONTAINER_OF(fs, struct os, fs);
-    ASSERT(kind != SYNC_FILE_SYSTEM || os->env.can_sync_all);
+    ASSERT(!sync_is_of_file_system(kind) || os->env.can_sync_all);
     struct stat st;
     if (fstat(fd, &st) != 0) {
         int errnum = errno;
@@ -114,14 +114,6 @@ enum err os_sync(struct env_fs *fs, enum sync_kind kind, int fd, const char *pat
     }
     os_sync_record_duration(os, start_us);
     return sync_tracker_end(&os->syncs.tracker, fs, &call, result, path, text);
-}
-
-/* The tracker would fail all later calls. It need not know of this one, because every other open
- * file still receives the error from its own syncfs. */
-bool os_take_write_error(struct env_fs *fs, struct env_file *file)
-{
-    ASSERT(CONTAINER_OF(fs, struct os, fs)->env.can_sync_all);
-    return syncfs(os_file_fd(file)) != 0;
 }
 
 void os_sync_forget(struct env_fs *fs, const struct stat *st)

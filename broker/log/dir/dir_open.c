@@ -30,6 +30,7 @@ struct open_task {
     struct checkpoint checkpoints[CHECKPOINTS];
     int lost_checkpoints; /* the CHECKPOINT_* files that have no usable version */
     bool had_write_failure;
+    struct err_text write_failure; /* the evidence for had_write_failure */
     bool old_time_indexes;
     struct rebuilt_files rebuilt;
     struct journal_replay replay;
@@ -206,6 +207,7 @@ static enum err read_write_failure_marker(struct open_task *t, struct env_fs *fs
 {
     enum err e = read_small(t, fs, t->task.path, DIR_WRITE_FAILED_FILE);
     t->had_write_failure = e == ERR_NONE;
+    err_set(&t->write_failure, "it contains " DIR_WRITE_FAILED_FILE);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
@@ -311,8 +313,8 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
  * left with the kernel, it would also take the directory offline at this run's first syncfs. */
 static enum err take_earlier_write_error(struct open_task *t, struct env_fs *fs)
 {
-    if (!t->found.clean_shutdown && env_can_sync_all(t->task.dir->env) &&
-        env_fs_take_write_error(fs, t->lock)) {
+    if (t->found.formatted && !t->found.clean_shutdown && env_can_sync_all(t->task.dir->env) &&
+        env_fs_take_write_error(fs, t->lock, &t->write_failure) != ERR_NONE) {
         t->had_write_failure = true;
         dir_mark_write_failure(fs, t->task.path);
     }
@@ -507,10 +509,11 @@ static void open_finished(struct task *task)
         dir->old_time_indexes = t->old_time_indexes;
         dir->had_write_failure = t->had_write_failure;
         if (t->had_write_failure) {
-            logger_warn(env_logger(dir->env),
-                        "log directory %s had an I/O error before this start; rewriting data that "
-                        "may not have reached the disk",
-                        dir->path);
+            logger_warn(
+                env_logger(dir->env),
+                "log directory %s had an I/O error before this start (%s); rewriting data that "
+                "may not have reached the disk. Check the disk and the kernel log",
+                dir->path, t->write_failure.text);
         }
         /* A broker that has shut down cleanly since the crash has made up for any loss. */
         if (!journal_replay_report(&t->replay, env_logger(dir->env)) && !t->found.clean_shutdown) {

@@ -177,7 +177,7 @@ enum err sim_op_begin_on_dir(struct env_fs *fs, enum sim_op op, const char *path
                              struct sim_inode **out, struct err_text *text);
 
 enum err sim_sync_data(struct env_fs *fs, struct env_file *base, struct err_text *text);
-bool sim_take_write_error(struct env_fs *fs, struct env_file *base);
+enum err sim_take_write_error(struct env_fs *fs, struct env_file *base, struct err_text *text);
 enum err sim_sync_dir(struct env_fs *fs, const char *path, struct err_text *text);
 enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text *text);
 struct sync_target sim_sync_target(enum sync_kind kind, const struct sim_inode *inode);

@@ -141,12 +141,13 @@ enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text 
 }
 
 /* Flushes nothing, because env.h does not promise that. */
-bool sim_take_write_error(struct env_fs *fs, struct env_file *base)
+enum err sim_take_write_error(struct env_fs *fs, struct env_file *base, struct err_text *text)
 {
     struct sim_file *file = CONTAINER_OF(base, struct sim_file, base);
     ASSERT(env_can_sync_all(&task_of(fs)->node->env));
     file->fs_errors_at_open = file->mount->fs_errors.count;
-    return consume_error(&file->mount->fs_errors, &file->fs_error_cursor) != ERR_NONE;
+    return check_errors(&file->mount->fs_errors, &file->fs_error_cursor, ERR_NONE, file->path,
+                        text);
 }
 
 /* Simulates fsync on a directory. Each call opens the directory again, so the simulated kernel does

@@ -77,9 +77,10 @@ int __wrap_uname(struct utsname *name)
 
 static enum err run_sync(void)
 {
-    return kind == SYNC_FILE        ? env_fs_sync_data(fs, file, NULL)
-           : kind == SYNC_DIRECTORY ? env_fs_sync_dir(fs, dir, NULL)
-                                    : env_fs_sync_all(fs, file, NULL);
+    return kind == SYNC_FILE          ? env_fs_sync_data(fs, file, NULL)
+           : kind == SYNC_DIRECTORY   ? env_fs_sync_dir(fs, dir, NULL)
+           : kind == SYNC_FILE_SYSTEM ? env_fs_sync_all(fs, file, NULL)
+                                      : env_fs_take_write_error(fs, file, NULL);
 }
 
 static void *consume_error(void *arg)
@@ -134,6 +135,7 @@ static void check_race(bool consumer_starts_first)
     assert_int_equal(run_sync(), ERR_IO);
     reopen(path, ENV_OPEN_TRUNCATE);
     assert_int_equal(run_sync(), kind == SYNC_FILE ? ERR_NONE : ERR_IO);
+    assert_int_equal(env_fs_sync_all(fs, file, NULL), kind == SYNC_FILE_SYSTEM ? ERR_IO : ERR_NONE);
 
     env_file_unref(file);
     os_free(os);
@@ -146,7 +148,7 @@ static void check_race(bool consumer_starts_first)
 static void test_error_reaches_every_caller(void **state)
 {
     (void)state;
-    for (kind = SYNC_FILE; kind <= SYNC_FILE_SYSTEM; kind++) {
+    for (kind = SYNC_FILE; kind <= SYNC_EARLIER_WRITES; kind++) {
         check_race(true);
         check_race(false);
     }
