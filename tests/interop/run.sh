@@ -45,6 +45,8 @@ try() {
     else
         FAILED=$((FAILED + 1))
         printf 'FAILED  %-28s %3d s\n' "$name" "$((SECONDS - start))"
+        # A Python test prints the brokers' logs after its traceback.
+        head -n -30 "$WORK/$name.out" | grep -m 3 -A 20 '^Traceback' | sed 's/^/    /'
         tail -n 30 "$WORK/$name.out" | sed 's/^/    /'
         tail -n 5 "$WORK/broker.log" | sed 's/^/    broker: /'
     fi
