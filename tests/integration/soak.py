@@ -6,8 +6,9 @@ The faults and history checks are those of test_network_faults.py, except that b
 adds the other features and their checks. Broker 1's resident and allocated memory (heap_usage_reporter.c) may grow by at most
 1 MiB. Its open file count must be stable, and no broker may log an ERROR.
 
-Memory use rises by as much as 10 MiB for minutes at a time, and falls again. A leak raises the lowest level too, so the test
-compares the minimum of the second quarter of the run with that of the last. The logs and caches need a quarter of an
+The broker keeps up to 32 MiB of free buffers, and releases them after a minute in which it used under 10% of a core
+(broker/os/os.c). A leak raises the lowest level too, so the test compares the minimum of the second quarter of the run with that
+of the last. On a slow machine a quarter may have no such minute, which raises its minimum. The logs and caches need a quarter of an
 hour to reach their limits, so a run of under an hour does not judge the memory or the open files.
 """
 import os
