@@ -91,11 +91,14 @@ class DiskFull(Disk, unittest.TestCase):
     def expected_numbers(self, count):
         return [list(range(partition, count, PARTITIONS)) for partition in range(PARTITIONS)]
 
+    def produce_one(self, topic, *args):
+        return subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', topic, '-X', 'acks=all'] + list(args),
+                              input='x', capture_output=True, text=True, errors='replace')
+
     def rejected(self, topic, *args):
-        done = subprocess.run(['kcat', '-b', self.broker.address, '-P', '-t', topic, '-X', 'acks=all'] + list(args),
-                              input=b'x', capture_output=True)
+        done = self.produce_one(topic, *args)
         self.assertNotEqual(done.returncode, 0)
-        return done.stderr.decode(errors='replace')
+        return done.stderr
 
     def check_acked_records(self, acked):
         stored = self.stored()
@@ -117,7 +120,8 @@ class DiskFull(Disk, unittest.TestCase):
 
     def test_filled_and_freed(self):
         self.acked_path = os.path.join(self.broker.root, 'acked')
-        self.broker.kcat('-P', '-t', 'old', '-p', '0', data=b'kept\n')
+        for topic in ('old', 'probe'):
+            self.broker.kcat('-P', '-t', topic, '-p', '0', data=b'kept\n')
         with open(self.acked_path, 'w') as out:
             producer = subprocess.Popen([SEQUENCE_PRODUCER, self.broker.address, 'n', '1000000000', str(PER_SECOND), str(PARTITIONS)],
                                         stdout=out, stderr=subprocess.PIPE)
@@ -127,9 +131,9 @@ class DiskFull(Disk, unittest.TestCase):
             before = acked_count()
             self.wait('records are acknowledged', lambda: acked_count() > before + 5000)
             self.fill(leave=100000)
-            self.wait('the broker logs that the disk is full',
-                      lambda: self.broker.log().count(self.data + ' is full') >= 1 and
-                      os.statvfs(self.disk).f_bavail < 32)
+            # The broker logs a full disk at most once a minute, so only a refused write shows that the rest is used up.
+            self.wait('a write is refused', lambda: 'Disk error' in self.produce_one('probe', '-p', '0', '-X', 'retries=0').stderr)
+            self.assertIn(self.data + ' is full', self.broker.log())
             stuck = self.stay_full()
             # "Disk error" is librdkafka's text for the retriable KAFKA_STORAGE_ERROR.
             self.assertIn('Disk error', self.rejected('old', '-p', '0', '-X', 'retries=0'))
