@@ -18,7 +18,9 @@ enum sync_kind {
     SYNC_FILE,
     SYNC_DIRECTORY,
     SYNC_FILE_SYSTEM,
-    SYNC_EARLIER_WRITES /* a file system, for env_fs_take_write_error() */
+    /* The syncfs of env_fs_take_write_error(). Its failures are tracked separately, so that they do
+     * not fail later calls of the kind SYNC_FILE_SYSTEM. */
+    SYNC_EARLIER_WRITES
 };
 
 /* Identifies the file, directory or file system that is being synced. It uses device and inode

@@ -30,7 +30,7 @@ struct open_task {
     struct checkpoint checkpoints[CHECKPOINTS];
     int lost_checkpoints; /* the CHECKPOINT_* files that have no usable version */
     bool had_write_failure;
-    struct err_text write_failure; /* the evidence for had_write_failure */
+    struct err_text write_failure; /* the cause that the startup warning names */
     bool old_time_indexes;
     struct rebuilt_files rebuilt;
     struct journal_replay replay;

@@ -204,7 +204,7 @@ struct log_dir {
     /* True if an older broker version wrote this directory. Its time indexes may omit batches whose
      * header has no maximum timestamp. */
     bool old_time_indexes;
-    bool had_write_failure;     /* a write had failed before this start */
+    bool had_write_failure;     /* recovery must rewrite data, because of an earlier I/O error */
     _Atomic bool shutting_down; /* recovery reads this on a worker thread */
     struct dir_entry *entries;  /* hash table of partitions, by name */
     struct list tasks;

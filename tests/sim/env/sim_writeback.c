@@ -140,7 +140,8 @@ enum err sim_sync_all(struct env_fs *fs, struct env_file *base, struct err_text 
     return end_sync(fs, SIM_SYNC_ALL, &call, e, must_fail, file->path, text);
 }
 
-/* Flushes nothing, because env.h does not promise that. */
+/* Unlike a real syncfs, this function makes no data durable, because callers must not rely on that.
+ */
 enum err sim_take_write_error(struct env_fs *fs, struct env_file *base, struct err_text *text)
 {
     struct sim_file *file = CONTAINER_OF(base, struct sim_file, base);
